@@ -13,8 +13,8 @@ type Challenge struct {
 	Every           time.Duration // from a good check until the next one is due; 0: never by time
 	AfterChangeover bool          // a job order for another lot, work order, product or recipe makes a check due
 	AfterRelease    bool          // so does a new revision of the recipe, or a new active version of its models
-	// Grace is how long a station may inspect products while a check is due. It counts from the first such product, so
-	// an idle station never becomes overdue.
+	// Grace is how long a station may inspect products while a check is due. It adds up until a good check or a
+	// waiver: see GraceClock. Only a product makes a station overdue, so an idle one never is.
 	Grace       time.Duration
 	StopOverdue bool     // an overdue check stops the station, besides its alarm
 	Masters     []Master // at least one is bad
@@ -24,7 +24,7 @@ type Challenge struct {
 type Master struct {
 	Serial string
 	Bad    bool   // a model must call it, with FAIL or REVIEW; otherwise a model must pass it
-	Region string // of the recipe, in which a bad master must be called; empty: anywhere
+	Region string // of the recipe, in which a bad master must be called; empty: any but a code's
 }
 
 // HasMaster reports whether a serial is that of one of the masters. c may be nil.
@@ -41,6 +41,41 @@ func (c *Challenge) master(serial string) (Master, bool) {
 	}
 	return Master{}, false
 }
+
+// expectedLot returns the lot that the codes in a view's regions must have. A master keeps the lot that it was made
+// in, so its own is expected. The recipe alone decides that, and so a peer judges a forwarded frame alike.
+func (r *Recipe) expectedLot(o Observation, regions []Region) string {
+	if r.Challenge == nil {
+		return o.Stated.Lot
+	}
+	serial := o.Stated.Serial
+	lot := ""
+	for _, g := range regions {
+		if code := r.Tools[g.Tool].Code; code != nil {
+			read := code.Judge(o.Regions[g.Name].Codes, o.Stated, nil)
+			serial = cmp.Or(serial, read.Serial)
+			lot = cmp.Or(lot, read.Lot)
+		}
+	}
+	if r.Challenge.HasMaster(serial) {
+		return lot
+	}
+	return o.Stated.Lot
+}
+
+// calls returns a master's called defects, without a mismatch of its lot. expectedLot cannot prevent that one if the
+// serial comes from another view, or is bound later.
+func (m Master) calls(j Judgement) []Defect {
+	return slices.DeleteFunc(slices.Clone(j.Called()), func(d Defect) bool {
+		return d.Class == ClassCodeMismatch && slices.ContainsFunc(j.Codes, func(c CodeReading) bool {
+			agrees := !m.contradicts(c) && !slices.ContainsFunc(j.Codes, c.contradicts)
+			return c.Region == d.Region && c.Lot != "" && agrees
+		})
+	})
+}
+
+// contradicts reports whether a code has the serial of another part.
+func (m Master) contradicts(c CodeReading) bool { return c.Serial != "" && c.Serial != m.Serial }
 
 // ChallengeEventKind says what happened in a station's checks. The values are part of the API and the database.
 type ChallengeEventKind string
@@ -64,13 +99,7 @@ type ChallengeEvent struct {
 	Part                  ResultID // the run; empty for other kinds
 	Detail                string   // one sentence for a person
 	At                    time.Time
-	Suspect               SuspectRange // only for ChallengeWrong
-}
-
-// SuspectRange is the time of receipt of the parts whose images a failed check has put in doubt. From is inclusive.
-type SuspectRange struct {
-	From time.Time `json:"from"` // the last good check, or else when the station began to be checked
-	To   time.Time `json:"to"`   // when the station stopped
+	Suspect               SuspectRange // From and To, of a ChallengeWrong that has made parts suspect
 }
 
 // ChallengeQuery selects stations, or their events. Zero fields do not limit.
@@ -103,32 +132,45 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 	region := r.regionNamed(m.Region)
 	verdict := Pass
 	called := "" // describes the first call
+	proof := ""  // and the first one that a bad master is there for
 	seen := false
+	otherPart := false
 	for _, f := range frames {
 		j := f.Primary()
-		verdict = Strictest(verdict, j.Verdict)
+		calls := m.calls(j)
+		if len(calls) > 0 || len(j.Called()) == 0 {
+			verdict = Strictest(verdict, j.Verdict)
+		}
 		seen = seen || region.applies(f.Frame.View)
-		for _, d := range j.Called() {
-			if m.Bad && (m.Region == "" || region.holdsDefect(f.Frame.View, d, j.Facts)) {
-				return ChallengeRight, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d))
+		for _, c := range j.Codes {
+			otherPart = otherPart || m.contradicts(c) && c.Region != m.Region
+		}
+		for _, d := range calls {
+			if region.holdsDefect(f.Frame.View, d, j.Facts) {
+				proof = cmp.Or(proof, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d)))
 			}
 			called = cmp.Or(called, describeCall(d))
 		}
 	}
+	called = cmp.Or(called, "no defect was named")
 	switch {
 	case !m.Bad && verdict == Pass:
 		return ChallengeRight, "PASS"
 	case !m.Bad:
-		return ChallengeWrong, fmt.Sprintf("the good master got %s: %s", verdict, cmp.Or(called, "no defect was named"))
+		return ChallengeWrong, fmt.Sprintf("the good master got %s: %s", verdict, called)
+	case proof != "" && otherPart:
+		return ChallengeUnproven, "its code has the serial of another part"
+	case proof != "":
+		return ChallengeRight, proof
 	case !seen:
 		return ChallengeUnproven, fmt.Sprintf("view %s, which has region %s, is missing", region.View, m.Region)
 	case verdict == Pass:
 		return ChallengeWrong, "the bad master got PASS"
 	case m.Region == "":
-		return ChallengeRight, verdict.String()
+		return ChallengeWrong, fmt.Sprintf("the bad master got %s, but no model called a defect: %s", verdict, called)
 	}
 	return ChallengeWrong, fmt.Sprintf("the bad master got %s, but nothing was called in region %s: %s",
-		verdict, m.Region, cmp.Or(called, "no defect was named"))
+		verdict, m.Region, called)
 }
 
 // RepeatedMasterImage says why a master's run with a known image proves nothing.
@@ -167,9 +209,13 @@ func (r *Recipe) regionNamed(name string) Region {
 }
 
 // holdsDefect reports whether a defect was called in the region. A defect names only one of the include regions that it
-// touches, so those are tested by geometry.
+// touches, so those are tested by geometry. The zero region holds any defect but a code fault, which says nothing of
+// the other tools.
 func (g Region) holdsDefect(view string, d Defect, facts *ImageFacts) bool {
-	return d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(facts.templateBox(d))
+	if IsCodeFault(d.Class) && d.Tool != "" {
+		return d.Region == g.Name
+	}
+	return g.Name == "" || d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(facts.templateBox(d))
 }
 
 func describeCall(d Defect) string {

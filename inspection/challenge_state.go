@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -81,10 +82,47 @@ func StopReason(recipe string, failed, open bool) string {
 	return "the station was stopped when it inspected the part: measure it again"
 }
 
+// RunStart is the time of a run's first frame.
+type RunStart struct {
+	Taken    Instant   `json:"taken"`
+	Received time.Time `json:"received"`
+}
+
+// Start returns the time of the run's first frame.
+func (p *Part) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
+
 // MasterProof is a run in which a master was right.
 type MasterProof struct {
-	Taken    Instant   `json:"taken"`    // at the earliest
-	Received time.Time `json:"received"` // its first frame
+	Taken Instant  `json:"taken"` // at the earliest
+	Start RunStart `json:"start"`
+}
+
+// GraceClock adds up the time in which a station has made a recipe's products while its check was due. It runs from
+// the first product until a job order for another recipe.
+type GraceClock struct {
+	Used    time.Duration `json:"used"` // up to At
+	At      Instant       `json:"at"`
+	Running bool          `json:"running"`
+}
+
+// usedBy returns the time used by an instant. For one before At, as of a spooled frame, that is a lower bound.
+func (g *GraceClock) usedBy(at Instant) time.Duration {
+	if !g.Running {
+		at = min(at, g.At)
+	}
+	return max(g.Used+at.Sub(g.At), 0)
+}
+
+func (g *GraceClock) start(at Instant) {
+	if !g.Running && at >= g.At { // an earlier product is of a lot that is counted already
+		*g = GraceClock{Used: g.Used, At: at, Running: true}
+	}
+}
+
+func (g *GraceClock) pause(now Instant) {
+	if g.Running {
+		*g = GraceClock{Used: max(g.Used, g.usedBy(now)), At: now}
+	}
 }
 
 // ChallengeState is the state of one station's checks with one recipe. Its times are on the store's timeline, so a
@@ -93,23 +131,21 @@ type ChallengeState struct {
 	Line, Station, Recipe string  `json:"-"`
 	Restored              Instant `json:"-"` // the database's last restore
 
-	Began        time.Time `json:"began"`                  // receipt of the first frame
-	LastGood     time.Time `json:"last_good,omitzero"`     // receipt of the oldest run of the last good check
-	PreviousGood time.Time `json:"previous_good,omitzero"` // the same of the good check before it
+	Began        RunStart `json:"began"`                  // the first frame
+	LastGood     RunStart `json:"last_good,omitzero"`     // the oldest run of the last good check
+	PreviousGood RunStart `json:"previous_good,omitzero"` // the same of the good check before it
 	// Checked is when that run was taken, or when a check was waived. 0: never.
 	Checked    Instant                `json:"checked,omitempty"`
 	Changeover Instant                `json:"changeover,omitempty"` // the last one
 	Proofs     map[string]MasterProof `json:"proofs,omitempty"`     // by serial; they are for the next check
 
-	Unchecked   Instant `json:"unchecked,omitempty"`  // the first product since the check became due
-	GraceUsed   bool    `json:"grace_used,omitempty"` // the check that is due has been overdue
-	Overdue     bool    `json:"overdue,omitempty"`
-	OverdueStop Stop    `json:"overdue_stop,omitzero"` // the last one; it refuses only the parts of Recipe
+	Grace       GraceClock `json:"grace,omitzero"`
+	Overdue     bool       `json:"overdue,omitempty"`
+	OverdueStop Stop       `json:"overdue_stop,omitzero"` // the last one; it refuses only the parts of Recipe
 
-	Failed     Instant      `json:"failed,omitempty"`     // the last wrong run
-	FailedStop Stop         `json:"failed_stop,omitzero"` // the last one; it refuses the parts of all recipes
-	Failure    string       `json:"failure,omitempty"`    // the wrong run that began it
-	Suspect    SuspectRange `json:"suspect,omitzero"`     // the parts before it
+	Failed     Instant `json:"failed,omitempty"`     // the last wrong run
+	FailedStop Stop    `json:"failed_stop,omitzero"` // the last one; it refuses the parts of all recipes
+	Failure    string  `json:"failure,omitempty"`    // the wrong run that began it
 }
 
 // Due returns the latest cause that has made a check due by an instant, and since when. The cause is empty if no check
@@ -163,9 +199,11 @@ func (s *ChallengeState) NoteProduct(r *ChallengeRule, taken Instant) {
 	if cause == DueFirst && taken < r.Released { // from a spool or a journal: no check may have been asked for then
 		return
 	}
-	s.Unchecked = cmp.Or(s.Unchecked, taken)
-	if taken.Sub(s.Unchecked) >= r.Challenge.Grace || s.GraceUsed && !s.Overdue {
-		s.GraceUsed = true
+	s.Grace.start(taken)
+	if used := s.Grace.usedBy(taken); used >= r.Challenge.Grace {
+		if !s.Overdue && taken > s.Grace.At { // a changeover at a node whose clock is behind must give nothing back
+			s.Grace = GraceClock{Used: used, At: taken, Running: true}
+		}
 		s.Overdue = true
 		if r.Challenge.StopOverdue {
 			s.OverdueStop.begin(taken)
@@ -180,7 +218,7 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) (go
 	if taken > s.Proofs[run.Serial].Taken {
 		proofs := map[string]MasterProof{} // a copy of the state shares the old map
 		maps.Copy(proofs, s.Proofs)
-		proofs[run.Serial] = MasterProof{Taken: taken, Received: run.First}
+		proofs[run.Serial] = MasterProof{Taken: taken, Start: run.Start()}
 		s.Proofs = proofs
 	}
 	if len(s.Awaited(r, max(run.Order.Latest, s.Failed))) > 0 {
@@ -196,45 +234,60 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) (go
 		}
 	}
 	s.PreviousGood = s.LastGood
-	s.LastGood = oldest.Received
+	s.LastGood = oldest.Start
 	s.close(oldest.Taken, min(done, now))
 	return true
 }
 
 // NoteWrong notes a run in which a master was wrong. The station is stopped from that run on. now is the wall
 // clock, and station has the station's states with all recipes.
-func (s *ChallengeState) NoteWrong(run *Part, why string, now time.Time, station []ChallengeState) {
+//
+// It returns the runs that have become suspect, or the zero value if there can be none.
+func (s *ChallengeState) NoteWrong(run *Part, why string, now time.Time, station []ChallengeState) SuspectRange {
+	failure := run.Serial + ": " + why
+	stopped := s.FailedStop.Open() && s.FailedStop.From <= run.Order.Start
 	if !s.FailedStop.Open() {
-		s.Failure = run.Serial + ": " + why
-		// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
-		s.Suspect = SuspectRange{From: trustedUntil(run.First, *s), To: now}
-		if from := trustedUntil(run.First, station...); from.Before(s.Suspect.From) {
-			s.Suspect.From = from
-		}
+		s.Failure = failure
 	}
 	s.Failed = max(s.Failed, run.Order.Latest)
 	s.FailedStop.begin(run.Order.Start)
 	s.Proofs = nil
+
+	// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
+	from := trustedUntil(run.Start(), *s)
+	if all := trustedUntil(run.Start(), station...); all.Taken < from.Taken {
+		from = all
+	}
+	if stopped || from.Taken >= s.FailedStop.From {
+		return SuspectRange{}
+	}
+	return SuspectRange{
+		ID:      run.ID,
+		Line:    s.Line,
+		Station: s.Station,
+		Recipe:  s.Recipe,
+		Failure: failure,
+		Taken:   Stop{From: from.Taken, Until: s.FailedStop.From},
+		From:    from.Received,
+		To:      now,
+	}
 }
 
 // trustedUntil returns the last good check of any of the states before a run, or else when the first of them began. A
 // run that is recorded late may be older than a state's last good check.
-func trustedUntil(run time.Time, states ...ChallengeState) (last time.Time) {
+func trustedUntil(run RunStart, states ...ChallengeState) (last RunStart) {
 	began := run
 	for _, s := range states {
-		if s.Began.Before(began) {
+		if s.Began.Taken < began.Taken {
 			began = s.Began
 		}
-		for _, good := range [...]time.Time{s.PreviousGood, s.LastGood} {
-			if good.After(last) && !good.After(run) {
+		for _, good := range [...]RunStart{s.PreviousGood, s.LastGood} {
+			if last.Taken < good.Taken && good.Taken <= run.Taken {
 				last = good
 			}
 		}
 	}
-	if last.IsZero() {
-		return began
-	}
-	return last
+	return cmp.Or(last, began)
 }
 
 // Waive ends the stops without a good check. The next check is due as if there had been one now.
@@ -243,33 +296,35 @@ func (s *ChallengeState) Waive(now Instant) { s.close(now, now) }
 func (s *ChallengeState) close(checked, now Instant) {
 	s.Checked = checked
 	s.Proofs = nil
+	s.Grace = GraceClock{}
 	s.FailedStop.end(now)
 	s.endOverdue(now)
 }
 
 func (s *ChallengeState) endOverdue(now Instant) {
-	s.Unchecked = 0
-	s.GraceUsed = false
+	s.Grace.pause(now)
 	s.Overdue = false
 	s.OverdueStop.end(now)
 }
 
 // NoteChangeover notes the station's new job order. A recipe that no longer runs there is not overdue, but a failed
-// check stays. So does a grace that is used up, or two job orders would replace a check.
+// check stays. So does the grace that it has used, or two job orders would replace a check.
 func (s *ChallengeState) NoteChangeover(o JobOrder, now Instant) {
 	s.Changeover = now
 	if o.Contradicts(s.Recipe) {
-		usedUp := s.GraceUsed
 		s.endOverdue(now)
-		s.GraceUsed = usedUp
 	}
 }
 
 // FollowRule ends what a changed rule no longer asks for. No change of a rule ends the stop of a failed check.
 func (s *ChallengeState) FollowRule(r *ChallengeRule, now Instant) {
-	if cause, _ := s.Due(r, now); cause == "" || r == nil {
+	switch cause, _ := s.Due(r, now); {
+	case r == nil: // taking the challenge out and putting it back gives no new grace
 		s.endOverdue(now)
-	} else if !r.Challenge.StopOverdue {
+	case cause == "":
+		s.Grace = GraceClock{}
+		s.endOverdue(now)
+	case !r.Challenge.StopOverdue:
 		s.OverdueStop.end(now)
 	}
 }
@@ -321,17 +376,16 @@ type ChallengeStatus struct {
 	Line, Station, Recipe string
 	Phase                 ChallengePhase
 	Stopped               bool
-	Cause                 DueCause      // empty in PhaseGood
-	DueIn                 time.Duration // in PhaseGood: until Challenge.Every has passed; 0 without it
-	GraceLeft             time.Duration // in PhaseDue; it is all there until the first product
-	Awaited               []string      // the serials that the next check still needs
-	LastGood              time.Time     // zero: none
-	// Failure describes the last failed check, and Suspect the parts before it. Both outlast the stop.
-	Failure string
-	Suspect SuspectRange
+	Cause                 DueCause       // empty in PhaseGood
+	DueIn                 time.Duration  // in PhaseGood: until Challenge.Every has passed; 0 without it
+	GraceLeft             time.Duration  // in PhaseDue; see GraceClock
+	Awaited               []string       // the serials that the next check still needs
+	LastGood              time.Time      // zero: none
+	Failure               string         // describes the last failed check; it outlasts the stop
+	Suspects              []SuspectRange // those that are neither held nor freed, the oldest first
 }
 
-// Status describes the state at an instant.
+// Status describes the state at an instant, without Suspects.
 func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 	status := ChallengeStatus{
 		Line:     s.Line,
@@ -340,9 +394,8 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 		Phase:    PhaseGood,
 		Stopped:  s.FailedStop.Open() || s.OverdueStop.Open(),
 		Awaited:  s.Awaited(r, now),
-		LastGood: s.LastGood,
+		LastGood: s.LastGood.Received,
 		Failure:  s.Failure,
-		Suspect:  s.Suspect,
 	}
 	status.Cause, _ = s.Due(r, now)
 	switch {
@@ -352,9 +405,7 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 		status.Phase = PhaseOverdue
 	case status.Cause != "":
 		status.Phase = PhaseDue
-		if !s.GraceUsed {
-			status.GraceLeft = max(r.Challenge.Grace-now.Sub(cmp.Or(s.Unchecked, now)), 0)
-		}
+		status.GraceLeft = max(r.Challenge.Grace-s.Grace.usedBy(now), 0)
 	case r != nil && r.Challenge.Every > 0:
 		status.DueIn = s.Checked.Add(r.Challenge.Every).Sub(now)
 	}
@@ -372,8 +423,8 @@ func (w ChallengeWaiver) Validate() error {
 	switch {
 	case w.Line == "" || w.Station == "":
 		return fmt.Errorf("%w: line is %q and station %q: name both", ErrInvalid, w.Line, w.Station)
-	case w.By == "" || w.Reason == "":
-		return fmt.Errorf("%w: say who lets the station go on without a good check, and why", ErrInvalid)
+	case w.By == "" || strings.TrimSpace(w.Reason) == "":
+		return fmt.Errorf("%w: a name or the reason is missing: say who overrides the check, and why", ErrInvalid)
 	case len(w.Reason) > MaxReason:
 		return fmt.Errorf("%w: the reason has %d bytes: at most %d are allowed", ErrInvalid, len(w.Reason), MaxReason)
 	}

@@ -18,6 +18,7 @@ const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // the part has no run at this station
 	RefusalMaster       Refusal = "MASTER"        // it is a master part, and no product
 	RefusalStopped      Refusal = "STOPPED"       // the station is stopped, or was when it inspected the part
+	RefusalSuspect      Refusal = "SUSPECT"       // it was inspected between a good check and a failed one
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
 	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial, or two serials have its run id
 	RefusalOld          Refusal = "OLD"           // the latest run is older than required, or was replaced
@@ -56,6 +57,8 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		return refuse(RefusalMaster, "the part is a master for checking stations, and no product: take it off the line")
 	case latest.Stopped != "":
 		return refuse(RefusalStopped, "%s", latest.Stopped)
+	case latest.Suspect:
+		return refuse(RefusalSuspect, SuspectRefusal)
 	case latest.Restored:
 		return refuse(
 			RefusalRestored,

@@ -19,6 +19,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 	if c.recipe.Reference.Align == AlignRigid && (c.facts == nil || c.facts.Pose == nil) {
 		return // checkImageFacts has refused the frame, and the regions are nowhere
 	}
+	o.Stated.Lot = c.recipe.expectedLot(o, regions)
 	var counted []Defect // max_count holds for all regions of a tool together
 	for i := range regions {
 		g := &regions[i]

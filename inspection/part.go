@@ -50,6 +50,8 @@ type Part struct {
 	InDoubt string
 	// Stopped is the StopReason if a stop of the station refuses the run. It is set for the interlock only.
 	Stopped string
+	// Suspect means that a SuspectRange refuses the run. It is set for the interlock only.
+	Suspect bool `json:",omitempty"`
 	// Setup means that the run's station is in setup mode now. It is set for the interlock only.
 	Setup bool        `json:"-"`
 	Asked []string    // the views that the frames' recipes require

@@ -20,7 +20,7 @@ func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
 			Awaited:   s.Awaited,
 			LastGood:  FromTime(s.LastGood),
 			Failure:   s.Failure,
-			Suspect:   fromSuspectRange(s.Suspect),
+			Suspects:  mapSlice(s.Suspects, fromSuspectRange),
 		}
 	})
 }
@@ -47,5 +47,5 @@ func fromSuspectRange(r inspection.SuspectRange) *assayv1.SuspectRange {
 	if r.To.IsZero() {
 		return nil
 	}
-	return &assayv1.SuspectRange{From: FromTime(r.From), To: FromTime(r.To)}
+	return &assayv1.SuspectRange{From: FromTime(r.From), To: FromTime(r.To), Id: string(r.ID), Failure: r.Failure}
 }

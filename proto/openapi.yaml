@@ -2747,6 +2747,40 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Resume station
+  /v1/challenges/free:
+    post:
+      tags:
+        - Challenges
+      description: Lets the parts of a suspect range pass again. The audit log marks it as an override. A repeat changes nothing.
+      operationId: freeSuspects
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FreeSuspectsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FreeSuspectsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Free suspects
   /v1/stats:
     get:
       tags:
@@ -7344,7 +7378,7 @@ components:
         graceLeft:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
-          description: 'In the phase due: for how long products may still be inspected. It runs from the first one.'
+          description: 'In the phase due: for how long products may still be inspected. It adds up over changeovers.'
           example: 1.5s
           nullable: true
         awaited:
@@ -7360,11 +7394,11 @@ components:
         failure:
           type: string
           description: The wrong run of the last failed check. It outlasts the stop.
-        suspect:
-          allOf:
-            - $ref: '#/components/schemas/SuspectRange'
-          description: The parts that this failure puts in doubt. ContainmentService holds them.
-          nullable: true
+        suspects:
+          type: array
+          items:
+            $ref: '#/components/schemas/SuspectRange'
+          description: The ranges that are neither held nor freed, the oldest first. They outlast the stop.
       description: The state of one station's checks with one recipe.
       required:
         - line
@@ -7378,7 +7412,7 @@ components:
         - awaited
         - lastGood
         - failure
-        - suspect
+        - suspects
     ChallengeEvent:
       type: object
       properties:
@@ -7412,7 +7446,7 @@ components:
         suspect:
           allOf:
             - $ref: '#/components/schemas/SuspectRange'
-          description: Only for the kind wrong.
+          description: Only for a wrong run that has made parts suspect.
           nullable: true
       description: One entry in the history of a station's checks.
       required:
@@ -7494,7 +7528,7 @@ components:
           description: The part may pass only if this is true.
         refusal:
           type: string
-          description: 'Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
+          description: 'Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
         detail:
           type: string
           description: The reason and the next step, for a person.
@@ -8825,6 +8859,32 @@ components:
         - camera
         - session
         - seq
+    FreeSuspectsRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        id:
+          type: string
+          description: Of the suspect range. Required.
+        reason:
+          type: string
+          description: Why the parts can be trusted. Required.
+        by:
+          type: string
+          description: Who decides. A credential's name replaces it.
+    FreeSuspectsResponse:
+      type: object
+      properties:
+        challenges:
+          type: array
+          items:
+            $ref: '#/components/schemas/Challenge'
+          description: The station's states afterwards.
+      required:
+        - challenges
     GetAlarmRulesResponse:
       type: object
       properties:
@@ -13214,10 +13274,18 @@ components:
           description: 'Exclusive: when the station stopped.'
           format: date-time
           nullable: true
-      description: The parts that a station received in a time.
+        id:
+          type: string
+          description: The id of the wrong run. Empty in an event, which has it as part_id.
+        failure:
+          type: string
+          description: Describes the wrong run. Empty in an event.
+      description: The parts that a station received between a good check and a failed one. They are refused until they are freed, or a containment of the station and the whole time holds them.
       required:
         - from
         - to
+        - id
+        - failure
     TaughtImageResponse:
       type: object
       properties:

@@ -246,8 +246,8 @@ type challengeKeys struct {
 	Every time.Duration `yaml:"every"`
 	// Events after which a check is due. Give this key, `every`, or both. Values: `changeover`, `release`.
 	After []string `yaml:"after"`
-	// How long products may be inspected while a check is due, from the first one. Values: 0s to 24h. Default: 15m, or
-	// a tenth of `every` if less.
+	// How long products may be inspected while a check is due, from the first one. It adds up over changeovers. Values:
+	// 0s to 24h. Default: 15m, or a tenth of `every` if less.
 	Grace time.Duration `yaml:"grace"`
 	// `stop`: an overdue check stops the station, besides its alarm. Values: `alarm`, `stop`. Default: `alarm`.
 	Overdue string `yaml:"overdue"`
@@ -258,6 +258,6 @@ type challengeKeys struct {
 type masterKeys struct {
 	// Whether the master is good or bad. A call with REVIEW counts as FAIL. Values: `PASS`, `FAIL`. Required.
 	Verdict string `yaml:"verdict"`
-	// Where a bad master must be called. Values: a region's name. Default: anywhere.
+	// Where a bad master must be called. Values: a region's name. Default: anywhere but in a code.
 	Region string `yaml:"region"`
 }

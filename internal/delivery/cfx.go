@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -101,9 +102,14 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) 
 func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	// These holds end without an event. Refuse the part, so that it is retried as a dead letter until then.
 	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
-	if p.Verdict == inspection.Pass && !p.Replaced &&
-		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt ||
-			refusal == inspection.RefusalStopped || refusal == inspection.RefusalSetup) {
+	withheld := slices.Contains([]inspection.Refusal{
+		inspection.RefusalRestored,
+		inspection.RefusalInDoubt,
+		inspection.RefusalStopped,
+		inspection.RefusalSuspect,
+		inspection.RefusalSetup,
+	}, refusal)
+	if p.Verdict == inspection.Pass && !p.Replaced && withheld {
 		return refusalError{
 			fmt.Errorf(
 				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",

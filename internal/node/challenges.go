@@ -33,10 +33,15 @@ func (n *Node) followChallenges(ctx context.Context) {
 	}
 }
 
-// challengeStatus returns a warning for each check that has failed or is overdue, and a note for each that is due.
+// challengeStatus returns a warning for each check that has failed, is overdue or has left suspect parts, and a note
+// for each that is due.
 func (n *Node) challengeStatus() (warnings, notes []string) {
 	for _, c := range n.store.KnownChallenges(inspection.ChallengeQuery{}) {
 		station := fmt.Sprintf("station %s/%s", c.Line, c.Station)
+		if len(c.Suspects) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s: the parts before a failed check of recipe %q are suspect: "+
+				"hold or free them with 'assay challenges'", station, c.Recipe))
+		}
 		if c.Stopped {
 			station += " is stopped"
 		}

@@ -13,6 +13,8 @@ type fakeChallenges struct{ stopped atomic.Bool }
 
 func (*fakeChallenges) IsMaster(serial string) bool { return serial == "MASTER" }
 
+func (*fakeChallenges) IsSuspect(*inspection.Result) bool { return false }
+
 func (c *fakeChallenges) Stopped(f *inspection.Frame) string {
 	if c.stopped.Load() && !c.IsMaster(f.Serial) {
 		return "the station is stopped"

@@ -206,6 +206,7 @@ var auditedRoutes = map[string][]string{
 	"station.create":         {"CreateStation", "POST /v1/stations"},
 	"station.mode":           {"SetStationMode", "POST /v1/stations/mode"},
 	"station.remove":         {"RemoveStation", "POST /v1/stations/remove"},
+	"station.free":           {"FreeSuspects", "POST /v1/challenges/free"},
 	"station.resume":         {"ResumeStation", "POST /v1/challenges/resume"},
 	"camera.add":             {"POST /v1/agents/{id}/cameras"},
 	"camera.change":          {"POST /v1/agents/{id}/cameras/{name}/settings"},

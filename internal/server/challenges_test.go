@@ -31,6 +31,8 @@ func (lineChallenges) ChallengeEvents(context.Context, inspection.ChallengeQuery
 
 func (lineChallenges) WaiveChallenges(context.Context, inspection.ChallengeWaiver) error { return nil }
 
+func (lineChallenges) FreeSuspects(context.Context, inspection.SuspectWaiver) error { return nil }
+
 func TestChallengesAreConfinedToTheCallersLines(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "eva", Role: access.Engineer, Lines: []string{"L1"}})
@@ -44,6 +46,10 @@ func TestChallengesAreConfinedToTheCallersLines(t *testing.T) {
 		_, err := client.ResumeStation(ctx, &assayv1.ResumeStationRequest{Line: line, Station: "aoi", Reason: "lost"})
 		if status.Code(err) != want {
 			t.Errorf("resume %s: got %v, want %v", line, err, want)
+		}
+		_, err = client.FreeSuspects(ctx, &assayv1.FreeSuspectsRequest{Line: line, Station: "aoi", Reason: "dust"})
+		if status.Code(err) != want {
+			t.Errorf("free %s: got %v, want %v", line, err, want)
 		}
 	}
 }

@@ -122,6 +122,7 @@ var rules = ruleTable{
 	},
 	{access.Manage, scopeLine}: {
 		"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
+		"/assay.v1.ChallengeService/FreeSuspects", "POST /v1/challenges/free",
 		"GET /v1/agents/{id}/devices", "POST /v1/agents/{id}/cameras", "POST /v1/agents/{id}/cameras/{name}/settings",
 		"POST /v1/agents/{id}/cameras/{name}/trigger", "POST /v1/agents/{id}/cameras/{name}/remove",
 		"/assay.v1.SetupService/CreateStation", "POST /v1/stations",

@@ -94,6 +94,7 @@ func selectChallengeStates(terms string, args ...any) query[inspection.Challenge
 type challengeView struct {
 	*challengeRules
 	states    []inspection.ChallengeState
+	suspects  []inspection.SuspectRange // the open ones
 	byStation map[challengeStation][]inspection.ChallengeState
 }
 
@@ -101,7 +102,11 @@ type challengeView struct {
 func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView, err error) {
 	next := &challengeView{byStation: map[challengeStation][]inspection.ChallengeState{}}
 	var stamp string
-	reads := readBatch{configStampQuery.oneInto(&stamp), selectChallengeStates("").allInto(&next.states)}
+	reads := readBatch{
+		configStampQuery.oneInto(&stamp),
+		selectChallengeStates("").allInto(&next.states),
+		openSuspectsQuery.allInto(&next.suspects),
+	}
 	if err := reads.run(ctx, q); err != nil {
 		return nil, fmt.Errorf("read the states of challenges: %w", err)
 	}
@@ -171,7 +176,7 @@ func (s *Store) NextChallengeChange() <-chan struct{} { return s.w.challenges.ch
 func (s *Store) IsMaster(serial string) bool { return s.w.challenges.Load().masters[serial] }
 
 // Stopped says why a frame's station must not pass it, or returns "". It does no I/O. The frame that makes a check
-// overdue is refused too, although only its commit records the stop.
+// overdue is refused too, although only its commit records the stop. So is a suspect one that arrives late.
 func (s *Store) Stopped(f *inspection.Frame) (why string) {
 	v := s.w.challenges.Load()
 	states := v.byStation[challengeStation{f.Key.Line, f.Key.Station}]
@@ -189,12 +194,17 @@ func (s *Store) Stopped(f *inspection.Frame) (why string) {
 			own = states[i]
 		}
 	}
+	for _, r := range v.suspects {
+		if r.Includes(taken) && r.Line == f.Key.Line && r.Station == f.Key.Station {
+			return "the image was taken before a failed check with master parts: measure the part again"
+		}
+	}
 	own.NoteProduct(rule, taken)
 	return own.Refuses(f.Recipe, taken)
 }
 
-// readChallengeHolds returns the reads that tell the interlock of a run's stop, and of a serial that has become a
-// master's. done must be called after them.
+// readChallengeHolds returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
+// that has become a master's. done must be called after them.
 func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done func(context.Context) error) {
 	type stop struct {
 		recipe string
@@ -207,7 +217,8 @@ func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done
 		return []column{{"recipe", &s.recipe}, {"failed", &s.failed}, {"until", &s.until}}
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(inspection.StillStopped),
 		p.Recipe, p.OtherRecipe)
-	reads = readBatch{stops.then(func(found []stop) {
+	suspect, suspectDone := readSuspect(q, p)
+	reads = readBatch{suspect, stops.then(func(found []stop) {
 		for _, s := range found {
 			p.Stopped = inspection.StopReason(s.recipe, s.failed, s.until == inspection.StillStopped)
 		}
@@ -221,22 +232,32 @@ func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done
 	return reads, func(ctx context.Context) error {
 		rules, err := known.asOf(ctx, q, stamp)
 		p.Master = p.Master || err == nil && rules.masters[p.Serial]
-		return err
+		return cmp.Or(err, suspectDone(ctx))
 	}
 }
 
 func (v *challengeView) statuses(q inspection.ChallengeQuery, now inspection.Instant) []inspection.ChallengeStatus {
 	var all []inspection.ChallengeStatus
 	for _, s := range v.states {
-		if rule := v.byRecipe[s.Recipe]; q.Matches(s.Line, s.Station) && (rule != nil || s.FailedStop.Open()) {
-			all = append(all, s.Status(rule, now))
+		if !q.Matches(s.Line, s.Station) {
+			continue
+		}
+		rule := v.byRecipe[s.Recipe]
+		status := s.Status(rule, now)
+		for _, r := range v.suspects {
+			if r.Line == s.Line && r.Station == s.Station && r.Recipe == s.Recipe {
+				status.Suspects = append(status.Suspects, r)
+			}
+		}
+		if rule != nil || s.FailedStop.Open() || len(status.Suspects) > 0 {
+			all = append(all, status)
 		}
 	}
 	return all
 }
 
 // Challenges returns the state of each station with each recipe that has a challenge and has run there, sorted. A
-// failed check stays listed after its recipe has lost the challenge.
+// failed check and its suspects stay listed after its recipe has lost the challenge.
 func (s *Store) Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error) {
 	v, err := s.readChallenges(ctx)
 	if err != nil {
@@ -288,7 +309,7 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 }
 
 // WaiveChallenges ends a station's failed and overdue checks without a good one, and audits that as an override. What
-// the station inspected while it was stopped stays refused.
+// the station inspected while it was stopped stays refused, and so do the suspect parts.
 //
 // Errors: ErrInvalid, ErrRefused if no check has failed or is overdue, and ErrStale if one failed after the call began.
 func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error {

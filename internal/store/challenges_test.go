@@ -150,7 +150,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.wantRefusal("OK", inspection.RefusalMaster)
 
 	c.inspect("BAD", inspection.Pass)
-	suspect := c.want(inspection.PhaseFailed, true).Suspect
+	suspect := c.want(inspection.PhaseFailed, true).Suspects[0]
 	if before.Received.Before(suspect.From) || !before.Received.Before(suspect.To) {
 		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
 	}
@@ -176,6 +176,8 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.want(inspection.PhaseGood, false)
 	c.wantAlarms()
 	c.inspect("after", inspection.Pass)
+	c.wantRefusal("before", inspection.RefusalSuspect)
+	c.free(suspect)
 	c.wantRefusal("before", "")
 	c.wantRefusal("during", inspection.RefusalStopped)
 	c.wantRefusal("other", inspection.RefusalStopped)
@@ -401,11 +403,11 @@ func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
 }
 
 func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
-	hour := func(h int) time.Time { return time.Date(2026, 1, 1, h, 0, 0, 0, time.UTC) }
-	previous := inspection.ChallengeState{Began: hour(1), LastGood: hour(6)}
-	s := inspection.ChallengeState{Began: hour(10)}
-	s.NoteWrong(&inspection.Part{First: hour(10)}, "PASS", hour(11), []inspection.ChallengeState{previous, s})
-	if !s.Suspect.From.Equal(hour(6)) {
-		t.Errorf("got %+v, want the parts since the station's last good check", s.Suspect)
+	at := func(taken inspection.Instant) inspection.RunStart { return inspection.RunStart{Taken: taken} }
+	previous := inspection.ChallengeState{Began: at(1), LastGood: at(6)}
+	s := inspection.ChallengeState{Began: at(10)}
+	run := &inspection.Part{Order: inspection.RunOrder{Start: 10}}
+	if got := s.NoteWrong(run, "PASS", time.Now(), []inspection.ChallengeState{previous, s}); got.Taken.From != 6 {
+		t.Errorf("got %+v, want the parts since the station's last good check", got)
 	}
 }

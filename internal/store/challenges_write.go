@@ -18,7 +18,8 @@ import (
 // evidence is written. So a failed check and its stop are one commit.
 type checkTracker struct {
 	notes   []checkNote
-	changed bool // the rules or a state were written
+	changed bool                      // the rules, a state or a suspect range were written
+	freed   []inspection.SuspectRange // by a command; for the journal
 }
 
 // checkNote is a changed run of a master, or a new frame of a product whose recipe has a challenge.
@@ -95,15 +96,15 @@ func (t *tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 	return set, err
 }
 
-// state returns a station's state with a recipe. If there is none, it begins with a frame's receipt.
-func (s *checkSet) state(at challengeStation, recipe string, received time.Time) *checkState {
+// state returns a station's state with a recipe. If there is none, it begins with a frame.
+func (s *checkSet) state(at challengeStation, recipe string, began inspection.RunStart) *checkState {
 	for _, c := range s.states {
 		if c.Line == at.line && c.Station == at.name && c.Recipe == recipe {
 			return c
 		}
 	}
 	c := &checkState{
-		ChallengeState: inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: received},
+		ChallengeState: inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began},
 	}
 	s.states = append(s.states, c)
 	return c
@@ -152,7 +153,7 @@ func (t *tx) flushChecks() error {
 func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 	f := note.frame
 	if rule := set.byRecipe[f.Recipe]; rule != nil {
-		c := set.state(note.at, f.Recipe, note.received)
+		c := set.state(note.at, f.Recipe, inspection.RunStart{Taken: note.taken, Received: note.received})
 		c.NoteProduct(rule, note.taken)
 		if err := t.saveCheck(c); err != nil {
 			return err
@@ -191,11 +192,15 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 		return t.addChallengeEvent(e)
 	}
 
-	c := set.state(note.at, p.Recipe, p.First)
+	c := set.state(note.at, p.Recipe, p.Start())
 	good := e.Kind == inspection.ChallengeRight && c.NoteRight(rule, &p.Part, t.w.timeline.now())
 	if e.Kind == inspection.ChallengeWrong {
-		c.NoteWrong(&p.Part, e.Detail, t.w.wall().UTC().Truncate(time.Microsecond), set.at(note.at))
-		e.Suspect = c.Suspect // a further wrong run of a stopped station adds no part
+		e.Suspect = c.NoteWrong(&p.Part, e.Detail, t.w.wall().UTC().Truncate(time.Microsecond), set.at(note.at))
+	}
+	if e.Suspect.ID != "" {
+		if err := t.insertSuspects(e.Suspect); err != nil {
+			return err
+		}
 	}
 	if err := t.addChallengeEvent(e); err != nil {
 		return err
@@ -301,7 +306,7 @@ func (t *tx) saveChecks(set *checkSet) error {
 }
 
 // saveCheck writes a state if it has changed, with the stops, alarms and audit entries that follow from the change.
-// Products change a state only when its grace begins and when it ends.
+// Products change a state only when its grace starts to run and when it ends.
 func (t *tx) saveCheck(c *checkState) error {
 	was := c.stored
 	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {
@@ -389,7 +394,7 @@ func (t *tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, i
 		a.ClearedAt = a.RaisedAt
 	case kind == inspection.AlarmChallengeFailed:
 		a.Message = "a master part got a wrong verdict, so the station is stopped: check lens, light and recipe, " +
-			"run all masters again, and see 'assay challenges' for the parts to hold"
+			"run all masters again, and see 'assay challenges' for the suspect parts"
 	case c.OverdueStop.Open():
 		a.Message = "the check with master parts is overdue, so the station is stopped: run all masters"
 	default:

@@ -299,6 +299,9 @@ func (s *Store) decideContainment(
 		if err := t.update("containments", append(set, column{"active", true}), column{"id", id}); err != nil {
 			return err
 		}
+		if err := t.assignSuspects(id); err != nil {
+			return err
+		}
 		for _, replay := range c.Replays { // it shows why the parts were held
 			if err := t.keepReplay(replay); err != nil && !errors.Is(err, inspection.ErrNotFound) {
 				return err
@@ -310,6 +313,7 @@ func (s *Store) decideContainment(
 	if err != nil {
 		return fmt.Errorf("store: %s containment %s: %w", verb, id, err)
 	}
+	s.followOwnChange(ctx)
 	return nil
 }
 

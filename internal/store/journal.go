@@ -89,13 +89,14 @@ type Journal struct {
 
 // journalRecord is the unit of a journal. Its JSON outlives an upgrade: rename no field, also of the types inside.
 type journalRecord struct {
-	Epoch   inspection.Instant       `json:"epoch,omitempty"` // the newest one that the capture times know of
-	Entries []inspection.Entry       `json:"entries,omitempty"`
-	Marks   []journalImageState      `json:"marks,omitempty"`
-	Orders  []inspection.JobOrder    `json:"orders,omitempty"`
-	Modes   []inspection.ModeChange  `json:"modes,omitempty"`
-	Terms   []inspection.StationTerm `json:"terms,omitempty"`
-	Receipt *receipt                 `json:"receipt,omitempty"`
+	Epoch   inspection.Instant        `json:"epoch,omitempty"` // the newest one that the capture times know of
+	Entries []inspection.Entry        `json:"entries,omitempty"`
+	Marks   []journalImageState       `json:"marks,omitempty"`
+	Orders  []inspection.JobOrder     `json:"orders,omitempty"`
+	Modes   []inspection.ModeChange   `json:"modes,omitempty"`
+	Freed   []inspection.SuspectRange `json:"freed,omitempty"`
+	Terms   []inspection.StationTerm  `json:"terms,omitempty"`
+	Receipt *receipt                  `json:"receipt,omitempty"`
 }
 
 // journalImageState is the new state of a pending image.
@@ -287,7 +288,8 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 		j.caughtUp = time.Now()
 	}
 	j.stations.add(position, r, time.Now())
-	if j.last = position; r.Receipt != nil || r.Orders != nil || r.Modes != nil { // the database has these already
+	j.last = position
+	if r.Receipt != nil || r.Orders != nil || r.Modes != nil || r.Freed != nil { // the database has these already
 		j.confirmed = position
 	}
 	signal(j.ship)

@@ -380,6 +380,7 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
+		errs = append(errs, t.replayFrees(r.Freed))
 	}
 	return cmp.Or(errs...)
 }

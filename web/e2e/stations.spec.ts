@@ -83,6 +83,8 @@ test.describe('at a station that a master part has stopped', () => {
     try {
       await renderBoards(node, 8)
       const board = readBoards(node).find(({ defects }) => defects.length > 0)!
+      const product = readBoards(node).find(({ defects }) => defects.length === 0)!
+      const second = readBoards(node).findLast(({ defects }) => defects.length > 0)!
       const masters = `{${board.serial}: {verdict: PASS}, MASTER-NG: {verdict: FAIL}}`
       appendFileSync(
         node.path('recipes', `${recipe}.yaml`),
@@ -101,10 +103,15 @@ test.describe('at a station that a master part has stopped', () => {
       await page.getByRole('table').getByRole('link', { name: 'demo / aoi' }).click()
 
       const plc = connect(port, host).on('error', () => {})
-      plc.write(`TRIG ${board.serial}\n`)
       const handshake = card(page, 'PLC handshake')
-      await expect(handshake).toContainText('Waits for the image')
-      await inspectBoards(node, [board])
+      const measure = async (part: typeof board) => {
+        plc.write(`TRIG ${part.serial}\n`)
+        await expect(handshake).toContainText('Waits for the image')
+        await inspectBoards(node, [part])
+        await expect(handshake).not.toContainText('Waits for the image')
+      }
+      await measure(product)
+      await measure(board)
       await expect(handshake.getByRole('row', { name: board.serial })).toContainText('NG')
       const stop = 'A check with master parts has stopped this station.'
       await expect(card(page, 'Checks with master parts')).toContainText(stop)
@@ -118,6 +125,16 @@ test.describe('at a station that a master part has stopped', () => {
       await engineer.button('Resume without a check').click()
       await confirm(engineer.page, 'Resume')
       await expect(card(page, 'Checks with master parts')).not.toContainText(stop)
+
+      await expect(engineer.button('Free the suspect parts')).toBeVisible()
+      await auditConsole(engineer, 'stations-suspects')
+      await engineer.button('Free the suspect parts').click()
+      await confirm(engineer.page, 'Free')
+      await expect(engineer.button('Hold the suspect parts')).toBeHidden()
+      await measure({ ...second, serial: board.serial })
+      await engineer.button('Hold the suspect parts').click()
+      await confirm(engineer.page, 'Hold')
+      await expect(engineer.button('Hold the suspect parts')).toBeHidden()
 
       await engineer.button('Switch to setup').click()
       await confirm(engineer.page, 'Switch to setup')

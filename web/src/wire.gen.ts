@@ -908,6 +908,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/challenges/free": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Free suspects
+         * @description Lets the parts of a suspect range pass again. The audit log marks it as an override. A repeat changes nothing.
+         */
+        post: operations["freeSuspects"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stats": {
         parameters: {
             query?: never;
@@ -2942,7 +2962,7 @@ export interface components {
              */
             dueIn: string | null;
             /**
-             * @description In the phase due: for how long products may still be inspected. It runs from the first one.
+             * @description In the phase due: for how long products may still be inspected. It adds up over changeovers.
              * @example 1.5s
              */
             graceLeft: string | null;
@@ -2955,8 +2975,8 @@ export interface components {
             lastGood: string | null;
             /** @description The wrong run of the last failed check. It outlasts the stop. */
             failure: string;
-            /** @description The parts that this failure puts in doubt. ContainmentService holds them. */
-            suspect: components["schemas"]["SuspectRange"] | null;
+            /** @description The ranges that are neither held nor freed, the oldest first. They outlast the stop. */
+            suspects: components["schemas"]["SuspectRange"][];
         };
         /** @description One entry in the history of a station's checks. */
         ChallengeEvent: {
@@ -2978,7 +2998,7 @@ export interface components {
             detail: string;
             /** Format: date-time */
             at: string | null;
-            /** @description Only for the kind wrong. */
+            /** @description Only for a wrong run that has made parts suspect. */
             suspect: components["schemas"]["SuspectRange"] | null;
         };
         ChangeCameraRequest: {
@@ -3013,7 +3033,7 @@ export interface components {
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
             allowed: boolean;
-            /** @description Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
+            /** @description Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
             refusal: string;
             /** @description The reason and the next step, for a person. */
             detail: string;
@@ -3699,6 +3719,20 @@ export interface components {
              * @example 17
              */
             seq: string;
+        };
+        FreeSuspectsRequest: {
+            line?: string;
+            station?: string;
+            /** @description Of the suspect range. Required. */
+            id?: string;
+            /** @description Why the parts can be trusted. Required. */
+            reason?: string;
+            /** @description Who decides. A credential's name replaces it. */
+            by?: string;
+        };
+        FreeSuspectsResponse: {
+            /** @description The station's states afterwards. */
+            challenges: components["schemas"]["Challenge"][];
         };
         GetAlarmRulesResponse: {
             /** @description A credential for some lines gets no rule of another line. */
@@ -6041,7 +6075,7 @@ export interface components {
             /** @description Nothing can be recorded now. */
             full: boolean;
         };
-        /** @description The parts that a station received in a time. */
+        /** @description The parts that a station received between a good check and a failed one. They are refused until they are freed, or a containment of the station and the whole time holds them. */
         SuspectRange: {
             /**
              * Format: date-time
@@ -6053,6 +6087,10 @@ export interface components {
              * @description Exclusive: when the station stopped.
              */
             to: string | null;
+            /** @description The id of the wrong run. Empty in an event, which has it as part_id. */
+            id: string;
+            /** @description Describes the wrong run. Empty in an event. */
+            failure: string;
         };
         /** @description The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with. */
         TaughtImageResponse: {
@@ -6632,6 +6670,8 @@ export type FoundDevice = components['schemas']['FoundDevice'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
+export type FreeSuspectsRequest = components['schemas']['FreeSuspectsRequest'];
+export type FreeSuspectsResponse = components['schemas']['FreeSuspectsResponse'];
 export type GetAlarmRulesResponse = components['schemas']['GetAlarmRulesResponse'];
 export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
 export type GetDraftResponse = components['schemas']['GetDraftResponse'];
@@ -8942,6 +8982,37 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ResumeStationResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    freeSuspects: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["FreeSuspectsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FreeSuspectsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -4,6 +4,7 @@ package challenges
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,7 +34,7 @@ func Command(a *cli.App) *cobra.Command {
 			return printChallenges(a, all)
 		},
 	}
-	cmd.AddCommand(historyCommand(a), holdCommand(a), resumeCommand(a))
+	cmd.AddCommand(historyCommand(a), holdCommand(a), freeCommand(a), resumeCommand(a))
 	return cmd
 }
 
@@ -85,23 +86,19 @@ func historyCommand(a *cli.App) *cobra.Command {
 func holdCommand(a *cli.App) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
-		Use:   "hold LINE/STATION",
-		Short: "Hold all parts between a station's last good check and its failed one",
-		Long: "Hold all parts that a station inspected between its last good check and its last failed one, as one\n" +
-			"containment. Without --reason it is a dry run. 'assay containments undo' withdraws the holds.\n\n" +
-			cli.ExitStatusHelp,
+		Use:   "hold LINE/STATION [ID]",
+		Short: "Hold the suspect parts between a station's good check and its failed one",
+		Long: "Hold the suspect parts of a failed check as one containment, so that operators decide on each.\n" +
+			"Without --reason it is a dry run. After 'assay containments undo' they are suspect again.\n" +
+			idHelp + cli.ExitStatusHelp,
 		Example: "  assay challenges hold line-1/aoi\n" +
 			"  assay challenges hold line-1/aoi --reason \"the ring light had failed\"",
-		Args: cli.Args(1, 1, "a station as LINE/STATION"),
+		Args: cli.Args(1, 2, suspectArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			all, err := list(a, cmd, args)
-			if err != nil {
-				return err
-			}
-			scope := suspectScope(all)
+			_, scope, err := findSuspects(a, cmd, args)
 			switch {
-			case scope == nil:
-				return fmt.Errorf("no check of %s has failed: 'assay containments hold' holds any time range", args[0])
+			case err != nil:
+				return err
 			case reason == "":
 				return containments.Hold(a, cmd, scope)
 			}
@@ -112,26 +109,75 @@ func holdCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-// suspectScope returns the parts that the last failed check of one station has put in doubt, or nil. It includes the
-// ranges of other recipes whose checks are still failed.
-func suspectScope(all []*assayv1.Challenge) *assayv1.ContainmentScope {
-	var scope *assayv1.ContainmentScope
+const (
+	suspectArgs = "a station as LINE/STATION, and perhaps the id of a failed check"
+	idHelp      = "If several failed checks have suspect parts, give the ID that 'assay challenges' shows.\n\n"
+)
+
+// findSuspects returns the open suspect range that args name: by its id, or as the only one of its station.
+func findSuspects(a *cli.App, cmd *cobra.Command, args []string) (id string, _ *assayv1.ContainmentScope, _ error) {
+	all, err := list(a, cmd, args)
+	if err != nil {
+		return "", nil, err
+	}
+	var found []*assayv1.SuspectRange
 	for _, c := range all {
-		if r := c.GetSuspect(); r != nil && r.GetTo().AsTime().After(scope.GetTo().AsTime()) {
-			scope = &assayv1.ContainmentScope{
-				Line:    c.GetLine(),
-				Station: c.GetStation(),
-				From:    r.GetFrom(),
-				To:      r.GetTo(),
+		for _, r := range c.GetSuspects() {
+			if len(args) == 1 || args[1] == r.GetId() {
+				found = append(found, r)
 			}
 		}
 	}
-	for _, c := range all {
-		if from := c.GetSuspect().GetFrom(); hasFailed(c) && from.AsTime().Before(scope.GetFrom().AsTime()) {
-			scope.From = from
-		}
+	switch {
+	case len(found) == 0:
+		return "", nil, fmt.Errorf("%s has no suspect parts: see 'assay challenges'", strings.Join(args, " "))
+	case len(found) > 1:
+		return "", nil, fmt.Errorf("%d failed checks of %s have suspect parts: name one, as 'assay challenges' shows",
+			len(found), args[0])
 	}
-	return scope
+	return found[0].GetId(), &assayv1.ContainmentScope{
+		Line:    all[0].GetLine(),
+		Station: all[0].GetStation(),
+		From:    found[0].GetFrom(),
+		To:      found[0].GetTo(),
+	}, nil
+}
+
+func freeCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.FreeSuspectsRequest{}
+	cmd := &cobra.Command{
+		Use:   "free LINE/STATION [ID]",
+		Short: "Let the suspect parts of a failed check pass again",
+		Long: "Let the suspect parts of a failed check pass again, if the station has judged them correctly.\n" +
+			"The audit log marks this as an override. It ends no stop and no hold.\n" + idHelp + cli.ExitStatusHelp,
+		Example: "  assay challenges free line-1/aoi --reason \"MASTER-OK was dusty\"",
+		Args:    cli.Args(1, 2, suspectArgs),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if req.GetReason() == "" {
+				return fmt.Errorf("%w: say why with --reason", usage.Err)
+			}
+			id, scope, err := findSuspects(a, cmd, args)
+			if err != nil {
+				return err
+			}
+			req.Id = id
+			req.Line = scope.GetLine()
+			req.Station = scope.GetStation()
+			free := func(ctx context.Context, c client) error {
+				resp, err := c.FreeSuspects(ctx, req)
+				if err != nil {
+					return err
+				}
+				done := fmt.Sprintf("The suspect parts from %s to %s are freed",
+					cli.FormatTimestamp(scope.GetFrom()), cli.FormatTimestamp(scope.GetTo()))
+				return printOverride(a, done, resp.GetChallenges())
+			}
+			return cli.Call(a, cmd, "free", assayv1.NewChallengeServiceClient, free)
+		},
+	}
+	cmd.Flags().StringVar(&req.Reason, "reason", "", "why the parts can be trusted (required)")
+	cmd.Flags().StringVar(&req.By, "by", cli.CurrentUser(), "who decides")
+	return cmd
 }
 
 func resumeCommand(a *cli.App) *cobra.Command {
@@ -140,7 +186,7 @@ func resumeCommand(a *cli.App) *cobra.Command {
 		Use:   "resume LINE/STATION",
 		Short: "Let a station go on without a good check, if a master is lost or damaged",
 		Long: "End a station's failed and overdue checks without a good one. The audit log marks this as an\n" +
-			"override. The parts that the station inspected while it was stopped stay refused.\n\n" + cli.ExitStatusHelp,
+			"override. Suspect parts, and those from the time of the stop, stay refused.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay challenges resume line-1/aoi --reason \"MASTER-NG is broken; checked with a scrap part\"",
 		Args:    cli.Args(1, 1, "a station as LINE/STATION"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -160,17 +206,7 @@ func resumeCommand(a *cli.App) *cobra.Command {
 					if err != nil {
 						return err
 					}
-					if !a.JSON {
-						fmt.Fprintf(
-							a.Out,
-							"%s goes on without a good check. The audit log marks the override.\n",
-							args[0],
-						)
-						if len(resp.GetChallenges()) == 0 {
-							return nil
-						}
-					}
-					return printChallenges(a, resp.GetChallenges())
+					return printOverride(a, args[0]+" goes on without a good check", resp.GetChallenges())
 				},
 			)
 		},

@@ -74,23 +74,32 @@ func nextStep(c *assayv1.Challenge) string {
 	return run
 }
 
-// printFailure offers the hold also after the stop has ended: a line is often restarted first.
+// printOverride says what was done, and what is left at the station.
+func printOverride(a *cli.App, done string, after []*assayv1.Challenge) error {
+	if !a.JSON {
+		fmt.Fprintf(a.Out, "%s. The audit log marks the override.\n", done)
+	}
+	if len(after) == 0 {
+		return nil
+	}
+	return printChallenges(a, after)
+}
+
 func printFailure(w io.Writer, c *assayv1.Challenge) {
 	station := cli.Sanitize(c.GetLine() + "/" + c.GetStation())
-	if c.GetSuspect() == nil {
-		return
-	}
-	fmt.Fprintf(w, "\n%s failed a check at %s. %s.\n",
-		station, cli.FormatTimestamp(c.GetSuspect().GetTo()), cli.OneLine(c.GetFailure()))
-	fmt.Fprintf(
-		w,
-		"Its images since %s cannot be trusted. To hold those parts:\n  assay challenges hold %s --reason \"...\"\n",
-		cli.FormatTimestamp(c.GetSuspect().GetFrom()),
-		station,
-	)
 	if hasFailed(c) {
-		fmt.Fprintf(w, "A good check ends the stop. If a master is lost or damaged:\n"+
+		fmt.Fprintf(w, "\n%s is stopped. %s.\n", station, cli.OneLine(c.GetFailure()))
+		fmt.Fprintf(w, "To end the stop, run all masters again. If one is lost or damaged:\n"+
 			"  assay challenges resume %s --reason \"...\"\n", station)
+	}
+	for _, r := range c.GetSuspects() {
+		fmt.Fprintf(w, "\n%s failed a check at %s. %s.\n",
+			station, cli.FormatTimestamp(r.GetTo()), cli.OneLine(r.GetFailure()))
+		fmt.Fprintf(w, "Its parts from %s until then are suspect, and are refused until you hold or free them:\n",
+			cli.FormatTimestamp(r.GetFrom()))
+		for _, verb := range []string{"hold", "free"} {
+			fmt.Fprintf(w, "  assay challenges %s %s %s --reason \"...\"\n", verb, station, cli.Sanitize(r.GetId()))
+		}
 	}
 }
 

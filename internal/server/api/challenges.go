@@ -20,6 +20,7 @@ type Challenges interface {
 	Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error)
 	ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error)
 	WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error
+	FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) error
 }
 
 // ChallengeService serves the checks of the caller's lines.
@@ -37,6 +38,10 @@ func (s *ChallengeService) Register(server grpc.ServiceRegistrar, mux transport.
 	mux.Handle("POST /v1/challenges/resume", withBody(s.Errors, "line, station, reason and by",
 		func(r *http.Request, body *assayv1.ResumeStationRequest) (*assayv1.ResumeStationResponse, error) {
 			return s.resume(r.Context(), body)
+		}))
+	mux.Handle("POST /v1/challenges/free", withBody(s.Errors, "line, station, id, reason and by",
+		func(r *http.Request, body *assayv1.FreeSuspectsRequest) (*assayv1.FreeSuspectsResponse, error) {
+			return s.free(r.Context(), body)
 		}))
 }
 
@@ -90,6 +95,14 @@ func (s *ChallengeService) ResumeStation(
 	return overGRPC(ctx, s.Errors, "ResumeStation", s.resume, r)
 }
 
+// FreeSuspects implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) FreeSuspects(
+	ctx context.Context,
+	r *assayv1.FreeSuspectsRequest,
+) (*assayv1.FreeSuspectsResponse, error) {
+	return overGRPC(ctx, s.Errors, "FreeSuspects", s.free, r)
+}
+
 // challengeQuery confines a request to the caller's lines.
 func challengeQuery(ctx context.Context, line, station string) inspection.ChallengeQuery {
 	return inspection.ChallengeQuery{
@@ -136,6 +149,34 @@ func (s *ChallengeService) resume(
 	ctx context.Context,
 	r *assayv1.ResumeStationRequest,
 ) (*assayv1.ResumeStationResponse, error) {
+	after, err := s.waive(ctx, r, s.Challenges.WaiveChallenges)
+	return &assayv1.ResumeStationResponse{Challenges: after}, err
+}
+
+func (s *ChallengeService) free(
+	ctx context.Context,
+	r *assayv1.FreeSuspectsRequest,
+) (*assayv1.FreeSuspectsResponse, error) {
+	id := inspection.ResultID(r.GetId())
+	after, err := s.waive(ctx, r, func(ctx context.Context, w inspection.ChallengeWaiver) error {
+		return s.Challenges.FreeSuspects(ctx, inspection.SuspectWaiver{ChallengeWaiver: w, ID: id})
+	})
+	return &assayv1.FreeSuspectsResponse{Challenges: after}, err
+}
+
+type waiverRequest interface {
+	GetLine() string
+	GetStation() string
+	GetBy() string
+	GetReason() string
+}
+
+// waive records an override at a station of the caller's lines, and returns the station's states afterwards.
+func (s *ChallengeService) waive(
+	ctx context.Context,
+	r waiverRequest,
+	record func(context.Context, inspection.ChallengeWaiver) error,
+) ([]*assayv1.Challenge, error) {
 	q := challengeQuery(ctx, r.GetLine(), r.GetStation())
 	w := inspection.ChallengeWaiver{
 		Line:    q.Line,
@@ -149,12 +190,9 @@ func (s *ChallengeService) resume(
 	if _, err := allowedLines(ctx, []string{w.Line}); err != nil {
 		return nil, err
 	}
-	if err := s.Challenges.WaiveChallenges(ctx, w); err != nil {
+	if err := record(ctx, w); err != nil {
 		return nil, err
 	}
 	all, err := s.Challenges.Challenges(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	return &assayv1.ResumeStationResponse{Challenges: proto.FromChallenges(all)}, nil
+	return proto.FromChallenges(all), err
 }

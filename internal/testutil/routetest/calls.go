@@ -51,6 +51,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.AlarmService/AcknowledgeAlarms", "POST /v1/alarms/acknowledge", // two statements for each of 200 alarms
 	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
 	"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
+	"/assay.v1.ChallengeService/FreeSuspects", "POST /v1/challenges/free",
 	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",

@@ -37,7 +37,7 @@ type Challenge struct {
 	Cause string `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`
 	// In the phase good: until the next check is due by time. Absent if the recipe has no `every`.
 	DueIn *durationpb.Duration `protobuf:"bytes,7,opt,name=due_in,json=dueIn,proto3" json:"due_in,omitempty"`
-	// In the phase due: for how long products may still be inspected. It runs from the first one.
+	// In the phase due: for how long products may still be inspected. It adds up over changeovers.
 	GraceLeft *durationpb.Duration `protobuf:"bytes,8,opt,name=grace_left,json=graceLeft,proto3" json:"grace_left,omitempty"`
 	// The serials of the masters that the next check still needs. Empty if the recipe has lost its challenge.
 	Awaited []string `protobuf:"bytes,9,rep,name=awaited,proto3" json:"awaited,omitempty"`
@@ -45,8 +45,8 @@ type Challenge struct {
 	LastGood *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=last_good,json=lastGood,proto3" json:"last_good,omitempty"`
 	// The wrong run of the last failed check. It outlasts the stop.
 	Failure string `protobuf:"bytes,11,opt,name=failure,proto3" json:"failure,omitempty"`
-	// The parts that this failure puts in doubt. ContainmentService holds them.
-	Suspect       *SuspectRange `protobuf:"bytes,12,opt,name=suspect,proto3" json:"suspect,omitempty"`
+	// The ranges that are neither held nor freed, the oldest first. They outlast the stop.
+	Suspects      []*SuspectRange `protobuf:"bytes,12,rep,name=suspects,proto3" json:"suspects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -158,20 +158,25 @@ func (x *Challenge) GetFailure() string {
 	return ""
 }
 
-func (x *Challenge) GetSuspect() *SuspectRange {
+func (x *Challenge) GetSuspects() []*SuspectRange {
 	if x != nil {
-		return x.Suspect
+		return x.Suspects
 	}
 	return nil
 }
 
-// The parts that a station received in a time.
+// The parts that a station received between a good check and a failed one. They are refused until they are freed, or
+// a containment of the station and the whole time holds them.
 type SuspectRange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Inclusive: the last good check, or else when the station began to be checked.
 	From *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	// Exclusive: when the station stopped.
-	To            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	To *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// The id of the wrong run. Empty in an event, which has it as part_id.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// Describes the wrong run. Empty in an event.
+	Failure       string `protobuf:"bytes,4,opt,name=failure,proto3" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +225,20 @@ func (x *SuspectRange) GetTo() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *SuspectRange) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SuspectRange) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 // One entry in the history of a station's checks.
 type ChallengeEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -237,7 +256,7 @@ type ChallengeEvent struct {
 	// One sentence for a person.
 	Detail string                 `protobuf:"bytes,8,opt,name=detail,proto3" json:"detail,omitempty"`
 	At     *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=at,proto3" json:"at,omitempty"`
-	// Only for the kind wrong.
+	// Only for a wrong run that has made parts suspect.
 	Suspect       *SuspectRange `protobuf:"bytes,10,opt,name=suspect,proto3" json:"suspect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -679,11 +698,135 @@ func (x *ResumeStationResponse) GetChallenges() []*Challenge {
 	return nil
 }
 
+type FreeSuspectsRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	// Of the suspect range. Required.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// Why the parts can be trusted. Required.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Who decides. A credential's name replaces it.
+	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreeSuspectsRequest) Reset() {
+	*x = FreeSuspectsRequest{}
+	mi := &file_assay_v1_challenges_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreeSuspectsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreeSuspectsRequest) ProtoMessage() {}
+
+func (x *FreeSuspectsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_challenges_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreeSuspectsRequest.ProtoReflect.Descriptor instead.
+func (*FreeSuspectsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_challenges_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *FreeSuspectsRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *FreeSuspectsRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *FreeSuspectsRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FreeSuspectsRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FreeSuspectsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+type FreeSuspectsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The station's states afterwards.
+	Challenges    []*Challenge `protobuf:"bytes,1,rep,name=challenges,proto3" json:"challenges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreeSuspectsResponse) Reset() {
+	*x = FreeSuspectsResponse{}
+	mi := &file_assay_v1_challenges_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreeSuspectsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreeSuspectsResponse) ProtoMessage() {}
+
+func (x *FreeSuspectsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_challenges_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreeSuspectsResponse.ProtoReflect.Descriptor instead.
+func (*FreeSuspectsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_challenges_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FreeSuspectsResponse) GetChallenges() []*Challenge {
+	if x != nil {
+		return x.Challenges
+	}
+	return nil
+}
+
 var File_assay_v1_challenges_proto protoreflect.FileDescriptor
 
 const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa2\x03\n" +
+	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa4\x03\n" +
 	"\tChallenge\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -697,11 +840,13 @@ const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\aawaited\x18\t \x03(\tR\aawaited\x127\n" +
 	"\tlast_good\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\blastGood\x12\x18\n" +
-	"\afailure\x18\v \x01(\tR\afailure\x120\n" +
-	"\asuspect\x18\f \x01(\v2\x16.assay.v1.SuspectRangeR\asuspect\"j\n" +
+	"\afailure\x18\v \x01(\tR\afailure\x122\n" +
+	"\bsuspects\x18\f \x03(\v2\x16.assay.v1.SuspectRangeR\bsuspects\"\x94\x01\n" +
 	"\fSuspectRange\x12.\n" +
 	"\x04from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
-	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"\xa9\x02\n" +
+	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n" +
+	"\afailure\x18\x04 \x01(\tR\afailure\"\xa9\x02\n" +
 	"\x0eChallengeEvent\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x03R\x06number\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -738,11 +883,22 @@ const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\x15ResumeStationResponse\x123\n" +
 	"\n" +
 	"challenges\x18\x01 \x03(\v2\x13.assay.v1.ChallengeR\n" +
-	"challenges2\x9d\x02\n" +
+	"challenges\"{\n" +
+	"\x13FreeSuspectsRequest\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\"K\n" +
+	"\x14FreeSuspectsResponse\x123\n" +
+	"\n" +
+	"challenges\x18\x01 \x03(\v2\x13.assay.v1.ChallengeR\n" +
+	"challenges2\xec\x02\n" +
 	"\x10ChallengeService\x12S\n" +
 	"\x0eListChallenges\x12\x1f.assay.v1.ListChallengesRequest\x1a .assay.v1.ListChallengesResponse\x12b\n" +
 	"\x13ListChallengeEvents\x12$.assay.v1.ListChallengeEventsRequest\x1a%.assay.v1.ListChallengeEventsResponse\x12P\n" +
-	"\rResumeStation\x12\x1e.assay.v1.ResumeStationRequest\x1a\x1f.assay.v1.ResumeStationResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\rResumeStation\x12\x1e.assay.v1.ResumeStationRequest\x1a\x1f.assay.v1.ResumeStationResponse\x12M\n" +
+	"\fFreeSuspects\x12\x1d.assay.v1.FreeSuspectsRequest\x1a\x1e.assay.v1.FreeSuspectsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_challenges_proto_rawDescOnce sync.Once
@@ -756,7 +912,7 @@ func file_assay_v1_challenges_proto_rawDescGZIP() []byte {
 	return file_assay_v1_challenges_proto_rawDescData
 }
 
-var file_assay_v1_challenges_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_assay_v1_challenges_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_assay_v1_challenges_proto_goTypes = []any{
 	(*Challenge)(nil),                   // 0: assay.v1.Challenge
 	(*SuspectRange)(nil),                // 1: assay.v1.SuspectRange
@@ -767,32 +923,37 @@ var file_assay_v1_challenges_proto_goTypes = []any{
 	(*ListChallengeEventsResponse)(nil), // 6: assay.v1.ListChallengeEventsResponse
 	(*ResumeStationRequest)(nil),        // 7: assay.v1.ResumeStationRequest
 	(*ResumeStationResponse)(nil),       // 8: assay.v1.ResumeStationResponse
-	(*durationpb.Duration)(nil),         // 9: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),       // 10: google.protobuf.Timestamp
+	(*FreeSuspectsRequest)(nil),         // 9: assay.v1.FreeSuspectsRequest
+	(*FreeSuspectsResponse)(nil),        // 10: assay.v1.FreeSuspectsResponse
+	(*durationpb.Duration)(nil),         // 11: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),       // 12: google.protobuf.Timestamp
 }
 var file_assay_v1_challenges_proto_depIdxs = []int32{
-	9,  // 0: assay.v1.Challenge.due_in:type_name -> google.protobuf.Duration
-	9,  // 1: assay.v1.Challenge.grace_left:type_name -> google.protobuf.Duration
-	10, // 2: assay.v1.Challenge.last_good:type_name -> google.protobuf.Timestamp
-	1,  // 3: assay.v1.Challenge.suspect:type_name -> assay.v1.SuspectRange
-	10, // 4: assay.v1.SuspectRange.from:type_name -> google.protobuf.Timestamp
-	10, // 5: assay.v1.SuspectRange.to:type_name -> google.protobuf.Timestamp
-	10, // 6: assay.v1.ChallengeEvent.at:type_name -> google.protobuf.Timestamp
+	11, // 0: assay.v1.Challenge.due_in:type_name -> google.protobuf.Duration
+	11, // 1: assay.v1.Challenge.grace_left:type_name -> google.protobuf.Duration
+	12, // 2: assay.v1.Challenge.last_good:type_name -> google.protobuf.Timestamp
+	1,  // 3: assay.v1.Challenge.suspects:type_name -> assay.v1.SuspectRange
+	12, // 4: assay.v1.SuspectRange.from:type_name -> google.protobuf.Timestamp
+	12, // 5: assay.v1.SuspectRange.to:type_name -> google.protobuf.Timestamp
+	12, // 6: assay.v1.ChallengeEvent.at:type_name -> google.protobuf.Timestamp
 	1,  // 7: assay.v1.ChallengeEvent.suspect:type_name -> assay.v1.SuspectRange
 	0,  // 8: assay.v1.ListChallengesResponse.challenges:type_name -> assay.v1.Challenge
 	2,  // 9: assay.v1.ListChallengeEventsResponse.events:type_name -> assay.v1.ChallengeEvent
 	0,  // 10: assay.v1.ResumeStationResponse.challenges:type_name -> assay.v1.Challenge
-	3,  // 11: assay.v1.ChallengeService.ListChallenges:input_type -> assay.v1.ListChallengesRequest
-	5,  // 12: assay.v1.ChallengeService.ListChallengeEvents:input_type -> assay.v1.ListChallengeEventsRequest
-	7,  // 13: assay.v1.ChallengeService.ResumeStation:input_type -> assay.v1.ResumeStationRequest
-	4,  // 14: assay.v1.ChallengeService.ListChallenges:output_type -> assay.v1.ListChallengesResponse
-	6,  // 15: assay.v1.ChallengeService.ListChallengeEvents:output_type -> assay.v1.ListChallengeEventsResponse
-	8,  // 16: assay.v1.ChallengeService.ResumeStation:output_type -> assay.v1.ResumeStationResponse
-	14, // [14:17] is the sub-list for method output_type
-	11, // [11:14] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	0,  // 11: assay.v1.FreeSuspectsResponse.challenges:type_name -> assay.v1.Challenge
+	3,  // 12: assay.v1.ChallengeService.ListChallenges:input_type -> assay.v1.ListChallengesRequest
+	5,  // 13: assay.v1.ChallengeService.ListChallengeEvents:input_type -> assay.v1.ListChallengeEventsRequest
+	7,  // 14: assay.v1.ChallengeService.ResumeStation:input_type -> assay.v1.ResumeStationRequest
+	9,  // 15: assay.v1.ChallengeService.FreeSuspects:input_type -> assay.v1.FreeSuspectsRequest
+	4,  // 16: assay.v1.ChallengeService.ListChallenges:output_type -> assay.v1.ListChallengesResponse
+	6,  // 17: assay.v1.ChallengeService.ListChallengeEvents:output_type -> assay.v1.ListChallengeEventsResponse
+	8,  // 18: assay.v1.ChallengeService.ResumeStation:output_type -> assay.v1.ResumeStationResponse
+	10, // 19: assay.v1.ChallengeService.FreeSuspects:output_type -> assay.v1.FreeSuspectsResponse
+	16, // [16:20] is the sub-list for method output_type
+	12, // [12:16] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_challenges_proto_init() }
@@ -806,7 +967,7 @@ func file_assay_v1_challenges_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_challenges_proto_rawDesc), len(file_assay_v1_challenges_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

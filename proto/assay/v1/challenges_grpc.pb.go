@@ -22,6 +22,7 @@ const (
 	ChallengeService_ListChallenges_FullMethodName      = "/assay.v1.ChallengeService/ListChallenges"
 	ChallengeService_ListChallengeEvents_FullMethodName = "/assay.v1.ChallengeService/ListChallengeEvents"
 	ChallengeService_ResumeStation_FullMethodName       = "/assay.v1.ChallengeService/ResumeStation"
+	ChallengeService_FreeSuspects_FullMethodName        = "/assay.v1.ChallengeService/FreeSuspects"
 )
 
 // ChallengeServiceClient is the client API for ChallengeService service.
@@ -36,6 +37,8 @@ type ChallengeServiceClient interface {
 	ListChallengeEvents(ctx context.Context, in *ListChallengeEventsRequest, opts ...grpc.CallOption) (*ListChallengeEventsResponse, error)
 	// Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
 	ResumeStation(ctx context.Context, in *ResumeStationRequest, opts ...grpc.CallOption) (*ResumeStationResponse, error)
+	// Lets the parts of a suspect range pass again. The audit log marks it as an override. A repeat changes nothing.
+	FreeSuspects(ctx context.Context, in *FreeSuspectsRequest, opts ...grpc.CallOption) (*FreeSuspectsResponse, error)
 }
 
 type challengeServiceClient struct {
@@ -76,6 +79,16 @@ func (c *challengeServiceClient) ResumeStation(ctx context.Context, in *ResumeSt
 	return out, nil
 }
 
+func (c *challengeServiceClient) FreeSuspects(ctx context.Context, in *FreeSuspectsRequest, opts ...grpc.CallOption) (*FreeSuspectsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FreeSuspectsResponse)
+	err := c.cc.Invoke(ctx, ChallengeService_FreeSuspects_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ChallengeServiceServer is the server API for ChallengeService service.
 // All implementations must embed UnimplementedChallengeServiceServer
 // for forward compatibility.
@@ -88,6 +101,8 @@ type ChallengeServiceServer interface {
 	ListChallengeEvents(context.Context, *ListChallengeEventsRequest) (*ListChallengeEventsResponse, error)
 	// Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
 	ResumeStation(context.Context, *ResumeStationRequest) (*ResumeStationResponse, error)
+	// Lets the parts of a suspect range pass again. The audit log marks it as an override. A repeat changes nothing.
+	FreeSuspects(context.Context, *FreeSuspectsRequest) (*FreeSuspectsResponse, error)
 	mustEmbedUnimplementedChallengeServiceServer()
 }
 
@@ -106,6 +121,9 @@ func (UnimplementedChallengeServiceServer) ListChallengeEvents(context.Context, 
 }
 func (UnimplementedChallengeServiceServer) ResumeStation(context.Context, *ResumeStationRequest) (*ResumeStationResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ResumeStation not implemented")
+}
+func (UnimplementedChallengeServiceServer) FreeSuspects(context.Context, *FreeSuspectsRequest) (*FreeSuspectsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FreeSuspects not implemented")
 }
 func (UnimplementedChallengeServiceServer) mustEmbedUnimplementedChallengeServiceServer() {}
 func (UnimplementedChallengeServiceServer) testEmbeddedByValue()                          {}
@@ -182,6 +200,24 @@ func _ChallengeService_ResumeStation_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ChallengeService_FreeSuspects_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FreeSuspectsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChallengeServiceServer).FreeSuspects(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChallengeService_FreeSuspects_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChallengeServiceServer).FreeSuspects(ctx, req.(*FreeSuspectsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ChallengeService_ServiceDesc is the grpc.ServiceDesc for ChallengeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -200,6 +236,10 @@ var ChallengeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ResumeStation",
 			Handler:    _ChallengeService_ResumeStation_Handler,
+		},
+		{
+			MethodName: "FreeSuspects",
+			Handler:    _ChallengeService_FreeSuspects_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

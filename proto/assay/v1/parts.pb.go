@@ -1973,8 +1973,8 @@ type CheckInterlockResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part may pass only if this is true.
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
-	// Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT;
-	// empty if it is allowed.
+	// Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, SUSPECT, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or
+	// IN_DOUBT; empty if it is allowed.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The reason and the next step, for a person.
 	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`

@@ -663,6 +663,21 @@ CREATE TABLE station_stops (
 );
 CREATE INDEX station_stops_until ON station_stops (line, station, until);
 
+CREATE TABLE suspect_ranges (
+    id            TEXT COLLATE "C" PRIMARY KEY,
+    line          TEXT COLLATE "C" NOT NULL,
+    station       TEXT COLLATE "C" NOT NULL,
+    recipe        TEXT COLLATE "C" NOT NULL,
+    failure       TEXT COLLATE "C" NOT NULL,
+    since         BIGINT NOT NULL,
+    until         BIGINT NOT NULL,
+    received_from BIGINT NOT NULL,
+    received_to   BIGINT NOT NULL,
+    containment   TEXT COLLATE "C" NOT NULL DEFAULT '',
+    freed         BIGINT NOT NULL DEFAULT 0
+);
+CREATE INDEX suspect_ranges_until ON suspect_ranges (line, station, until);
+
 CREATE TABLE challenge_events (
     n            BIGINT PRIMARY KEY,
     line         TEXT COLLATE "C" NOT NULL,
@@ -958,6 +973,7 @@ CREATE TRIGGER stamp AFTER UPDATE OR DELETE ON alarm_checkpoints EXECUTE FUNCTIO
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON audit_log EXECUTE FUNCTION stamp_change('audit');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON challenge_states EXECUTE FUNCTION stamp_change('challenges');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON suspect_ranges EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT ON restores EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');

@@ -728,6 +728,22 @@ CREATE TABLE station_stops (
 );
 CREATE INDEX station_stops_until ON station_stops (line, station, until);
 
+-- Every inspection.SuspectRange there has been.
+CREATE TABLE suspect_ranges (
+    id            TEXT    PRIMARY KEY,
+    line          TEXT    NOT NULL,
+    station       TEXT    NOT NULL,
+    recipe        TEXT    NOT NULL,
+    failure       TEXT    NOT NULL,
+    since         INTEGER NOT NULL, -- timeline
+    until         INTEGER NOT NULL, -- timeline
+    received_from INTEGER NOT NULL,
+    received_to   INTEGER NOT NULL,
+    containment   TEXT    NOT NULL DEFAULT '', -- the applied one that holds its parts
+    freed         INTEGER NOT NULL DEFAULT 0
+);
+CREATE INDEX suspect_ranges_until ON suspect_ranges (line, station, until);
+
 -- Append-only; see inspection.ChallengeEvent. n is a revision.
 CREATE TABLE challenge_events (
     n            INTEGER PRIMARY KEY,

@@ -1,15 +1,19 @@
-// A station's checks with master parts, and the way out of a stop.
+// A station's checks with master parts, the way out of a stop, and the suspect parts.
 import { useState } from 'react'
+import { fetchJSON } from '../../api/http.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import type {
   Challenge,
+  Containment,
+  FreeSuspectsRequest,
   ListChallengesResponse,
   ResumeStationRequest,
   Station,
+  SuspectRange,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
+import { path, send } from '../ui/http.ts'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -18,6 +22,66 @@ import { inSetup, nameOf, urlOf } from './api.ts'
 import { texts } from './texts.ts'
 
 const tones: Record<string, Tone> = { good: 'good', due: 'warning', overdue: 'bad', failed: 'bad' }
+
+/** Makes the dry run of a containment of a range, and applies it. */
+async function hold(station: Station, { from, to }: SuspectRange, by: string, reason: string) {
+  const scope = { ...nameOf(station), from, to }
+  const { id } = await send<Containment>('POST', '/v1/containments', { scope, by })
+  const url = path`/v1/containments/${id}`
+  const applyWhenPlanned = async (): Promise<unknown> => {
+    const { state } = await fetchJSON<Containment>(url)
+    if (state !== 'CONTAINMENT_STATE_PLANNING') return send('POST', `${url}/apply`, { by, reason })
+    await new Promise((resolve) => setTimeout(resolve, 300))
+    return applyWhenPlanned()
+  }
+  await applyWhenPlanned()
+}
+
+function Suspects(props: { station: Station; range: SuspectRange; onChanged(): void }) {
+  const { station, range, onChanged } = props
+  const { isEngineer, language, operator: by } = useApp()
+  const { checks: text } = useTexts(texts)
+  const [action, setAction] = useState<'hold' | 'free'>()
+  const summary = text.suspect(
+    formatDateTime(range.from!, language),
+    formatDateTime(range.to!, language),
+  )
+  const submit = async (reason: string) => {
+    const request: FreeSuspectsRequest = { ...nameOf(station), id: range.id, reason, by }
+    if (action === 'hold') await hold(station, range, by, reason)
+    else await send('POST', '/v1/challenges/free', request)
+    onChanged()
+  }
+  return (
+    <>
+      <Note tone="warning">
+        <b>{summary}</b> {text.suspectRemedy}
+        <p lang="en">{range.failure}</p>
+      </Note>
+      {isEngineer && (
+        <div className="button-row">
+          {(['hold', 'free'] as const).map((it) => (
+            <button key={it} className="button-secondary" onClick={() => setAction(it)}>
+              {text[it].title}
+            </button>
+          ))}
+        </div>
+      )}
+      {action && (
+        <FormDialog
+          title={text[action].title}
+          submit={text[action].verb}
+          withReason
+          onSubmit={submit}
+          onClose={() => setAction(undefined)}
+        >
+          <p>{summary}</p>
+          <Note tone="warning">{text[action].effect}</Note>
+        </FormDialog>
+      )}
+    </>
+  )
+}
 
 export function Checks({ station, onChanged }: { station: Station; onChanged(): void }) {
   const { isEngineer, language, operator } = useApp()
@@ -29,6 +93,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
 
   const time = (at?: string | null) => (at ? formatDateTime(at, language) : '–')
   const failed = checks.filter(({ phase }) => phase === 'failed')
+  const suspects = checks.flatMap((check) => check.suspects)
   const canResume = isEngineer && checks.some(({ phase }) => tones[phase] === 'bad')
   const resume = async (reason: string) => {
     const request: ResumeStationRequest = { ...nameOf(station), reason, by: operator }
@@ -49,15 +114,16 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
       {checks.some(({ stopped }) => stopped) && (
         <Note tone="bad">
           <b>{text.stopped}</b> {text.remedy}
-          {failed.map(({ recipe, failure, suspect }) => (
-            <p key={recipe}>
-              <span lang="en">{failure}</span>
-              <br />
-              {text.suspect(time(suspect?.from), time(suspect?.to))}
+          {failed.map(({ recipe, failure }) => (
+            <p key={recipe} lang="en">
+              {failure}
             </p>
           ))}
         </Note>
       )}
+      {suspects.map((range) => (
+        <Suspects key={range.id} station={station} range={range} onChanged={list.reload} />
+      ))}
       {inSetup(station) && <p className="muted">{text.notInSetup}</p>}
       <Table
         label={text.title}

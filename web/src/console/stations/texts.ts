@@ -96,6 +96,20 @@ const en = {
     remedy: 'Check lens, light and product. Then run all master parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
       `The parts from ${from} to ${to} may have been judged wrongly.`,
+    suspectRemedy:
+      'They are refused until an engineer holds or frees them, or they are measured again.',
+    hold: {
+      title: 'Hold the suspect parts',
+      verb: 'Hold',
+      effect: 'The parts enter the review queue. Each stays refused until an operator decides it.',
+    },
+    free: {
+      title: 'Free the suspect parts',
+      verb: 'Free',
+      effect:
+        'Do this only if the station has judged them correctly, as when a master part was dusty. ' +
+        'The audit log marks it as an override.',
+    },
     notInSetup: 'Master parts prove nothing in setup mode. Run them after going live.',
     check: 'Check',
     phases: { good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' } as Record<
@@ -108,7 +122,7 @@ const en = {
     resumeVerb: 'Resume',
     override:
       'Do this only if a master part is lost or damaged. The audit log marks it as an override. ' +
-      'Parts that were inspected during the stop stay refused.',
+      'Suspect parts, and those that were inspected during the stop, stay refused.',
   },
   plc: {
     title: 'PLC handshake',
@@ -236,6 +250,17 @@ const zh: typeof en = {
     stopped: '样件点检已使此工位停止放行。',
     remedy: '请检查镜头、光源和产品设置，然后重新检测全部样件，即可恢复。',
     suspect: (from, to) => `${from} 至 ${to} 的工件可能被误判。`,
+    suspectRemedy: '在工程师扣留或放行之前，这些工件会被拒绝，除非重新检测。',
+    hold: {
+      title: '扣留可疑工件',
+      verb: '扣留',
+      effect: '这些工件将进入复判队列。操作员判定之前，每个工件仍会被拒绝。',
+    },
+    free: {
+      title: '放行可疑工件',
+      verb: '放行',
+      effect: '仅在确认工位判定无误时使用，例如样件沾有灰尘。审计日志会将其记为强制放行。',
+    },
     notInSetup: '调试模式下的样件检测不计为点检。请在投入生产后再检测样件。',
     check: '点检',
     phases: { good: '合格', due: '待点检', overdue: '已超期', failed: '失败' },
@@ -244,7 +269,7 @@ const zh: typeof en = {
     resume: '跳过点检并恢复',
     resumeVerb: '恢复',
     override:
-      '仅在样件丢失或损坏时使用。审计日志会将其记为强制放行。停止期间检测的工件仍会被拒绝。',
+      '仅在样件丢失或损坏时使用。审计日志会将其记为强制放行。可疑工件和停止期间检测的工件仍会被拒绝。',
   },
   plc: {
     title: 'PLC 握手',

@@ -1,0 +1,96 @@
+package inspection_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
+	challenge := &inspection.Challenge{
+		AfterChangeover: true,
+		Grace:           15 * time.Minute,
+		StopOverdue:     true,
+		Masters:         []inspection.Master{{Serial: "NG", Bad: true}},
+	}
+	rule := &inspection.ChallengeRule{Recipe: &inspection.Recipe{Challenge: challenge}}
+	minute := func(n time.Duration) inspection.Instant { return inspection.Instant(1).Add(n * time.Minute) }
+	s := inspection.ChallengeState{Recipe: "a"}
+	product := func(at, left time.Duration) {
+		t.Helper()
+		s.NoteProduct(rule, minute(at))
+		if got := s.Status(rule, minute(at)); got.GraceLeft != left*time.Minute || got.Stopped != (left == 0) {
+			t.Fatalf("minute %d: got %+v, want %d minutes left", at, got, left)
+		}
+	}
+	product(0, 15)
+	s.NoteChangeover(inspection.JobOrder{Recipe: "b"}, minute(6))
+	product(5, 10) // from a spool: the time of recipe b must not count
+	s.NoteChangeover(inspection.JobOrder{Recipe: "a"}, minute(90))
+	product(100, 9)
+	s.NoteChangeover(inspection.JobOrder{Recipe: "a", Lot: "2"}, minute(101))
+	s.FollowRule(nil, minute(106))
+	s.FollowRule(rule, minute(190))
+	product(200, 3)
+	product(203, 0)
+
+	order := inspection.RunOrder{Latest: minute(204), Sources: []inspection.RunSource{{Earliest: minute(204)}}}
+	s.NoteRight(rule, &inspection.Part{Serial: "NG", Order: order}, minute(204))
+	s.NoteChangeover(inspection.JobOrder{Recipe: "a", Lot: "3"}, minute(205))
+	product(206, 15)
+}
+
+func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
+	type reading = inspection.CodeReading
+	whole := []inspection.Point{{}, {X: 99}, {X: 99, Y: 99}, {Y: 99}}
+	r := &inspection.Recipe{
+		Regions: []inspection.Region{{Name: "mark", Tool: "code"}, {Name: "whole", Polygon: whole}},
+		Challenge: &inspection.Challenge{Masters: []inspection.Master{
+			{Serial: "OK"},
+			{Serial: "NG", Bad: true},
+			{Serial: "NG-mark", Bad: true, Region: "mark"},
+			{Serial: "NG-whole", Bad: true, Region: "whole"},
+		}},
+	}
+	worn := reading{Fault: inspection.ClassCodeUnread}
+	oldLot := reading{Fault: inspection.ClassCodeMismatch, Lot: "L1"}
+	otherPart := reading{Fault: inspection.ClassCodeMismatch, Serial: "SN", Lot: "L1"}
+	for _, c := range []struct {
+		serial  string
+		code    reading
+		scratch bool
+		want    inspection.ChallengeEventKind
+	}{
+		{"NG", worn, false, inspection.ChallengeWrong},
+		{"NG", worn, true, inspection.ChallengeRight},
+		{"NG", otherPart, true, inspection.ChallengeUnproven},
+		{"NG-whole", worn, false, inspection.ChallengeWrong},
+		{"NG-mark", worn, false, inspection.ChallengeRight},
+		{"NG-mark", otherPart, false, inspection.ChallengeRight},
+		{"NG-mark", oldLot, false, inspection.ChallengeWrong},
+		{"OK", worn, false, inspection.ChallengeWrong},
+		{"OK", otherPart, false, inspection.ChallengeWrong},
+		{"OK", oldLot, false, inspection.ChallengeRight},
+		{"OK", oldLot, true, inspection.ChallengeWrong},
+	} {
+		c.code.Region = "mark"
+		box := inspection.Box{X2: 9, Y2: 9}
+		j := inspection.Judgement{
+			Role:    inspection.RolePrimary,
+			Source:  inspection.SourceModel,
+			Verdict: inspection.Fail,
+			Codes:   []reading{c.code},
+			Defects: []inspection.Defect{
+				{Class: c.code.Fault, Tool: "code", Region: "mark", Box: box, Called: true},
+				{Class: "scratch", Box: box, Called: c.scratch},
+			},
+		}
+		run := &inspection.Part{Serial: c.serial, Complete: true}
+		run.Order.AddSource(inspection.RunSource{Earliest: 1})
+		got, why := r.JudgeMaster(run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
+		if got != c.want {
+			t.Errorf("%+v: got %s: %s", c, got, why)
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func selectSuspects(where string, args ...any) query[inspection.SuspectRange] {
+	return selectRows(func(r *inspection.SuspectRange) []column {
+		return []column{
+			{"id", &r.ID},
+			{"line", &r.Line},
+			{"station", &r.Station},
+			{"recipe", &r.Recipe},
+			{"failure", &r.Failure},
+			{"since", &r.Taken.From},
+			{"until", &r.Taken.Until},
+			{"received_from", timeColumn{&r.From}},
+			{"received_to", timeColumn{&r.To}},
+		}
+	}, "suspect_ranges WHERE "+where+" ORDER BY until, id", args...)
+}
+
+// openSuspectsQuery selects the ranges that await an engineer.
+var openSuspectsQuery = selectSuspects("freed = 0 AND containment = ''")
+
+func (t *tx) insertSuspects(r inspection.SuspectRange) error {
+	t.checks.changed = true
+	return t.insertIfNew("suspect_ranges", []column{
+		{"id", string(r.ID)},
+		{"line", r.Line},
+		{"station", r.Station},
+		{"recipe", r.Recipe},
+		{"failure", r.Failure},
+		{"since", int64(r.Taken.From)},
+		{"until", int64(r.Taken.Until)},
+		{"received_from", r.From.UnixMicro()},
+		{"received_to", r.To.UnixMicro()},
+	})
+}
+
+// IsSuspect reports whether a recorded frame was received in an open suspect range. It does no I/O. Stopped cannot tell
+// that of a frame that is sent again, because a camera need not state its age.
+func (s *Store) IsSuspect(result *inspection.Result) bool {
+	key := result.Frame.Key
+	at := result.Received
+	includes := func(r inspection.SuspectRange) bool {
+		return r.Line == key.Line && r.Station == key.Station && !at.Before(r.From) && at.Before(r.To)
+	}
+	return !result.Frame.Simulated && slices.ContainsFunc(s.w.challenges.Load().suspects, includes)
+}
+
+// readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
+//
+// A containment records its holds in the background. So a run of a held range stays suspect until it has its own.
+func readSuspect(q querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
+	const including = `SELECT containment FROM suspect_ranges
+		WHERE line = $1 AND station = $2 AND until > $3 AND since <= $4 AND freed = 0`
+	var containments []string
+	ranges := selectValues[string](including, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
+	return ranges.allInto(&containments), func(ctx context.Context) error {
+		for _, id := range containments {
+			frames, args := p.framesClause(q.dialect())
+			args = append(args, id)
+			items := fmt.Sprintf(`SELECT coalesce((SELECT i.state FROM containment_items i
+				WHERE i.containment = $%d AND i.result = r.n), '') FROM %s`, len(args), frames)
+			states, err := selectValues[string](items, args...).all(ctx, q)
+			if err != nil {
+				return err
+			}
+			p.Suspect = p.Suspect || !slices.Contains(states, itemHeld) || slices.Contains(states, itemListed)
+		}
+		return nil
+	}
+}
+
+// assignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are
+// open again.
+func (t *tx) assignSuspects(containment string) error {
+	c, err := readContainment(t.ctx, t, containment)
+	if err != nil {
+		return err
+	}
+	t.checks.changed = true
+	if c.State == inspection.ContainmentUndone {
+		return t.update("suspect_ranges", []column{{"containment", ""}}, column{"containment", c.ID})
+	}
+	scope := c.Scope
+	if len(c.Replays) > 0 || len(scope.Recipes) > 0 || scope.Lot != "" {
+		return nil
+	}
+	stations := inspection.ChallengeQuery{Line: scope.Line, Station: scope.Station, Lines: scope.Lines}
+	open, err := openSuspectsQuery.all(t.ctx, t)
+	for _, r := range open {
+		if stations.Matches(r.Line, r.Station) && !scope.From.After(r.From) && !scope.To.Before(r.To) {
+			err = cmp.Or(err, t.update("suspect_ranges", []column{{"containment", c.ID}}, column{"id", string(r.ID)}))
+		}
+	}
+	return err
+}
+
+// FreeSuspects lets the runs of a suspect range count again, and audits that as an override. It ends no stop and no
+// hold, and frees no other range. A repeat changes nothing.
+//
+// Errors: ErrInvalid, and ErrNotFound if the station has no such range.
+func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) error {
+	if err := w.Validate(); err != nil {
+		return err
+	}
+	id := string(w.ID)
+	err := s.w.transact(ctx, func(t *tx) error {
+		r, err := selectSuspects("id = $1 AND line = $2 AND station = $3", id, w.Line, w.Station).first(t.ctx, t)
+		if r.ID == "" {
+			return cmp.Or(err, fmt.Errorf("range %q: %w: see 'assay challenges'", id, inspection.ErrNotFound))
+		}
+		if n, err := t.execCounting(freeRange, id); n == 0 || err != nil {
+			return err
+		}
+		t.checks.changed = true
+		t.checks.freed = append(t.checks.freed, r)
+		return t.audit(inspection.AuditEntry{
+			Action:  "station.free",
+			Subject: stationName(r.Line, r.Station),
+			Detail: fmt.Sprintf("the suspect parts from %s to %s were freed (%s)",
+				r.From.Format(time.RFC3339), r.To.Format(time.RFC3339), r.Failure),
+			Reason:   w.Reason,
+			Override: true,
+			Actor:    inspection.Actor{Name: w.By},
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("store: free the suspect parts of %s/%s: %w", w.Line, w.Station, err)
+	}
+	s.followOwnChange(ctx)
+	return nil
+}
+
+const freeRange = "UPDATE suspect_ranges SET freed = 1 WHERE id = $1 AND freed = 0"
+
+// replayFrees writes the freed ranges of a journal. It has them whole, because after a restore the wrong run may come
+// later, from another node's journal.
+func (t *tx) replayFrees(freed []inspection.SuspectRange) error {
+	for _, r := range freed {
+		if err := t.insertSuspects(r); err != nil {
+			return err
+		}
+		if _, err := t.exec(freeRange, string(r.ID)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+func waiverOf(r inspection.SuspectRange) inspection.SuspectWaiver {
+	w := inspection.ChallengeWaiver{Line: r.Line, Station: r.Station, By: "ana", Reason: "dust"}
+	return inspection.SuspectWaiver{ChallengeWaiver: w, ID: r.ID}
+}
+
+func (c *checkedStation) free(r inspection.SuspectRange) {
+	c.t.Helper()
+	noError(c.t, c.s.FreeSuspects(c.t.Context(), waiverOf(r)))
+}
+
+func (c *checkedStation) wantSuspects(ranges int) []inspection.SuspectRange {
+	c.t.Helper()
+	got := c.want(inspection.PhaseGood, false).Suspects
+	if len(got) != ranges {
+		c.t.Fatalf("got the suspect ranges %+v, want %d", got, ranges)
+	}
+	return got
+}
+
+// contain lists the frames of a scope and applies that, but records no hold yet.
+func (c *checkedStation) contain(id string, scope inspection.ContainmentScope) {
+	c.t.Helper()
+	ctx := c.t.Context()
+	step := inspection.ContainmentStep{By: "ana", Reason: "lamp", At: time.Now()}
+	plan := inspection.Containment{ID: id, Scope: scope, HoldsUnjudged: true, Created: step}
+	noError(c.t, c.s.CreateContainment(ctx, plan))
+	page, err := c.s.NextInScope(ctx, id)
+	noError(c.t, err)
+	var listed []store.Listing
+	for i := range page.Results {
+		listed = append(listed, store.Listing{Result: &page.Results[i]})
+	}
+	noError(c.t, c.s.ListInScope(ctx, page, listed))
+	noError(c.t, c.s.ApplyContainment(ctx, id, true, step))
+}
+
+var suspectTests = map[string]func(*checkedStation){
+	"OnlyAFreeOrANewRunLetsThemPass": onlyAFreeOrANewRunLetsSuspectsPass,
+	"AHoldTakesOverWithoutAGap":      aHoldTakesOverWithoutAGap,
+}
+
+func TestSuspects(t *testing.T) {
+	for name, test := range suspectTests {
+		t.Run(name, func(t *testing.T) { test(newCheckedStation(t, "every: 8h")) })
+	}
+}
+
+func TestIntegrationSuspectsOnAllNodes(t *testing.T) {
+	for name, test := range suspectTests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, db := pgtest.Server(t)
+			c := &checkedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
+			c.release("every: 8h")
+			test(c)
+		})
+	}
+}
+
+func onlyAFreeOrANewRunLetsSuspectsPass(c *checkedStation) {
+	t := c.t
+	c.inspect("first", inspection.Pass)
+	c.inspect("again", inspection.Pass)
+	c.inspect("BAD", inspection.Pass)
+	c.inspect("BAD", inspection.Pass) // a stopped station has no further suspects
+	c.goodCheck()
+	c.inspect("proven", inspection.Pass)
+	c.goodCheck()
+	c.inspect("second", inspection.Pass, func(e *inspection.Entry) { e.Frame.Recipe = "plain" })
+	c.inspect("OK", inspection.Fail)
+	w := waiverOf(c.want(inspection.PhaseFailed, true).Suspects[0])
+	noError(t, c.s.WaiveChallenges(t.Context(), w.ChallengeWaiver))
+	c.release("")
+	ranges := c.wantSuspects(2)
+	c.wantRefusal("proven", "")
+	for _, serial := range []string{"first", "again", "second"} {
+		c.wantRefusal(serial, inspection.RefusalSuspect)
+	}
+	c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
+	c.wantRefusal("again", "")
+
+	w.Line = "other"
+	if err := c.s.FreeSuspects(t.Context(), w); !errors.Is(err, inspection.ErrNotFound) {
+		t.Errorf("the range of another line: got %v, want ErrNotFound", err)
+	}
+	w.Reason = " "
+	if err := c.s.FreeSuspects(t.Context(), w); !errors.Is(err, inspection.ErrInvalid) {
+		t.Errorf("without a reason: got %v, want ErrInvalid", err)
+	}
+	c.free(ranges[1])
+	c.free(ranges[1])
+	c.wantSuspects(1)
+	c.wantRefusal("second", "")
+	c.wantRefusal("first", inspection.RefusalSuspect)
+	const frees = "SELECT count(*) FROM audit_log WHERE action = 'station.free' AND override = 1 AND reason = 'dust'"
+	if n, err := c.s.NumberForTest(t.Context(), frees); n != 1 || err != nil {
+		t.Errorf("got %d audited overrides (%v), want 1", n, err)
+	}
+}
+
+func aHoldTakesOverWithoutAGap(c *checkedStation) {
+	t := c.t
+	c.goodCheck()
+	part := c.inspect("part", inspection.Pass)
+	c.inspect("BAD", inspection.Pass)
+	c.goodCheck()
+	r := c.wantSuspects(1)[0]
+	for id, partial := range map[string]inspection.ContainmentScope{
+		"later":   {From: part.Received},
+		"lot":     {From: r.From, Lot: "other"},
+		"recipe":  {From: r.From, Recipes: []string{"board"}},
+		"station": {From: r.From, Station: "other"},
+	} {
+		partial.To = r.To
+		c.contain(id, partial)
+		c.wantSuspects(1)
+	}
+
+	c.contain("all", inspection.ContainmentScope{Line: r.Line, Station: r.Station, From: r.From, To: r.To})
+	c.wantSuspects(0)
+	c.wantRefusal("part", inspection.RefusalSuspect)
+	_, err := c.s.WorkOnContainment(t.Context(), "all")
+	noError(t, err)
+	c.wantRefusal("part", inspection.RefusalVerdict)
+	c.inspect("spooled", inspection.Pass, takenAt(r.Taken.Until-1))
+	c.wantRefusal("spooled", inspection.RefusalSuspect)
+
+	part, err = c.s.Get(t.Context(), part.ID)
+	noError(t, err)
+	cleared := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Operator: "li", Revision: part.Revision}
+	_, err = c.s.Dispose(t.Context(), part.ID, cleared)
+	noError(t, err)
+	c.wantRefusal("part", "")
+
+	noError(t, c.s.UndoContainment(t.Context(), "all", inspection.ContainmentStep{By: "ana", Reason: "a mistake"}))
+	c.wantSuspects(1)
+	c.wantRefusal("part", inspection.RefusalSuspect)
+}
+
+func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {
+	t.Parallel()
+	server, db := pgtest.Server(t)
+	a, b := twoNodes(t, db)
+	c := &checkedStation{t: t, s: a.store}
+	c.release("every: 8h")
+	restore := backUp(t, server)
+	for _, station := range []string{"A", "C"} {
+		for _, serial := range []string{"SN", "BAD"} {
+			e := storetest.TakenNow(entryAt(station, serial, good), a.store)
+			e.Judgement.Recipe = c.recipe
+			a.commit(e)
+		}
+	}
+	await := func(atA int) (all []inspection.ChallengeStatus) {
+		b.eventually("the suspect ranges", func() (err error) {
+			all, err = b.store.Challenges(t.Context(), inspection.ChallengeQuery{})
+			if len(all) != 2 || len(all[0].Suspects) != atA || len(all[1].Suspects) != 1 {
+				return errors.Join(err, fmt.Errorf("got %+v", all))
+			}
+			return nil
+		})
+		return all
+	}
+	w := waiverOf(await(1)[0].Suspects[0])
+	b.eventually("the free", func() error { return b.store.FreeSuspects(t.Context(), w) })
+	restore()
+	await(0)
+}
