@@ -79,12 +79,13 @@ type Containment struct {
 	Replays []string
 	State   ContainmentState
 	Detail  string // why it failed
-	// HoldsUnjudged says that the Unjudged frames are held too, also those that arrive later.
+	// HoldsUnjudged says that all Unjudged frames are held, and Pending ones whose node is away. A frame that becomes
+	// Unjudged after the containment was applied is held in any case.
 	HoldsUnjudged bool
 
 	Created, Applied, Undone ContainmentStep
 
-	Affected, Unjudged ContainmentCount
+	Affected, Unjudged, Pending ContainmentCount
 	// Away names the nodes that do not reach the shared database now. They may have frames that are not listed yet.
 	Away []string
 }
@@ -96,7 +97,7 @@ type ContainmentStep struct {
 	At     time.Time `json:"at"`
 }
 
-// ContainmentCount counts the listed frames of one kind. A part with frames of both kinds counts in both.
+// ContainmentCount counts the listed frames of one kind. A part with frames of several kinds counts in each.
 type ContainmentCount struct {
 	Frames, Parts int
 	NoSerial      int // parts without a serial
@@ -110,8 +111,10 @@ type ContainmentKind string
 const (
 	// Affected means that the replay called a defect that the record lacks; see Result.NewEvidence.
 	Affected ContainmentKind = "affected"
-	// Unjudged means that the replay gave no verdict: the image is not kept, was refused, or arrived too late.
+	// Unjudged means that the replay gave no verdict: the image is not kept, or was refused.
 	Unjudged ContainmentKind = "unjudged"
+	// Pending means that the frame is still to be judged: it arrived late, or the node with its image is away.
+	Pending ContainmentKind = "pending"
 )
 
 // ContainmentItem is a frame that a containment lists.

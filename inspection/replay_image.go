@@ -49,6 +49,7 @@ type ReplayImage struct {
 	Batched  bool       `json:"batched,omitempty"`  // it was judged with other images, so its timings are no latency
 	Problem  string     `json:"problem,omitempty"`  // why a side gave no judgement
 	Node     string     `json:"node,omitempty"`     // that judged it
+	Away     bool       `json:"away,omitempty"`     // it is unjudged because the node with the image is away
 }
 
 // Name returns the file's name, or the result's id.

@@ -27,6 +27,7 @@ func FromContainment(c inspection.Containment) *assayv1.Containment {
 		Undone:        fromContainmentStep(c.Undone),
 		Affected:      fromContainmentCount(c.Affected),
 		Unjudged:      fromContainmentCount(c.Unjudged),
+		Pending:       fromContainmentCount(c.Pending),
 		AwayNodes:     c.Away,
 	}
 }

@@ -1917,7 +1917,7 @@ paths:
             type: string
         - name: kind
           in: query
-          description: 'Default: both kinds.'
+          description: 'Default: all kinds.'
           schema:
             $ref: '#/components/schemas/ContainmentKind'
         - name: page_size
@@ -7797,7 +7797,7 @@ components:
           description: Why it failed.
         holdsUnjudged:
           type: boolean
-          description: Once it is applied, it holds the unjudged frames too, also those that arrive within 7 days.
+          description: Once it is applied, it holds all unjudged frames, and those whose node is away.
         created:
           allOf:
             - $ref: '#/components/schemas/ContainmentStep'
@@ -7824,6 +7824,11 @@ components:
           items:
             type: string
           description: Nodes that do not reach the database now. They may have frames that are not listed yet. Empty in a list.
+        pending:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentCount'
+          description: Once it is applied, the interlock refuses these parts until they are judged.
+          nullable: true
       required:
         - id
         - scope
@@ -7837,6 +7842,7 @@ components:
         - affected
         - unjudged
         - awayNodes
+        - pending
     ContainmentCount:
       type: object
       properties:
@@ -7853,7 +7859,7 @@ components:
           type: integer
           description: Frames that got a hold which was not undone. An operator may have decided them since.
           format: int32
-      description: The listed frames of one kind. A part with frames of both kinds counts in both.
+      description: The listed frames of one kind. A part with frames of several kinds counts in each.
       required:
         - frames
         - parts
@@ -7903,11 +7909,13 @@ components:
         Why a frame is listed.
 
         - `CONTAINMENT_KIND_AFFECTED`: The replay called a defect that no operator has seen, and that does not stop the part already.
-        - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, could not be judged, or arrived after the replay began.
+        - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, or could not be judged.
+        - `CONTAINMENT_KIND_PENDING`: It is still to be judged: it arrived late, or the node with its image is away.
       enum:
         - CONTAINMENT_KIND_UNSPECIFIED
         - CONTAINMENT_KIND_AFFECTED
         - CONTAINMENT_KIND_UNJUDGED
+        - CONTAINMENT_KIND_PENDING
       type: string
     ContainmentScope:
       type: object

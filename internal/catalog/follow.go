@@ -17,6 +17,8 @@ const (
 	warmLifetime = activationWait + 3*time.Minute
 	// sourceRetry is the pause before Warm looks again for a node that has the version.
 	sourceRetry = time.Second
+	// sourceRetries bounds that. A node that is cut off from the database finds none, and a command waits for it.
+	sourceRetries = 10
 )
 
 // warmVersion is a version that is loaded and prepared for the recipes that would follow it, so that its activation
@@ -182,10 +184,12 @@ func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
 // would follow it. The error wraps inspection.ErrRefused if recipes that judge now would stop, and else ErrNotReady.
 // With forRecipe it only loads the version, and returns any error as it is.
 func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error {
-	_, err := v.registry.Obtain(ctx, ref.Name, ref.Version)
-	// This node may have just joined, and not know the holder yet.
-	for errors.Is(err, inspection.ErrNotReady) && syncutil.Sleep(ctx, sourceRetry) {
-		_, err = v.registry.Obtain(ctx, ref.Name, ref.Version)
+	err := retryUnready(ctx, sourceRetry, func() error { // this node may have just joined, and not know the holder yet
+		_, err := v.registry.Obtain(ctx, ref.Name, ref.Version)
+		return err
+	})
+	if errors.Is(err, inspection.ErrNotReady) {
+		return err
 	}
 	if forRecipe {
 		if err != nil {
@@ -209,4 +213,14 @@ func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe 
 			inspection.ErrRefused, ref.Name, ref.Version, err.Error())
 	}
 	return fmt.Errorf("%w: %s", inspection.ErrNotReady, err.Error())
+}
+
+// retryUnready repeats try while it returns inspection.ErrNotReady, at most sourceRetries times.
+func retryUnready(ctx context.Context, pause time.Duration, try func() error) error {
+	for retries := 0; ; retries++ {
+		err := try()
+		if !errors.Is(err, inspection.ErrNotReady) || retries == sourceRetries || !syncutil.Sleep(ctx, pause) {
+			return err
+		}
+	}
 }

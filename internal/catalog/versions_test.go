@@ -468,3 +468,16 @@ func TestOtherNodesLoadARecipesNewModelFirst(t *testing.T) {
 		t.Errorf("asked at %q, a on %q; want one request, before the switch to 2", asked, s.version("a"))
 	}
 }
+
+func TestWarmGivesUpOnANodeThatIsCutOff(t *testing.T) {
+	tries := 0
+	err := retryUnready(t.Context(), time.Nanosecond, func() error {
+		if tries++; time.Duration(tries)*sourceRetry > recipeWait {
+			t.Fatal("it keeps the command waiting")
+		}
+		return inspection.ErrNotReady
+	})
+	if !errors.Is(err, inspection.ErrNotReady) || tries < 2 {
+		t.Errorf("got %v after %d tries, want ErrNotReady after several", err, tries)
+	}
+}

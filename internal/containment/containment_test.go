@@ -1,9 +1,11 @@
 package containment
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,6 +31,9 @@ var suite = map[string]func(*testing.T, *plant){
 	"OnlyADecisionMadeAfterTheHoldEndsIt":    onlyADecisionMadeAfterTheHoldEndsIt,
 	"UndoLeavesTheHoldsAndDecisionsOfOthers": undoLeavesTheHoldsAndDecisionsOfOthers,
 	"LateFramesAreListedAndHeld":             lateFramesAreListedAndHeld,
+	"RefusesBeforeAnyHoldIsRecorded":         refusesBeforeAnyHoldIsRecorded,
+	"LateFramesAreRefusedUntilJudged":        lateFramesAreRefusedUntilJudged,
+	"AnAbsentNodeDelaysOnlyItsOwnParts":      anAbsentNodeDelaysOnlyItsOwnParts,
 	"ALotCoversAllViewsOfItsParts":           aLotCoversAllViewsOfItsParts,
 	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,
 	"NoHoldThatNobodyCouldEnd":               noHoldThatNobodyCouldEnd,
@@ -198,15 +203,109 @@ func lateFramesAreListedAndHeld(t *testing.T, p *plant) {
 		e.Received = e.Received.Add(time.Minute)
 	})
 	p.decide(storetest.Key(2).ID(), good) // a change makes no frame late
+	p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
+	p.wantRefused("S1", "JOURNAL", "SPOOL")
 	p.settle(c.ID)
 	p.wantListed(c.ID, inspection.Unjudged, "JOURNAL", "SPOOL")
-	p.wantVerdicts(pass, "JOURNAL", "SPOOL")
+	p.wantVerdicts(review, "JOURNAL", "SPOOL")
 
 	p.apply(c.ID, true)
 	p.measure("LATER", defects(), nil, func(e *inspection.Entry) { e.Received = p.start.Add(time.Minute) })
 	p.settle(c.ID)
 	p.wantVerdicts(review, "JOURNAL", "SPOOL", "LATER")
 	p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
+}
+
+func refusesBeforeAnyHoldIsRecorded(t *testing.T, p *plant) {
+	ctx := t.Context()
+	p.measure("BAD", defects(), defects(0))
+	p.measure("CLEAN", defects(), defects())
+	p.measure("SHED", defects(), nil)
+	c := p.dryRun()
+	p.wantVerdicts(pass, "BAD", "CLEAN", "SHED")
+
+	_, err := p.Apply(ctx, c.ID, false, "eva", "cracks")
+	p.must(err)
+	p.wantRefused("S1", "BAD")
+	p.wantVerdicts(pass, "CLEAN", "SHED")
+	for serial, want := range map[string]bool{"BAD": true, "CLEAN": false, "NEW": false} {
+		id := p.measure(serial, defects(), nil, func(e *inspection.Entry) {
+			e.Key.Station = "S2"
+			e.Frame.Key = e.Key
+			e.Frame.Recipe = "other"
+		})
+		veto, err := p.store.Veto(ctx, p.result(id).Frame.Key, true)
+		if p.must(err); (veto.Verdict == review) != want {
+			t.Errorf("the next station's camera gets %+v for %s", veto, serial)
+		}
+	}
+	p.wantRefused("S2", "BAD")
+
+	_, err = p.Apply(ctx, c.ID, true, "eva", "cracks")
+	p.must(err)
+	p.wantRefused("S1", "SHED")
+	_, err = p.Undo(ctx, c.ID, "eva", "wrong lot")
+	p.must(err)
+	p.wantVerdicts(pass, "BAD", "SHED")
+	if p.store.HasOpenContainment() {
+		t.Error("frames still pay for the containment")
+	}
+}
+
+func lateFramesAreRefusedUntilJudged(t *testing.T, p *plant) {
+	late := func(e *inspection.Entry) { e.Received = p.start.Add(time.Second) }
+	c := p.apply(p.dryRun().ID, false)
+	p.measure("BAD", defects(), defects(0), late)
+	p.measure("SHED", defects(), nil, late)
+	clean := p.measure("CLEAN", defects(), defects(), late)
+	p.wantRefused("S1", "BAD", "SHED", "CLEAN")
+	for more, err := true, error(nil); more; {
+		_, more, err = p.round(t.Context())
+		p.must(err)
+		p.wantRefused("S1", "BAD", "SHED")
+	}
+	p.decide(clean, good)
+	p.wantVerdicts(pass, "CLEAN")
+	p.wantListed(c.ID, inspection.Affected, "BAD")
+
+	p.broken = true
+	p.measure("NO-MODEL", defects(), defects(), late)
+	p.settle(c.ID)
+	p.wantListed(c.ID, inspection.Unjudged, "SHED", "NO-MODEL")
+	p.wantQueue("BAD", "SHED", "NO-MODEL")
+}
+
+func anAbsentNodeDelaysOnlyItsOwnParts(t *testing.T, p *plant) {
+	p.measure("BAD", defects(), defects(0))
+	p.measure("CLEAN", defects(), defects())
+	node := p.result(p.measure("FOUND", defects(), defects(0))).Image.Node
+	away := map[string]time.Time{node: p.start}
+	p.awayNodes = func(context.Context) (map[string]time.Time, error) { return away, nil }
+	p.images[0].Away = true
+	p.images[1].Away = true
+
+	forOperators := p.apply(p.dryRun().ID, true)
+	p.wantVerdicts(review, "BAD", "CLEAN", "FOUND")
+	p.undo(forOperators.ID)
+
+	c := p.apply(p.dryRun().ID, false)
+	p.wantQueue("FOUND")
+	p.wantListed(c.ID, inspection.Pending, "BAD", "CLEAN")
+	p.wantRefused("S1", "BAD", "CLEAN")
+	warnings, err := p.Warnings(t.Context())
+	if p.must(err); !strings.Contains(fmt.Sprint(warnings), "(2) from node "+node) || c.State.Busy() {
+		t.Errorf("it is %s with the warnings %q, want it applied and the node named", c.State, warnings)
+	}
+
+	clear(away)
+	p.images[0].Away = false
+	p.images[1].Away = false
+	p.settle(c.ID)
+	p.wantVerdicts(review, "BAD", "FOUND")
+	p.wantVerdicts(pass, "CLEAN")
+	if warnings, err = p.Warnings(t.Context()); err != nil || len(warnings) > 0 {
+		t.Errorf("when it is settled: got %q, %v", warnings, err)
+	}
 }
 
 func aLotCoversAllViewsOfItsParts(t *testing.T, p *plant) {

@@ -1,8 +1,11 @@
 package containment
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,12 +26,42 @@ type plant struct {
 	start   time.Time
 	seq     uint64
 	replays int
+	broken  bool // follow-up replays fail
 	images  []inspection.ReplayImage
 }
 
 func newPlant(t *testing.T, own, peer *store.Store) *plant {
 	log := slog.New(slog.DiscardHandler)
-	return &plant{Service: New(own, log), peer: New(peer, log), t: t, start: time.Now().Add(-time.Hour)}
+	p := &plant{t: t, start: time.Now().Add(-time.Hour)}
+	p.Service = New(own, p, log)
+	p.peer = New(peer, p, log)
+	return p
+}
+
+// FollowUp implements Replays. The replay ends at once.
+func (p *plant) FollowUp(ctx context.Context, id string, r inspection.Replay, _ []inspection.Result) error {
+	r.ID = id
+	if p.broken {
+		r.State = inspection.ReplayFailed
+	}
+	return errors.Join(
+		p.store.CreateReplay(ctx, r, "a", time.Minute),
+		p.store.AddReplayImages(ctx, id, 0, p.images, ""),
+		p.store.EndReplay(ctx, r),
+	)
+}
+
+// wantRefused checks that another node's interlock refuses each serial for a containment, with or without a hold.
+func (p *plant) wantRefused(station string, serials ...string) {
+	p.t.Helper()
+	for _, serial := range serials {
+		run, err := p.peer.store.LatestRun(p.t.Context(), "L1", station, serial)
+		p.must(err)
+		answer := inspection.MayPass(&run, inspection.InterlockConditions{})
+		if answer.Yes || !strings.Contains(answer.Why, "containment") {
+			p.t.Errorf("%s: got %+v, want the refusal of a containment", serial, answer)
+		}
+	}
 }
 
 func TestOnSQLite(t *testing.T) {
@@ -204,7 +237,9 @@ func (p *plant) wantVerdicts(want inspection.Verdict, serials ...string) {
 	for _, serial := range serials {
 		run, err := p.store.LatestRun(p.t.Context(), "L1", "S1", serial)
 		p.must(err)
-		run.InDoubt = "" // a new shared database waits for its nodes
+		if !strings.Contains(run.InDoubt, "containment") {
+			run.InDoubt = "" // a new shared database waits for its nodes
+		}
 		answer := inspection.MayPass(&run, inspection.InterlockConditions{})
 		if run.Verdict != want || answer.Yes != (want == inspection.Pass) {
 			p.t.Errorf("%s: got %s, %+v; want %s", serial, run.Verdict, answer, want)

@@ -18,16 +18,23 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
+// Replays judges the frames that a containment's first replays lack. replay.Service implements it.
+type Replays interface {
+	FollowUp(ctx context.Context, id string, first inspection.Replay, frames []inspection.Result) error
+}
+
 // Service plans, applies and undoes containments. Its methods only record the decision: Run does the work.
 type Service struct {
-	store *store.Store
-	log   *slog.Logger
-	wake  chan struct{}
+	store     *store.Store
+	replays   Replays
+	awayNodes func(context.Context) (map[string]time.Time, error)
+	log       *slog.Logger
+	wake      chan struct{}
 }
 
 // New returns a service on a store.
-func New(s *store.Store, log *slog.Logger) *Service {
-	return &Service{store: s, log: log, wake: make(chan struct{}, 1)}
+func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
+	return &Service{store: s, replays: replays, awayNodes: s.AwayNodes, log: log, wake: make(chan struct{}, 1)}
 }
 
 // PlanHold begins the dry run of a containment that holds every frame of a scope without looking at it. scope.To may be

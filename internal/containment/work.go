@@ -51,15 +51,11 @@ func (s *Service) round(ctx context.Context) (active, more bool, err error) {
 	all, err := s.store.ActiveContainments(ctx)
 	for _, c := range all {
 		searching, searchErr := s.search(ctx, c)
+		judging, judgeErr := s.judgePending(ctx, c)
 		worked, workErr := s.store.WorkOnContainment(ctx, c.ID)
-		more = more || searching || worked
-		if stepErr := errors.Join(
-			searchErr,
-			workErr,
-		); !errors.Is(
-			stepErr,
-			inspection.ErrNotFound,
-		) { // it may have expired
+		more = more || searching || judging || worked
+		stepErr := errors.Join(searchErr, judgeErr, workErr)
+		if !errors.Is(stepErr, inspection.ErrNotFound) { // it may have expired
 			err = errors.Join(err, stepErr)
 		}
 	}
@@ -81,7 +77,7 @@ func (s *Service) search(ctx context.Context, c inspection.Containment) (more bo
 	if err != nil {
 		return false, err
 	}
-	outcomes, err := s.outcomes(ctx, c, page.Results)
+	outcomes, err := s.outcomes(ctx, c.Replays, page.Results)
 	if err != nil {
 		return false, err
 	}
@@ -92,15 +88,10 @@ func (s *Service) search(ctx context.Context, c inspection.Containment) (more bo
 		switch {
 		case len(c.Replays) == 0:
 			listed = append(listed, store.Listing{Result: r, Why: "not inspected again"})
-		case !replayed:
-			listed = append(
-				listed,
-				store.Listing{Result: r, Why: "it is not in the replay: it arrived late, or names no lot"},
-			)
+		case !replayed: // it arrived late, or names no lot
+			listed = append(listed, pending(r))
 		case page.Planning: // later, a frame of the replay comes again only because it has changed
-			if l, ok := classify(r, outcome); ok {
-				listed = append(listed, l)
-			}
+			listed = append(listed, classify(r, outcome))
 		}
 	}
 	if err := s.store.ListInScope(ctx, page, listed); err != nil {
@@ -130,7 +121,7 @@ func (s *Service) replaysDone(ctx context.Context, c inspection.Containment) (bo
 
 func (s *Service) outcomes(
 	ctx context.Context,
-	c inspection.Containment,
+	replays []string,
 	results []inspection.Result,
 ) (map[inspection.ResultID]inspection.ReplayImage, error) {
 	outcomes := map[inspection.ResultID]inspection.ReplayImage{}
@@ -141,7 +132,7 @@ func (s *Service) outcomes(
 	for i, r := range results {
 		ids[i] = r.ID
 	}
-	for _, replay := range c.Replays {
+	for _, replay := range replays {
 		images, err := s.store.ReplayImagesOf(ctx, replay, ids)
 		if err != nil {
 			return nil, err
@@ -153,21 +144,25 @@ func (s *Service) outcomes(
 	return outcomes, nil
 }
 
-// classify says why a replayed frame is listed. It returns false for one that passes, or that shows nothing new.
-func classify(r *inspection.Result, outcome inspection.ReplayImage) (store.Listing, bool) {
+// classify turns the outcome of a frame's replay into its listing.
+func classify(r *inspection.Result, outcome inspection.ReplayImage) store.Listing {
+	if outcome.Away {
+		return pending(r)
+	}
 	l := store.Listing{Result: r}
 	if outcome.Draft == nil {
 		l.Why = cmp.Or(outcome.Problem, "the replay gave no verdict")
-		return l, true
+		return l
 	}
 	j := *outcome.Draft
 	j.Role = inspection.RolePrimary
 	if j.Verdict == inspection.Pass && j.Source == inspection.SourceModel {
-		return l, false
+		l.Clean = true
+		return l
 	}
 	if !j.CallsDefect() {
 		l.Why = "the image could not be judged: " + cmp.Or(j.Detail, string(j.Reason))
-		return l, true
+		return l
 	}
 	j, isNew := r.NewEvidence(j)
 	var classes []string
@@ -177,5 +172,6 @@ func classify(r *inspection.Result, outcome inspection.ReplayImage) (store.Listi
 	slices.Sort(classes)
 	l.Why = cmp.Or(strings.Join(slices.Compact(classes), ", "), j.Detail, string(j.Reason))
 	l.Judgement = &j
-	return l, isNew
+	l.Clean = !isNew
+	return l
 }

@@ -318,8 +318,6 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.Certificates = n.certs
 	}
 	deps.Releases = n.store
-	n.containments = containment.New(n.store, n.log)
-	deps.Containments = n.containments
 	deps.Challenges = n.store
 	deps.Alarms = alarmView{n}
 	deps.Modes = n.store
@@ -341,6 +339,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	n.testSets = testset.New(n.store, deps.Images)
 	n.replays = n.newReplays(deps.Images)
 	deps.Replays = n.replays
+	n.containments = containment.New(n.store, n.replays, n.log)
+	deps.Containments = n.containments
 	n.catalog.SetGate(release.New(n.testSets, n.replays))
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus

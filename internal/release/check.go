@@ -280,7 +280,7 @@ func (c *check) report(
 		if only == inspection.TruthDefective {
 			current = (r.Only == "" || r.Only == only) && r.DefectDigest == set.DefectDigest
 		}
-		// What could not be judged may be now. But trying takes minutes, and an override accepts the gap.
+		// What could not be judged may be now. But trying takes time, and an override accepts the gap.
 		// A dry run names it.
 		complete := r.Report.Unjudged == 0 || c.approval.Override || c.dryRun || slices.Contains(c.reports, r.ID)
 		return current && complete && r.TestSet == set.Name &&

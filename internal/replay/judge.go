@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
@@ -21,14 +22,18 @@ const (
 	// maxAbandoned is how many claims of an image may be lost with their nodes. The first of them had other images
 	// too, and the second may have ended by chance.
 	maxAbandoned = 3
-	// maxWaits is how often an image is put off. The pauses add up to 8.5 minutes, in which a node can restart.
-	maxWaits = 9
+	// maxWaits is how often an image is put off. The pauses add up to 31 s, because a command may be waiting.
+	maxWaits = 5
+	// awayWaits replaces it while the node with the image is away. Those 7 s outlast a lapse of its lease.
+	awayWaits = 3
 	// The time of a full batch says nothing about a line. So each node judges its first images alone, and then a few.
 	firstTimed = 16
 	timedEvery = 200
 	// maxTimings is how often a test item is timed while the draft exceeds its budget.
 	maxTimings = 3
 )
+
+var errAway = errors.New("which is away: start that node")
 
 // setups are the two sides of a replay, loaded on this node.
 type setups struct {
@@ -109,6 +114,7 @@ func (t *task) unload() {
 func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.ClaimedImage) (waitsFor string) {
 	// One semaphore bounds bytes and images: no image counts for less than its share.
 	share := int64(maxBytesInFlight / max(leastImages, imagesPerThread*r.deps.Threads))
+	away, _ := r.awayNodes(ctx) // without it, an image only waits longer
 	var wg sync.WaitGroup
 	for i := range images {
 		im := &images[i]
@@ -123,7 +129,7 @@ func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.Clai
 		}
 		wg.Go(func() {
 			defer r.memory.Release(weight)
-			r.settle(ctx, with, im)
+			r.settle(ctx, with, im, away)
 		})
 	}
 	wg.Wait()
@@ -136,9 +142,9 @@ func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.Clai
 }
 
 // settle gives an image its outcome, or leaves it open with a pause.
-func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImage) {
+func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImage, away map[string]time.Time) {
 	judged := im.ReplayImage
-	err := inspection.CatchPanic(func() error { return r.compare(ctx, with, &judged) })
+	err := inspection.CatchPanic(func() error { return r.compare(ctx, with, &judged, away) })
 	if err == nil {
 		im.ReplayImage = judged
 		return
@@ -148,6 +154,9 @@ func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImag
 	case ctx.Err() != nil:
 	case errors.Is(err, inspection.ErrNotFound):
 		im.State = inspection.ReplayMissing
+	case im.Waits >= awayWaits && errors.Is(err, errAway):
+		im.State = inspection.ReplayUnjudged
+		im.Away = true
 	case im.Waits >= maxWaits || inspection.PanicStack(err) != "":
 		im.State = inspection.ReplayUnjudged
 	default: // its node or the bucket is away, or the engine is in trouble
@@ -156,8 +165,13 @@ func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImag
 }
 
 // compare judges an image with the draft, and with the baseline unless the line has done so.
-func (r *runner) compare(ctx context.Context, with *setups, im *inspection.ReplayImage) error {
-	image, err := r.read(ctx, im)
+func (r *runner) compare(
+	ctx context.Context,
+	with *setups,
+	im *inspection.ReplayImage,
+	away map[string]time.Time,
+) error {
+	image, err := r.read(ctx, im, away)
 	if err != nil {
 		return err
 	}
@@ -222,14 +236,31 @@ func (r *runner) compareImage(
 }
 
 // read returns an image from the test sets' copy, or else from its result. inspection.ErrNotFound: it is gone.
-func (r *runner) read(ctx context.Context, im *inspection.ReplayImage) (inspection.Image, error) {
+func (r *runner) read(
+	ctx context.Context,
+	im *inspection.ReplayImage,
+	away map[string]time.Time,
+) (inspection.Image, error) {
 	if im.Result == "" || im.Item != "" && im.Image.State == inspection.ImageKept {
 		image, err := r.deps.TestSets.Image(ctx, im.Image)
 		if im.Result == "" || !errors.Is(err, inspection.ErrNotFound) {
 			return image, err
 		}
 	}
-	return r.deps.ResultImage(ctx, im.Result)
+	if len(away) == 0 {
+		return r.deps.ResultImage(ctx, im.Result)
+	}
+	info, err := r.deps.Store.ImageIndex().Image(ctx, im.Result)
+	if _, isAway := away[info.Node]; err != nil || !isAway {
+		return r.deps.ResultImage(ctx, im.Result)
+	}
+	// The bucket may have it. But nobody is writing a pending image, so waiting for that would be in vain.
+	if info.State != inspection.ImagePending {
+		if image, err := r.deps.ResultImage(ctx, im.Result); !errors.Is(err, inspection.ErrNotReady) {
+			return image, err
+		}
+	}
+	return inspection.Image{}, fmt.Errorf("the image is on node %s, %w", info.Node, errAway)
 }
 
 // inspect judges as the line would with unlimited time. So an image that is at fault gets UNDETERMINED, and an error

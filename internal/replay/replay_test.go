@@ -17,6 +17,7 @@ import (
 )
 
 var suite = map[string]func(*testing.T, *plant){
+	"ImageOfAnAbsentNodeIsLeftOut":      imageOfAnAbsentNodeIsLeftOut,
 	"ReportComparesBothSides":           reportComparesBothSides,
 	"FilterListsPagesAndUsesTheRecord":  filterListsPagesAndUsesTheRecord,
 	"NodesShareTheImagesAndRepeatNone":  nodesShareTheImagesAndRepeatNone,
@@ -101,6 +102,30 @@ func reportComparesBothSides(t *testing.T, p *plant) {
 		t.Errorf("got %+v, want the missing image and the one whose node stayed away", named)
 	}
 	storetest.WaitUntil(t, "the draft is freed", func() bool { return p.loaded.Load() == 0 })
+}
+
+func imageOfAnAbsentNodeIsLeftOut(t *testing.T, p *plant) {
+	ctx := t.Context()
+	s := p.service("a")
+	e := storetest.Entry(1, inspection.Pass)
+	e.Image.State = inspection.ImagePending
+	must(t, s.deps.Store.Commit(ctx, []inspection.Entry{e}))
+	frame, err := s.deps.Store.Get(ctx, e.Key.ID())
+	must(t, err)
+	for _, away := range []map[string]time.Time{{frame.Image.Node: {}}, nil} {
+		s.awayNodes = func(context.Context) (map[string]time.Time, error) { return away, nil }
+		id := NewID()
+		for range 2 { // as by two nodes
+			must(t, s.FollowUp(ctx, id, inspection.Replay{ReplayRequest: request()}, []inspection.Result{frame}))
+		}
+		stop := p.work(s)
+		p.wait(s, id, inspection.ReplayDone)
+		stop()
+		isAway := len(away) > 0
+		if got := p.images(s, id); len(got) != 1 || got[0].Away != isAway || (got[0].Draft == nil) != isAway {
+			t.Errorf("with the nodes %v away: got %+v", away, got)
+		}
+	}
 }
 
 func filterListsPagesAndUsesTheRecord(t *testing.T, p *plant) {

@@ -72,8 +72,9 @@ const (
 
 // Service starts replays, and does this node's share of them. Its methods are safe for concurrent use.
 type Service struct {
-	deps   Deps
-	limits limits
+	deps      Deps
+	limits    limits
+	awayNodes func(context.Context) (map[string]time.Time, error)
 
 	changed  syncutil.Broadcast // this node has written to a replay
 	starting sync.Map           // ids of the replays whose images Start is adding
@@ -84,11 +85,11 @@ func New(deps Deps) *Service {
 	if deps.Tap == nil {
 		deps.Tap = new(Tap)
 	}
-	return &Service{deps: deps, limits: limits{
+	return &Service{deps: deps, awayNodes: deps.Store.AwayNodes, limits: limits{
 		lease:      15 * time.Second,
 		poll:       250 * time.Millisecond,
 		firstPause: time.Second,
-		loadWait:   2 * time.Minute,
+		loadWait:   30 * time.Second,
 		storeLive:  time.Second,
 		liveImages: maxLiveImages,
 	}}
@@ -164,15 +165,45 @@ func (s *Service) Start(ctx context.Context, req inspection.ReplayRequest) (insp
 	return r, nil
 }
 
+// NewID returns a random id for a replay.
+func NewID() string {
+	var id [5]byte
+	_, _ = rand.Read(id[:]) // never fails
+	return fmt.Sprintf("r-%x", id)
+}
+
+// FollowUp starts a replay of a few more frames with the draft of an earlier one, and without a baseline. It does
+// nothing if a replay has the id already.
+func (s *Service) FollowUp(ctx context.Context, id string, first inspection.Replay, frames []inspection.Result) error {
+	r := inspection.Replay{ID: id, State: inspection.ReplayRunning, Started: s.deps.Store.WallClock()}
+	r.DraftID = first.DraftID
+	r.Draft = first.Draft
+	r.By = first.By
+	r.Purpose = inspection.ReplayForContainment
+	images := make([]inspection.ReplayImage, len(frames))
+	for i, f := range frames {
+		images[i] = imageOfResult(f, r.Baseline)
+		images[i].Truth = inspection.TruthUndecided
+	}
+	s.starting.Store(id, true)
+	defer s.changed.Notify()
+	defer s.starting.Delete(id)
+	if err := s.deps.Store.CreateReplay(ctx, r, s.deps.Node, s.limits.lease); err != nil {
+		if _, unknown := s.Get(ctx, id); unknown == nil {
+			return nil
+		}
+		return err
+	}
+	return s.deps.Store.AddReplayImages(ctx, id, 0, images, "")
+}
+
 // newReplay checks a request, and fixes its images.
 func (s *Service) newReplay(
 	ctx context.Context,
 	req inspection.ReplayRequest,
 ) (r inspection.Replay, items []inspection.TestItem, _ error) {
-	var id [5]byte
-	_, _ = rand.Read(id[:]) // never fails
 	r = inspection.Replay{
-		ID:            fmt.Sprintf("r-%x", id),
+		ID:            NewID(),
 		ReplayRequest: req,
 		State:         inspection.ReplayRunning,
 		Started:       s.deps.Store.WallClock(),

@@ -96,6 +96,8 @@ type challengeView struct {
 	states    []inspection.ChallengeState
 	suspects  []inspection.SuspectRange // the open ones
 	byStation map[challengeStation][]inspection.ChallengeState
+
+	openContainments int // they refuse parts as stops do, so each frame must know of them
 }
 
 // reread returns the view as q sees it.
@@ -106,6 +108,7 @@ func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView
 		configStampQuery.oneInto(&stamp),
 		selectChallengeStates("").allInto(&next.states),
 		openSuspectsQuery.allInto(&next.suspects),
+		selectValues[int](ofOpenContainments("count(*)")).oneInto(&next.openContainments),
 	}
 	if err := reads.run(ctx, q); err != nil {
 		return nil, fmt.Errorf("read the states of challenges: %w", err)

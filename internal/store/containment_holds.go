@@ -11,9 +11,11 @@ import (
 
 // The states of a row of containment_items.
 const (
-	itemListed = "listed"
-	itemHeld   = "held"
-	itemEnded  = "ended" // its hold was withdrawn, or its part was deleted or has turned out to be a master
+	itemPending = "pending"
+	itemClean   = "clean" // it was pending, and needs no hold
+	itemListed  = "listed"
+	itemHeld    = "held"
+	itemEnded   = "ended" // its hold was withdrawn, or its part was deleted or has turned out to be a master
 )
 
 // expiredItemsBatch is how many frames of an expired dry run are deleted in one transaction.
@@ -37,23 +39,31 @@ func (c *containmentRow) expired(now time.Time) bool {
 	return c.State == inspection.ContainmentUndone || now.Sub(c.Created.At) > inspection.LateFrameWindow
 }
 
+// mayRetire reports whether the containment has expired, and refuses no part that lacks its hold.
+func (c *containmentRow) mayRetire(ctx context.Context, q querier, now time.Time) (bool, error) {
+	if expired := c.expired(now); !expired || c.State != inspection.ContainmentApplied {
+		return expired, nil
+	}
+	text := "SELECT count(*) FROM containment_items WHERE containment = $1 AND (state = 'pending' OR " + c.dueTerm() + ")"
+	n, err := selectValues[int](text, c.ID).one(ctx, q)
+	return n == 0 && err == nil, err
+}
+
 // readDue reads a containment and the next frames that it must change.
 func readDue(ctx context.Context, q querier, id string) (c containmentRow, due []dueItem, err error) {
 	if c, err = readContainment(ctx, q, id); err != nil {
 		return c, nil, err
 	}
-	where := "state = '" + itemListed + "'"
+	where := c.dueTerm()
 	switch {
 	case c.State == inspection.ContainmentUndone:
 		where = "state = '" + itemHeld + "'"
 	case c.State != inspection.ContainmentApplied:
 		return c, nil, nil
-	case !c.holds(inspection.Unjudged):
-		where += " AND kind = 'affected'"
 	}
 	// By kind, so that the affected frames come first.
 	from := q.dialect().indexed("containment_items", "containment_items_state") +
-		" WHERE containment = $1 AND " + where + " ORDER BY kind, result LIMIT $2"
+		" WHERE containment = $1 AND " + where + " ORDER BY optional, kind, result LIMIT $2"
 	due, err = selectRows(func(it *dueItem) []column {
 		return []column{{"result", &it.result}, {"id", &it.id}, {"judgement", jsonColumn{&it.judgement}}}
 	}, from, id, bulkBatch).all(ctx, q)
@@ -68,7 +78,9 @@ func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, 
 	// Usually nothing is due, so the write lock is not taken.
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		c, due, err := readDue(ctx, q, id)
-		worked = len(due) > 0 || c.expired(now)
+		if worked = len(due) > 0; !worked && err == nil {
+			worked, err = c.mayRetire(ctx, q, now)
+		}
 		return err
 	})
 	if err == nil && worked {
@@ -86,7 +98,10 @@ func (t *tx) workOnContainment(id string, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if len(due) == 0 && c.expired(now) {
+	if len(due) == 0 {
+		if ok, err := c.mayRetire(t.ctx, t, now); !ok {
+			return err
+		}
 		return t.retireContainment(&c)
 	}
 	for _, it := range due {
@@ -110,6 +125,7 @@ func (t *tx) workOnContainment(id string, now time.Time) error {
 // retireContainment ends the work on a containment. One that was never applied is deleted.
 func (t *tx) retireContainment(c *containmentRow) error {
 	if c.Applied.By != "" {
+		t.checks.changed = true
 		return t.update("containments", []column{{"active", false}}, column{"id", c.ID})
 	}
 	deleted, err := t.execCounting(`DELETE FROM containment_items WHERE containment = $1 AND result IN

@@ -34,6 +34,10 @@ type Listing struct {
 	Result    *inspection.Result
 	Why       string
 	Judgement *inspection.Judgement // see inspection.Result.NewEvidence; nil: the frame is unjudged
+
+	Clean   bool   // it passes, or shows nothing new
+	Pending bool   // it is still to be judged
+	Replay  string // that will judge a pending frame; may be empty
 }
 
 // NextInScope reads the next page of a containment. The same page comes again until ListInScope has recorded it.
@@ -104,8 +108,15 @@ func skipUnused(d dialect, after, last uint64) query[uint64] {
 		UNION ALL SELECT (SELECT revision FROM `+changed+` ORDER BY revision LIMIT 1)) later`, int64(after), int64(last))
 }
 
-// scopeQuery selects the unlisted frames of a containment whose last change is in (after, to], in that order.
-func scopeQuery(d dialect, c *containmentRow, after, to uint64) query[*resultRow] {
+// takenByWallClock is SQL for when the first image of the run p was taken. Its until and deadline are one moment by the
+// wall clock and on the timeline. A camera's own clock must not decide: if it were hours behind, hours of later
+// production would be held.
+func takenByWallClock(d dialect) string {
+	return d.jsonInteger("p.run_order", "start") + " + p.until - p.deadline"
+}
+
+// unlistedInScope returns the terms for a frame r in the scope of a containment that has no item for it.
+func unlistedInScope(d dialect, c *containmentRow) *filterSQL {
 	const ofPart = "(SELECT count(*) FROM parts p WHERE p.n = r.part AND %s) > 0"
 	scope := c.Scope
 	sel := filterSQL{terms: []string{"r.simulated = 0", "r.master = 0", "r.stub = 0", "r.duplicate = 0", "r.part <> 0"}}
@@ -116,15 +127,18 @@ func scopeQuery(d dialect, c *containmentRow, after, to uint64) query[*resultRow
 	if scope.Lot != "" {
 		sel.addTerm("(r.lot = %[1]s OR r.lot = '' AND "+fmt.Sprintf(ofPart, "p.lot = %[1]s")+")", scope.Lot)
 	}
-	// A part's until and deadline are one moment by the wall clock and on the timeline. A camera's own clock must not
-	// decide: if it were hours behind, hours of later production would be held.
-	taken := d.jsonInteger("p.run_order", "start") + " + p.until - p.deadline"
+	taken := takenByWallClock(d)
 	from := sel.addArg(max(scope.From.UnixMicro(), 0))
 	until := sel.addArg(scope.To.UnixMicro())
 	spooled := fmt.Sprintf(ofPart, taken+" >= "+from+" AND "+taken+" < "+until)
 	sel.terms = append(sel.terms, "r.received >= "+from, "(r.received < "+until+" OR "+spooled+")")
 	sel.addTerm("(SELECT count(*) FROM containment_items i WHERE i.containment = %s AND i.result = r.n) = 0", c.ID)
+	return &sel
+}
 
+// scopeQuery selects the unlisted frames of a containment whose last change is in (after, to], in that order.
+func scopeQuery(d dialect, c *containmentRow, after, to uint64) query[*resultRow] {
+	sel := unlistedInScope(d, c)
 	window := " BETWEEN " + sel.addArg(int64(after+1)) + " AND " + sel.addArg(int64(to))
 	scan := func(revision, table, which string) string {
 		columns := selectListWith(new(resultRow).columns(), "r.revision", revision+" AS revision")
@@ -149,19 +163,15 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 		transact = s.w.transactInTurn
 	}
 	err := transact(ctx, func(t *tx) error {
-		const lock = "UPDATE containments SET cursor = cursor WHERE id = $1"
-		if _, err := t.exec(lock, page.containment); err != nil {
-			return err
-		}
-		c, err := readContainment(t.ctx, t, page.containment)
+		c, err := t.lockContainment(page.containment)
 		if err != nil || c.cursor != page.from || page.Planning != (c.State == inspection.ContainmentPlanning) {
 			return err
 		}
 		for _, l := range listed {
-			if l.Judgement == nil && neverPasses(l.Result) {
+			if l.needsNoHold() {
 				continue
 			}
-			if err := t.insertIfNew("containment_items", l.columns(page)); err != nil {
+			if err := t.insertIfNew("containment_items", l.columns(&c, page)); err != nil {
 				return err
 			}
 		}
@@ -184,28 +194,50 @@ func neverPasses(r *inspection.Result) bool {
 	return r.Effective.Verdict != inspection.Pass && checkShowsItsPart(&resultRow{Result: *r}, good) != nil
 }
 
-func (l Listing) columns(page ScopePage) []column {
-	r := l.Result
+func (l Listing) needsNoHold() bool {
+	return l.Clean || !l.Pending && l.Judgement == nil && neverPasses(l.Result)
+}
+
+// outcomeColumns are those of an item that change when a pending frame is judged.
+func (l Listing) outcomeColumns(c *containmentRow) []column {
 	kind := inspection.Unjudged
+	state := itemListed
 	var judgement any
-	if l.Judgement != nil {
+	switch {
+	case l.needsNoHold():
+		state = itemClean
+	case l.Pending:
+		kind = inspection.Pending
+		state = itemPending
+	case l.Judgement != nil:
 		kind = inspection.Affected
 		judgement = containmentJSON(l.Judgement)
 	}
 	return []column{
+		{"kind", kind},
+		{"state", state},
+		// An engineer can leave out only what is listed when they apply.
+		{"optional", kind == inspection.Unjudged && c.State != inspection.ContainmentApplied},
+		{"replay", l.Replay},
+		{"why", l.Why},
+		{"judgement", judgement},
+	}
+}
+
+func (l Listing) columns(c *containmentRow, page ScopePage) []column {
+	r := l.Result
+	return append(l.outcomeColumns(c), []column{
 		{"containment", page.containment},
 		{"result", r.Number},
 		{"id", r.ID},
 		{"part", page.parts[r.ID]},
-		{"kind", kind},
-		{"state", itemListed},
-		{"why", l.Why},
+		{"node", r.Image.Node},
+		{"recipe", r.Frame.Recipe},
 		{"line", r.Frame.Key.Line},
 		{"station", r.Frame.Key.Station},
 		{"serial", r.Frame.Serial},
 		{"run_id", r.Frame.RunID},
 		{"view", r.Frame.View},
 		{"received", r.Received.UnixMicro()},
-		{"judgement", judgement},
-	}
+	}...)
 }

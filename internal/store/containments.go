@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -52,17 +53,28 @@ func readContainment(ctx context.Context, q querier, id string) (containmentRow,
 	return c, err
 }
 
-// holds reports whether an applied containment holds the frames of a kind.
-func (c *containmentRow) holds(kind inspection.ContainmentKind) bool {
-	return kind == inspection.Affected || c.HoldsUnjudged
+// lockContainment reads a containment, and keeps other nodes from changing it or its list.
+func (t *tx) lockContainment(id string) (containmentRow, error) {
+	if _, err := t.exec("UPDATE containments SET cursor = cursor WHERE id = $1", id); err != nil {
+		return containmentRow{}, err
+	}
+	return readContainment(t.ctx, t, id)
+}
+
+// dueTerm is the condition for the items that an applied containment has still to hold.
+func (c *containmentRow) dueTerm() string {
+	if c.HoldsUnjudged {
+		return "state = 'listed'"
+	}
+	return "state = 'listed' AND optional = 0"
 }
 
 // complete adds the counts, and the state that follows from them.
 func (c *containmentRow) complete(ctx context.Context, q querier) error {
 	type counted struct {
 		inspection.ContainmentCount
-		kind   inspection.ContainmentKind
-		listed int
+		kind inspection.ContainmentKind
+		due  int
 	}
 	counts, err := selectRows(func(n *counted) []column {
 		return []column{
@@ -71,17 +83,20 @@ func (c *containmentRow) complete(ctx context.Context, q querier) error {
 			{"count(DISTINCT part)", &n.Parts},
 			{"count(DISTINCT CASE WHEN serial = '' THEN part END)", &n.NoSerial},
 			{"count(CASE WHEN state = 'held' THEN 1 END)", &n.Held},
-			{"count(CASE WHEN state = 'listed' THEN 1 END)", &n.listed},
+			{"count(CASE WHEN " + c.dueTerm() + " THEN 1 END)", &n.due},
 		}
-	}, "containment_items WHERE containment = $1 GROUP BY kind", c.ID).all(ctx, q)
+	}, "containment_items WHERE containment = $1 AND state <> 'clean' GROUP BY kind", c.ID).all(ctx, q)
 	for _, n := range counts {
-		if n.kind == inspection.Affected {
+		switch n.kind {
+		case inspection.Affected:
 			c.Affected = n.ContainmentCount
-		} else {
+		case inspection.Unjudged:
 			c.Unjudged = n.ContainmentCount
+		case inspection.Pending:
+			c.Pending = n.ContainmentCount
 		}
 		switch {
-		case c.State == inspection.ContainmentApplied && c.holds(n.kind) && n.listed > 0:
+		case c.State == inspection.ContainmentApplied && n.due > 0:
 			c.State = inspection.ContainmentApplying
 		case c.State == inspection.ContainmentUndone && n.Held > 0:
 			c.State = inspection.ContainmentUndoing
@@ -101,6 +116,8 @@ func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment)
 			{"id", c.ID},
 			{"n", last + 1},
 			{"scope", containmentJSON(c.Scope)},
+			{"range_from", max(c.Scope.From.UnixMicro(), 0)},
+			{"range_to", c.Scope.To.UnixMicro()},
 			{"replays", jsonList(c.Replays)},
 			{"state", inspection.ContainmentPlanning},
 			{"holds_unjudged", c.HoldsUnjudged},
@@ -129,6 +146,9 @@ func (t *tx) auditContainment(action string, c inspection.Containment, step insp
 	case c.Unjudged.Parts > 0:
 		detail += fmt.Sprintf(", but not the %d that were not judged again", c.Unjudged.Parts)
 	}
+	if c.Pending.Parts > 0 {
+		detail += fmt.Sprintf("; %d are still to be judged", c.Pending.Parts)
+	}
 	return t.audit(inspection.AuditEntry{
 		Action:  action,
 		Subject: c.ID,
@@ -142,27 +162,18 @@ func (t *tx) auditContainment(action string, c inspection.Containment, step insp
 // Containment returns a containment with its counts, or ErrNotFound.
 func (s *Store) Containment(ctx context.Context, id string) (inspection.Containment, error) {
 	var c containmentRow
-	var nodes clusterState
 	err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
 		if c, err = readContainment(ctx, q, id); err != nil {
 			return err
-		}
-		if s.cfg.shared() {
-			if err := nodes.reads(s.w.timeline, "").run(ctx, q); err != nil {
-				return err
-			}
 		}
 		return c.complete(ctx, q)
 	})
 	if err != nil {
 		return inspection.Containment{}, fmt.Errorf("store: containment %q: %w", id, err)
 	}
-	for _, j := range nodes.journals {
-		if !nodes.hasLease(j) && !nodes.isReplaced(j) {
-			c.Away = append(c.Away, j.node)
-		}
-	}
-	return c.Containment, nil
+	away, err := s.AwayNodes(ctx)
+	c.Away = slices.Sorted(maps.Keys(away))
+	return c.Containment, err
 }
 
 // Containments returns at most limit containments that lie within lines, the newest first and without Away. before is
@@ -197,7 +208,7 @@ func (s *Store) Containments(
 	return page, nil
 }
 
-// ContainmentItems returns at most limit frames of a containment, the last recorded first. An empty kind means both.
+// ContainmentItems returns at most limit frames of a containment, the last recorded first. An empty kind means all.
 // before is the Number of the last one of the previous page, or 0.
 func (s *Store) ContainmentItems(
 	ctx context.Context,
@@ -210,7 +221,7 @@ func (s *Store) ContainmentItems(
 		before = math.MaxInt64
 	}
 	const from = `containment_items WHERE containment = $1 AND result < $2 AND $3 IN ('', kind)
-		ORDER BY result DESC LIMIT $4`
+		AND state <> 'clean' ORDER BY result DESC LIMIT $4`
 	items, err := readAll(ctx, s, s.queryPool, selectRows(func(it *inspection.ContainmentItem) []column {
 		return []column{
 			{"id", &it.Result},
@@ -233,7 +244,8 @@ func (s *Store) ContainmentItems(
 }
 
 // ApplyContainment decides that the affected frames of a dry run are held, and with unjudged the others too.
-// WorkOnContainment then holds them. It may be called again to add the unjudged ones, and a repeat changes nothing.
+// The interlock refuses their parts at once, and WorkOnContainment records the holds.
+// It may be called again to add the unjudged ones, and a repeat changes nothing.
 //
 // ErrNotFound; ErrRefused unless the dry run is complete, recent, and was not undone.
 func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, step inspection.ContainmentStep) error {
@@ -307,6 +319,7 @@ func (s *Store) decideContainment(
 				return err
 			}
 		}
+		t.checks.changed = true
 		counted.HoldsUnjudged = c.HoldsUnjudged
 		return t.auditContainment("containment."+verb, counted, step)
 	})
@@ -338,3 +351,7 @@ func (s *Store) ActiveContainments(ctx context.Context) ([]inspection.Containmen
 	}
 	return active, nil
 }
+
+// HasOpenContainment reports whether an applied containment may refuse parts that have no hold. It does no I/O, and
+// learns of other nodes' decisions by RefreshChallenges.
+func (s *Store) HasOpenContainment() bool { return s.w.challenges.Load().openContainments > 0 }

@@ -31,13 +31,14 @@ var notImported = []string{versionTable, "database_file"}
 
 // nodeColumns name the column of a table that is empty in SQLite, and has the node's name in a shared database.
 var nodeColumns = map[string]string{
-	"results":         "image_node",
-	"result_counts":   "image_node",
-	"age_checkpoints": "node",
-	"stats_parts":     "node",
-	"stats_defects":   "node",
-	"stats_locations": "node",
-	"stats_answers":   "node",
+	"results":           "image_node",
+	"containment_items": "node",
+	"result_counts":     "image_node",
+	"age_checkpoints":   "node",
+	"stats_parts":       "node",
+	"stats_defects":     "node",
+	"stats_locations":   "node",
+	"stats_answers":     "node",
 }
 
 // ImportReport says what an import copied.

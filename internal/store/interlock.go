@@ -163,9 +163,16 @@ func (s *Store) readRun(
 		reads = append(reads, readOutdated(q.dialect(), p))
 	}
 	reads = append(reads, p.readResultIDs(q.dialect())...)
+	var candidates []frameOfRun
+	reads = append(reads, containmentCandidates(q.dialect(), p).allInto(&candidates))
 	holds, done := s.readChallengeHolds(q, p)
 	if err := append(reads, holds...).run(ctx, q); err != nil {
 		return nil, err
 	}
+	contained, err := s.containmentRefusal(ctx, q, p, candidates)
+	if err != nil {
+		return nil, err
+	}
+	p.InDoubt = cmp.Or(contained, p.InDoubt)
 	return p, done(ctx)
 }

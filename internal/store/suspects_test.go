@@ -128,6 +128,7 @@ func aHoldTakesOverWithoutAGap(c *checkedStation) {
 		partial.To = r.To
 		c.contain(id, partial)
 		c.wantSuspects(1)
+		noError(t, c.s.UndoContainment(t.Context(), id, inspection.ContainmentStep{By: "ana", Reason: "too narrow"}))
 	}
 
 	c.contain("all", inspection.ContainmentScope{Line: r.Line, Station: r.Station, From: r.From, To: r.To})

@@ -38,8 +38,11 @@ func (c *vetoCache) take(key inspection.FrameKey) (inspection.Veto, bool) {
 
 // Veto returns inspection.Part.Veto for the part of a recorded frame. committed says that the caller has just committed
 // the frame, and accepts the answer as of then. A frame without a part has no veto.
+//
+// While a containment is open, each call reads whether that refuses the part.
 func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
-	if v, ok := s.w.vetoes.take(key); ok && committed {
+	containing := s.HasOpenContainment()
+	if v, ok := s.w.vetoes.take(key); ok && committed && !containing {
 		return v, nil
 	}
 	var v inspection.Veto
@@ -55,7 +58,9 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 				p = latest
 			}
 		}
-		v = p.Veto()
+		if v = p.Veto(); containing && v.Reason == "" && err == nil {
+			v, err = s.containmentVeto(ctx, q, p)
+		}
 		return err
 	})
 	if err != nil {

@@ -3172,7 +3172,7 @@ export interface components {
             state: components["schemas"]["ContainmentState"];
             /** @description Why it failed. */
             detail: string;
-            /** @description Once it is applied, it holds the unjudged frames too, also those that arrive within 7 days. */
+            /** @description Once it is applied, it holds all unjudged frames, and those whose node is away. */
             holdsUnjudged: boolean;
             created: components["schemas"]["ContainmentStep"] | null;
             /** @description Absent until that step. */
@@ -3182,8 +3182,10 @@ export interface components {
             unjudged: components["schemas"]["ContainmentCount"] | null;
             /** @description Nodes that do not reach the database now. They may have frames that are not listed yet. Empty in a list. */
             awayNodes: string[];
+            /** @description Once it is applied, the interlock refuses these parts until they are judged. */
+            pending: components["schemas"]["ContainmentCount"] | null;
         };
-        /** @description The listed frames of one kind. A part with frames of both kinds counts in both. */
+        /** @description The listed frames of one kind. A part with frames of several kinds counts in each. */
         ContainmentCount: {
             /** Format: int32 */
             frames: number;
@@ -3217,10 +3219,11 @@ export interface components {
          * @description Why a frame is listed.
          *
          *     - `CONTAINMENT_KIND_AFFECTED`: The replay called a defect that no operator has seen, and that does not stop the part already.
-         *     - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, could not be judged, or arrived after the replay began.
+         *     - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, or could not be judged.
+         *     - `CONTAINMENT_KIND_PENDING`: It is still to be judged: it arrived late, or the node with its image is away.
          * @enum {string}
          */
-        ContainmentKind: "CONTAINMENT_KIND_UNSPECIFIED" | "CONTAINMENT_KIND_AFFECTED" | "CONTAINMENT_KIND_UNJUDGED";
+        ContainmentKind: "CONTAINMENT_KIND_UNSPECIFIED" | "CONTAINMENT_KIND_AFFECTED" | "CONTAINMENT_KIND_UNJUDGED" | "CONTAINMENT_KIND_PENDING";
         /** @description The frames of a containment. Empty fields do not limit, but from or lot is required. */
         ContainmentScope: {
             line: string;
@@ -8285,7 +8288,7 @@ export interface operations {
     listContainmentItems: {
         parameters: {
             query?: {
-                /** @description Default: both kinds. */
+                /** @description Default: all kinds. */
                 kind?: components["schemas"]["ContainmentKind"];
                 /** @description 1 to 1000; 0: 100. */
                 page_size?: number;

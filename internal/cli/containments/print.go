@@ -52,12 +52,20 @@ func list(ctx context.Context, a *cli.App, service client) error {
 		fmt.Fprintln(a.Out, "There is no containment. 'assay replay DRAFT --contain' begins one with a dry run.")
 		return nil
 	}
-	return a.PrintTable("ID\tSTATE\tAFFECTED\tUNJUDGED\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
+	return a.PrintTable("ID\tSTATE\tAFFECTED\tUNJUDGED\tPENDING\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
 		for _, c := range all {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t%s\n",
-				c.GetId(), stateOf(c), c.GetAffected().GetParts(), c.GetUnjudged().GetParts(),
+			fmt.Fprintf(
+				w,
+				"%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n",
+				c.GetId(),
+				stateOf(c),
+				c.GetAffected().GetParts(),
+				c.GetUnjudged().GetParts(),
+				c.GetPending().GetParts(),
 				c.GetAffected().GetHeldFrames()+c.GetUnjudged().GetHeldFrames(),
-				cli.Sanitize(c.GetCreated().GetBy()), describeScope(c.GetScope()))
+				cli.Sanitize(c.GetCreated().GetBy()),
+				describeScope(c.GetScope()),
+			)
 		}
 	})
 }
@@ -109,6 +117,14 @@ func show(ctx context.Context, a *cli.App, service client, c *assayv1.Containmen
 	printCount(a, c, unjudged, c.GetUnjudged())
 	if err := printItems(ctx, a, service, c, assayv1.ContainmentKind_CONTAINMENT_KIND_UNJUDGED, limit); err != nil {
 		return err
+	}
+	if c.GetPending().GetFrames() > 0 && c.GetUndone() == nil {
+		printCount(a, c, "Still to be judged", c.GetPending())
+		if err := printItems(ctx, a, service, c, assayv1.ContainmentKind_CONTAINMENT_KIND_PENDING, limit); err != nil {
+			return err
+		}
+		fmt.Fprintln(a.Out, "From 'apply' on, the interlock refuses these parts until they are judged.\n"+
+			"With --unjudged, those whose node is away are held for an operator instead.")
 	}
 	printNextSteps(a, c)
 	return nil
@@ -213,7 +229,7 @@ func printItems(
 
 func printNextSteps(a *cli.App, c *assayv1.Containment) {
 	apply := "  assay containments apply " + c.GetId() + " --reason TEXT"
-	leftOut := c.GetUnjudged().GetFrames() > 0 && !c.GetHoldsUnjudged()
+	leftOut := c.GetUnjudged().GetFrames() > c.GetUnjudged().GetHeldFrames() && !c.GetHoldsUnjudged()
 	fmt.Fprintln(a.Out)
 	switch stateOf(c) {
 	case inspection.ContainmentPlanned:
@@ -240,7 +256,7 @@ func printNextSteps(a *cli.App, c *assayv1.Containment) {
 	if away := c.GetAwayNodes(); len(away) > 0 {
 		fmt.Fprintf(
 			a.Out,
-			"Away, and perhaps with further frames: node %s. They are added as unjudged when they arrive.\n",
+			"Away, and perhaps with further frames: node %s. They are added when they arrive.\n",
 			cli.Sanitize(strings.Join(away, ", ")),
 		)
 	}

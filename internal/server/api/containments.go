@@ -86,7 +86,7 @@ func (s *ContainmentService) handleItems(r *http.Request) (*assayv1.ListContainm
 			const prefix = "CONTAINMENT_KIND_"
 			kind, ok := assayv1.ContainmentKind_value[prefix+strings.TrimPrefix(strings.ToUpper(v), prefix)]
 			if !ok {
-				return fmt.Errorf("%w: kind %.40q: give affected or unjudged", inspection.ErrInvalid, v)
+				return fmt.Errorf("%w: kind %.40q: give affected, unjudged or pending", inspection.ErrInvalid, v)
 			}
 			req.Kind = assayv1.ContainmentKind(kind)
 			return nil

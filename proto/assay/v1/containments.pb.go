@@ -96,8 +96,10 @@ const (
 	ContainmentKind_CONTAINMENT_KIND_UNSPECIFIED ContainmentKind = 0
 	// The replay called a defect that no operator has seen, and that does not stop the part already.
 	ContainmentKind_CONTAINMENT_KIND_AFFECTED ContainmentKind = 1
-	// There is no new verdict: the image is not kept, could not be judged, or arrived after the replay began.
+	// There is no new verdict: the image is not kept, or could not be judged.
 	ContainmentKind_CONTAINMENT_KIND_UNJUDGED ContainmentKind = 2
+	// It is still to be judged: it arrived late, or the node with its image is away.
+	ContainmentKind_CONTAINMENT_KIND_PENDING ContainmentKind = 3
 )
 
 // Enum value maps for ContainmentKind.
@@ -106,11 +108,13 @@ var (
 		0: "CONTAINMENT_KIND_UNSPECIFIED",
 		1: "CONTAINMENT_KIND_AFFECTED",
 		2: "CONTAINMENT_KIND_UNJUDGED",
+		3: "CONTAINMENT_KIND_PENDING",
 	}
 	ContainmentKind_value = map[string]int32{
 		"CONTAINMENT_KIND_UNSPECIFIED": 0,
 		"CONTAINMENT_KIND_AFFECTED":    1,
 		"CONTAINMENT_KIND_UNJUDGED":    2,
+		"CONTAINMENT_KIND_PENDING":     3,
 	}
 )
 
@@ -297,7 +301,7 @@ func (x *ContainmentStep) GetTime() *timestamppb.Timestamp {
 	return nil
 }
 
-// The listed frames of one kind. A part with frames of both kinds counts in both.
+// The listed frames of one kind. A part with frames of several kinds counts in each.
 type ContainmentCount struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Frames             int32                  `protobuf:"varint,1,opt,name=frames,proto3" json:"frames,omitempty"`
@@ -376,7 +380,7 @@ type Containment struct {
 	State     ContainmentState `protobuf:"varint,4,opt,name=state,proto3,enum=assay.v1.ContainmentState" json:"state,omitempty"`
 	// Why it failed.
 	Detail string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
-	// Once it is applied, it holds the unjudged frames too, also those that arrive within 7 days.
+	// Once it is applied, it holds all unjudged frames, and those whose node is away.
 	HoldsUnjudged bool             `protobuf:"varint,6,opt,name=holds_unjudged,json=holdsUnjudged,proto3" json:"holds_unjudged,omitempty"`
 	Created       *ContainmentStep `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
 	// Absent until that step.
@@ -385,7 +389,9 @@ type Containment struct {
 	Affected *ContainmentCount `protobuf:"bytes,10,opt,name=affected,proto3" json:"affected,omitempty"`
 	Unjudged *ContainmentCount `protobuf:"bytes,11,opt,name=unjudged,proto3" json:"unjudged,omitempty"`
 	// Nodes that do not reach the database now. They may have frames that are not listed yet. Empty in a list.
-	AwayNodes     []string `protobuf:"bytes,12,rep,name=away_nodes,json=awayNodes,proto3" json:"away_nodes,omitempty"`
+	AwayNodes []string `protobuf:"bytes,12,rep,name=away_nodes,json=awayNodes,proto3" json:"away_nodes,omitempty"`
+	// Once it is applied, the interlock refuses these parts until they are judged.
+	Pending       *ContainmentCount `protobuf:"bytes,13,opt,name=pending,proto3" json:"pending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -500,6 +506,13 @@ func (x *Containment) GetUnjudged() *ContainmentCount {
 func (x *Containment) GetAwayNodes() []string {
 	if x != nil {
 		return x.AwayNodes
+	}
+	return nil
+}
+
+func (x *Containment) GetPending() *ContainmentCount {
+	if x != nil {
+		return x.Pending
 	}
 	return nil
 }
@@ -928,7 +941,7 @@ func (x *ListContainmentsResponse) GetNextPageToken() string {
 type ListContainmentItemsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Default: both kinds.
+	// Default: all kinds.
 	Kind ContainmentKind `protobuf:"varint,2,opt,name=kind,proto3,enum=assay.v1.ContainmentKind" json:"kind,omitempty"`
 	// 1 to 1000; 0: 100.
 	PageSize      int32  `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
@@ -1291,7 +1304,7 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x05parts\x18\x02 \x01(\x05R\x05parts\x120\n" +
 	"\x14parts_without_serial\x18\x03 \x01(\x05R\x12partsWithoutSerial\x12\x1f\n" +
 	"\vheld_frames\x18\x04 \x01(\x05R\n" +
-	"heldFrames\"\x8b\x04\n" +
+	"heldFrames\"\xc1\x04\n" +
 	"\vContainment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x120\n" +
 	"\x05scope\x18\x02 \x01(\v2\x1a.assay.v1.ContainmentScopeR\x05scope\x12\x1d\n" +
@@ -1307,7 +1320,8 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	" \x01(\v2\x1a.assay.v1.ContainmentCountR\baffected\x126\n" +
 	"\bunjudged\x18\v \x01(\v2\x1a.assay.v1.ContainmentCountR\bunjudged\x12\x1d\n" +
 	"\n" +
-	"away_nodes\x18\f \x03(\tR\tawayNodes\"\xac\x02\n" +
+	"away_nodes\x18\f \x03(\tR\tawayNodes\x124\n" +
+	"\apending\x18\r \x01(\v2\x1a.assay.v1.ContainmentCountR\apending\"\xac\x02\n" +
 	"\x0fContainmentItem\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12-\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x19.assay.v1.ContainmentKindR\x04kind\x12\x10\n" +
@@ -1368,11 +1382,12 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x1aCONTAINMENT_STATE_APPLYING\x10\x04\x12\x1d\n" +
 	"\x19CONTAINMENT_STATE_APPLIED\x10\x05\x12\x1d\n" +
 	"\x19CONTAINMENT_STATE_UNDOING\x10\x06\x12\x1c\n" +
-	"\x18CONTAINMENT_STATE_UNDONE\x10\a*q\n" +
+	"\x18CONTAINMENT_STATE_UNDONE\x10\a*\x8f\x01\n" +
 	"\x0fContainmentKind\x12 \n" +
 	"\x1cCONTAINMENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19CONTAINMENT_KIND_AFFECTED\x10\x01\x12\x1d\n" +
-	"\x19CONTAINMENT_KIND_UNJUDGED\x10\x022\xbc\x04\n" +
+	"\x19CONTAINMENT_KIND_UNJUDGED\x10\x02\x12\x1c\n" +
+	"\x18CONTAINMENT_KIND_PENDING\x10\x032\xbc\x04\n" +
 	"\x12ContainmentService\x12\\\n" +
 	"\x11CreateContainment\x12\".assay.v1.CreateContainmentRequest\x1a#.assay.v1.CreateContainmentResponse\x12S\n" +
 	"\x0eGetContainment\x12\x1f.assay.v1.GetContainmentRequest\x1a .assay.v1.GetContainmentResponse\x12Y\n" +
@@ -1428,33 +1443,34 @@ var file_assay_v1_containments_proto_depIdxs = []int32{
 	3,  // 7: assay.v1.Containment.undone:type_name -> assay.v1.ContainmentStep
 	4,  // 8: assay.v1.Containment.affected:type_name -> assay.v1.ContainmentCount
 	4,  // 9: assay.v1.Containment.unjudged:type_name -> assay.v1.ContainmentCount
-	1,  // 10: assay.v1.ContainmentItem.kind:type_name -> assay.v1.ContainmentKind
-	19, // 11: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
-	2,  // 12: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
-	5,  // 13: assay.v1.CreateContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 14: assay.v1.GetContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 15: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
-	1,  // 16: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
-	6,  // 17: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
-	5,  // 18: assay.v1.ApplyContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 19: assay.v1.UndoContainmentResponse.containment:type_name -> assay.v1.Containment
-	7,  // 20: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
-	9,  // 21: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
-	11, // 22: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
-	13, // 23: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
-	15, // 24: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
-	17, // 25: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
-	8,  // 26: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.CreateContainmentResponse
-	10, // 27: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.GetContainmentResponse
-	12, // 28: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
-	14, // 29: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
-	16, // 30: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.ApplyContainmentResponse
-	18, // 31: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.UndoContainmentResponse
-	26, // [26:32] is the sub-list for method output_type
-	20, // [20:26] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	4,  // 10: assay.v1.Containment.pending:type_name -> assay.v1.ContainmentCount
+	1,  // 11: assay.v1.ContainmentItem.kind:type_name -> assay.v1.ContainmentKind
+	19, // 12: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
+	2,  // 13: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
+	5,  // 14: assay.v1.CreateContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 15: assay.v1.GetContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 16: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
+	1,  // 17: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
+	6,  // 18: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
+	5,  // 19: assay.v1.ApplyContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 20: assay.v1.UndoContainmentResponse.containment:type_name -> assay.v1.Containment
+	7,  // 21: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
+	9,  // 22: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
+	11, // 23: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
+	13, // 24: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
+	15, // 25: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
+	17, // 26: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
+	8,  // 27: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.CreateContainmentResponse
+	10, // 28: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.GetContainmentResponse
+	12, // 29: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
+	14, // 30: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
+	16, // 31: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.ApplyContainmentResponse
+	18, // 32: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.UndoContainmentResponse
+	27, // [27:33] is the sub-list for method output_type
+	21, // [21:27] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_containments_proto_init() }

@@ -514,6 +514,8 @@ CREATE TABLE containments (
     replays        TEXT COLLATE "C" NOT NULL,
     state          TEXT COLLATE "C" NOT NULL CHECK (state IN ('planning', 'planned', 'failed', 'applied', 'undone')),
     detail         TEXT COLLATE "C" NOT NULL DEFAULT '',
+    range_from     BIGINT NOT NULL,
+    range_to       BIGINT NOT NULL,
     holds_unjudged BIGINT NOT NULL,
     created        TEXT COLLATE "C" NOT NULL,
     applied        TEXT COLLATE "C",
@@ -521,6 +523,7 @@ CREATE TABLE containments (
     cursor         BIGINT NOT NULL DEFAULT 0,
     active         BIGINT NOT NULL DEFAULT 1
 );
+CREATE INDEX containments_open ON containments (range_from) WHERE state = 'applied' AND active = 1;
 
 -- The frames that a containment lists.
 CREATE TABLE containment_items (
@@ -528,8 +531,12 @@ CREATE TABLE containment_items (
     result      BIGINT NOT NULL,
     id          TEXT COLLATE "C" NOT NULL,
     part        BIGINT NOT NULL,
-    kind        TEXT COLLATE "C" NOT NULL CHECK (kind IN ('affected', 'unjudged')),
-    state       TEXT COLLATE "C" NOT NULL CHECK (state IN ('listed', 'held', 'ended')),
+    kind        TEXT COLLATE "C" NOT NULL CHECK (kind IN ('affected', 'unjudged', 'pending')),
+    state       TEXT COLLATE "C" NOT NULL CHECK (state IN ('pending', 'clean', 'listed', 'held', 'ended')),
+    optional    BIGINT NOT NULL,
+    replay      TEXT COLLATE "C" NOT NULL,
+    node        TEXT COLLATE "C" NOT NULL,
+    recipe      TEXT COLLATE "C" NOT NULL,
     why         TEXT COLLATE "C" NOT NULL,
     line        TEXT COLLATE "C" NOT NULL,
     station     TEXT COLLATE "C" NOT NULL,
@@ -540,7 +547,11 @@ CREATE TABLE containment_items (
     judgement   TEXT COLLATE "C",
     PRIMARY KEY (containment, result)
 );
-CREATE INDEX containment_items_state ON containment_items (containment, state, kind, result);
+CREATE INDEX containment_items_state ON containment_items (containment, state, optional, kind, result);
+CREATE INDEX containment_items_unsettled ON containment_items (result, optional, containment, state)
+    WHERE state IN ('listed', 'pending');
+CREATE INDEX containment_items_pending ON containment_items (containment, replay, node, recipe, result)
+    WHERE state = 'pending';
 
 -- == Clocks
 
@@ -977,6 +988,7 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON suspect_ranges EXECUTE FUNCTION s
 CREATE TRIGGER stamp AFTER INSERT ON restores EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');
+CREATE TRIGGER stamp_open AFTER UPDATE OF active ON containments EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON job_orders EXECUTE FUNCTION stamp_change('job_orders');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OF state ON replays EXECUTE FUNCTION stamp_change('replays');

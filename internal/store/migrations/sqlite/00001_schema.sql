@@ -569,6 +569,8 @@ CREATE TABLE containments (
     replays        TEXT    NOT NULL, -- JSON
     state          TEXT    NOT NULL CHECK (state IN ('planning', 'planned', 'failed', 'applied', 'undone')),
     detail         TEXT    NOT NULL DEFAULT '',
+    range_from     INTEGER NOT NULL, -- of the scope, as the next
+    range_to       INTEGER NOT NULL,
     holds_unjudged INTEGER NOT NULL,
     created        TEXT    NOT NULL, -- JSON of inspection.ContainmentStep, as the next two
     applied        TEXT,
@@ -576,6 +578,7 @@ CREATE TABLE containments (
     cursor         INTEGER NOT NULL DEFAULT 0, -- results up to this revision were searched for its frames
     active         INTEGER NOT NULL DEFAULT 1 -- it may need work
 );
+CREATE INDEX containments_open ON containments (range_from) WHERE state = 'applied' AND active = 1;
 
 -- The frames that a containment lists.
 CREATE TABLE containment_items (
@@ -583,8 +586,12 @@ CREATE TABLE containment_items (
     result      INTEGER NOT NULL,
     id          TEXT    NOT NULL, -- of the result
     part        INTEGER NOT NULL,
-    kind        TEXT    NOT NULL CHECK (kind IN ('affected', 'unjudged')),
-    state       TEXT    NOT NULL CHECK (state IN ('listed', 'held', 'ended')),
+    kind        TEXT    NOT NULL CHECK (kind IN ('affected', 'unjudged', 'pending')),
+    state       TEXT    NOT NULL CHECK (state IN ('pending', 'clean', 'listed', 'held', 'ended')),
+    optional    INTEGER NOT NULL, -- it is held only with holds_unjudged
+    replay      TEXT    NOT NULL, -- that judges a pending frame
+    node        TEXT    NOT NULL, -- that has the image
+    recipe      TEXT    NOT NULL,
     why         TEXT    NOT NULL,
     line        TEXT    NOT NULL,
     station     TEXT    NOT NULL,
@@ -595,7 +602,11 @@ CREATE TABLE containment_items (
     judgement   TEXT, -- JSON: what the hold of an affected frame will add to its result
     PRIMARY KEY (containment, result)
 );
-CREATE INDEX containment_items_state ON containment_items (containment, state, kind, result);
+CREATE INDEX containment_items_state ON containment_items (containment, state, optional, kind, result);
+CREATE INDEX containment_items_unsettled ON containment_items (result, optional, containment, state)
+    WHERE state IN ('listed', 'pending');
+CREATE INDEX containment_items_pending ON containment_items (containment, replay, node, recipe, result)
+    WHERE state = 'pending';
 
 -- == Clocks
 

@@ -75,9 +75,13 @@ function Items({ of }: { of: Containment }) {
     ) : (
       text.noSerial
     )
+  const kinds: Record<string, string> = {
+    CONTAINMENT_KIND_AFFECTED: text.affectedItem,
+    CONTAINMENT_KIND_PENDING: text.pendingItem,
+  }
   const finding = ({ kind, why }: ContainmentItem) => (
     <span className="versions-stamp">
-      <b>{kind === 'CONTAINMENT_KIND_AFFECTED' ? text.affectedItem : text.unjudgedItem}</b>
+      <b>{kinds[kind] ?? text.unjudgedItem}</b>
       <span lang="en">{why}</span>
     </span>
   )
@@ -117,15 +121,17 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
   const state = stateOf(of)
   const affected = of.affected?.parts ?? 0
   const unjudged = of.unjudged?.parts ?? 0
+  const pending = of.undone ? 0 : (of.pending?.parts ?? 0)
+  const leftOut = (of.unjudged?.frames ?? 0) > (of.unjudged?.heldFrames ?? 0)
   const applied = state === 'applying' || state === 'applied'
   const canApply =
-    (state === 'planned' && affected + unjudged > 0) ||
-    (applied && unjudged > 0 && !of.holdsUnjudged)
+    (state === 'planned' && affected + unjudged + pending + of.awayNodes.length > 0) ||
+    (applied && (leftOut || pending > 0) && !of.holdsUnjudged)
   // Only then is there a choice: otherwise holding them is all that is left to do.
-  const unjudgedOptional = !applied && affected > 0 && unjudged > 0
+  const unjudgedOptional = !applied && affected + pending > 0 && unjudged > 0
   const submit = (reason: string) => {
     const request = { by: user.by, reason }
-    const holdsUnjudged = unjudgedOptional ? withUnjudged : unjudged > 0
+    const holdsUnjudged = unjudgedOptional ? withUnjudged : applied || unjudged > 0
     const body = action === 'apply' ? { ...request, unjudged: holdsUnjudged } : request
     return post(path`/v1/containments/${of.id}/${action!}`, body).then(reload)
   }
@@ -169,6 +175,7 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
         {figure(text.heldImages, (of.affected?.heldFrames ?? 0) + (of.unjudged?.heldFrames ?? 0))}
       </dl>
       {unjudged > 0 && <p className="muted">{text.unjudgedHint}</p>}
+      {pending > 0 && <Note tone="warning">{text.pending(pending)}</Note>}
       {anonymous > 0 && <Note tone="warning">{text.anonymous(anonymous)}</Note>}
       {of.awayNodes.length > 0 && <Note tone="warning">{text.away(of.awayNodes.join(', '))}</Note>}
       {step(text.states.applied, of.applied)}
@@ -185,7 +192,11 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
           {action === 'undo' ? (
             <p>{text.undoEffect}</p>
           ) : (
-            <p>{text.applyEffect(applied || affected === 0 ? unjudged : affected)}</p>
+            <p>
+              {text.applyEffect(
+                pending + (applied || affected + pending === 0 ? unjudged : affected),
+              )}
+            </p>
           )}
           {action === 'apply' && unjudgedOptional && (
             <label className="check">

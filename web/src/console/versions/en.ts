@@ -386,6 +386,9 @@ export const en = {
     noSerial: 'No serial',
     finding: 'Finding',
     affectedItem: 'Defect found',
+    pending: (n: number) =>
+      `Still to be judged: ${count(n, 'part')}. An applied containment refuses them until then.`,
+    pendingItem: 'Still to be judged',
     unjudgedItem: 'Not judged again',
     held: 'Held',
     apply: 'Hold the parts',

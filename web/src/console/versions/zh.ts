@@ -340,6 +340,8 @@ export const zh: typeof en = {
     noSerial: '无序列号',
     finding: '结果',
     affectedItem: '发现缺陷',
+    pending: (n) => `还有 ${n} 个工件待判定。执行扣留后，它们在判定完成前不予放行。`,
+    pendingItem: '待判定',
     unjudgedItem: '未重新判定',
     held: '已扣留',
     apply: '扣留工件',
