@@ -17,16 +17,17 @@ import (
 type session struct {
 	id       ua.Session
 	conn     *conn // on which it was created, or has last logged in
+	lastUsed time.Time
 	calls    int
 	logins   int
 	expelled bool
 }
 
 type conn struct {
-	id       C.uintptr_t // used again once it is closed
-	host     string
-	lastUsed time.Time
-	closed   bool
+	id     C.uintptr_t // used again once it is closed
+	host   string
+	newest *session // its traffic counts as this session's, or those that a client leaks would never look idle
+	closed bool
 }
 
 // goReceiving precedes each event of a connection. Only the first has the host.
@@ -38,7 +39,9 @@ func goReceiving(handle, connection C.uintptr_t, host C.Bytes) {
 		s.conns[connection] = &conn{id: connection, host: string(own(host))}
 	}
 	s.receiving = s.conns[connection]
-	s.receiving.lastUsed = time.Now()
+	if open := s.receiving.newest; open != nil {
+		open.lastUsed = time.Now()
+	}
 }
 
 //export goReceived
@@ -66,7 +69,12 @@ func goAttach(handle C.uintptr_t, encodedID C.Bytes) {
 		s.last++
 		s.sessions[key] = &session{id: s.last}
 	}
-	s.sessions[key].conn = s.receiving
+	open := s.sessions[key]
+	open.conn = s.receiving
+	open.lastUsed = time.Now()
+	if s.receiving != nil {
+		s.receiving.newest = open
+	}
 }
 
 // evict closes a session other than the newest, and its connection unless another session uses that.
@@ -75,7 +83,7 @@ func (s *Server) evict() {
 	var candidates []candidate
 	for _, open := range s.sessions {
 		user, controls := s.guard.Describe(open.id)
-		c := candidate{Session: open, Caller: user + " at " + open.conn.host, LastUsed: open.conn.lastUsed}
+		c := candidate{Session: open, Caller: user + " at " + open.conn.host, LastUsed: open.lastUsed}
 		switch {
 		case open.id == s.last:
 			continue
