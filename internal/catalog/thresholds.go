@@ -74,7 +74,16 @@ func (c *Catalog) setProposed(
 		return nil, err
 	}
 	for _, change := range ofDraft {
-		if !slices.Contains(ofActive, change) {
+		i := slices.IndexFunc(ofActive, func(active inspection.RuleChange) bool {
+			return active.Class == change.Class && active.From.ReviewAt == change.From.ReviewAt
+		})
+		if i < 0 {
+			continue
+		}
+		if change.From.RejectAt != ofActive[i].From.RejectAt {
+			change.To.RejectAt = max(change.From.RejectAt, change.To.ReviewAt)
+		}
+		if change.From == change.To && !change.Widen {
 			continue
 		}
 		if text, err = recipe.ChangeRule(text, change); err != nil {

@@ -93,13 +93,14 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 			"has a release rule, so a person must release the change")
 		return nil
 	}
-	c.done, err = c.replays.List(ctx, inspection.ReplayQuery{
-		Recipe: c.request.Recipe(),
-		State:  inspection.ReplayDone,
-		Limit:  maxReports,
-	})
-	if err != nil {
-		return err
+	c.done = nil
+	for _, recipe := range append([]string{c.request.Recipe()}, t.Replaces...) {
+		q := inspection.ReplayQuery{Recipe: recipe, State: inspection.ReplayDone, Limit: maxReports}
+		done, err := c.replays.List(ctx, q)
+		if err != nil {
+			return err
+		}
+		c.done = append(c.done, done...)
 	}
 	own, items, err := c.sets.Items(ctx, c.request.Recipe(), t.Replaces...)
 	if err != nil {
@@ -152,7 +153,11 @@ func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets 
 		same := r.Draft.Key() == c.request.Draft.Key()
 		replayed = replayed || same
 		if same || r.Baseline.Key() == active && r.Draft.Key() != active {
-			names = append(names, r.TestSet)
+			name := r.TestSet
+			if of := inspection.TestSetRecipe(name); slices.Contains(c.request.Replaces, of) {
+				name = c.request.Recipe() + strings.TrimPrefix(name, of) // the set that inherits it
+			}
+			names = append(names, name)
 		}
 	}
 	if !replayed {

@@ -125,3 +125,13 @@ func TestEngineerCannotShakeOffEvidence(t *testing.T) {
 	l.release("rule (recipe mugs would no longer replace cups", second+"name: mugs\n", seeing, "--override")
 	testutil.MustAssay(t, "--addr", l.ControlAddr(), "testsets", "delete", "cups", "--reason", "a new fixture")
 }
+
+func TestSuccessorCannotShakeOffAFailedSet(t *testing.T) {
+	t.Parallel()
+	l := startGatedLine(t)
+	l.add("cups", "good/clean.png", l.part("PC1", image.Black))
+	l.add("cups:golden", "defect/spot.png", l.part("PC2", image.White))
+	failed := testutil.TempFile(t, "draft.yaml", "# based on revision 1\nname: cups\n"+fmt.Sprintf(gatedRecipe, blind))
+	l.run("", "replay", failed, "--set", "cups:golden")
+	l.release("test set mugs:golden", "name: mugs\nreplaces: cups\n", blind)
+}
