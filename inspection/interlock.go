@@ -104,6 +104,9 @@ func (p *Part) Veto() Veto {
 			verdict = Strictest(verdict, f.Verdict)
 		}
 	}
+	if verdict == Pass && p.Suspect {
+		return Veto{Verdict: Undetermined, Reason: ReasonSuspect, Detail: SuspectRefusal}
+	}
 	if verdict == Pass {
 		return Veto{}
 	}

@@ -114,9 +114,10 @@ const (
 	ReasonStationStopped Reason = "STATION_STOPPED"
 	// ReasonSetup means that the station was in setup mode when the image was taken or answered, or may have been.
 	ReasonSetup Reason = "SETUP"
-	// ReasonFinding and ReasonSerialConflict are those of a Veto. The record has them on the part, not on the frame.
+	// ReasonFinding and the next two are those of a Veto. The record has them on the part, not on the frame.
 	ReasonFinding        Reason = "FINDING"         // a defect, rejection or hold stands against the part
 	ReasonSerialConflict Reason = "SERIAL_CONFLICT" // a part with another GTIN or part number has the serial
+	ReasonSuspect        Reason = "SUSPECT"         // the part was inspected between a good and a failed check
 	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
 	ReasonInvalid  Reason = "INVALID"
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node

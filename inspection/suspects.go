@@ -26,7 +26,7 @@ func (r SuspectRange) Includes(taken Instant) bool { return r.Taken.refuses(take
 
 // SuspectRefusal says why a run in a SuspectRange is refused, with the remedy.
 const SuspectRefusal = "the station failed its next check with master parts, so the part is suspect: " +
-	"measure it again, or ask an engineer to hold or free it with 'assay challenges'"
+	"ask an engineer to hold or free it with 'assay challenges'"
 
 // SuspectWaiver asks to free the parts of one SuspectRange. It names the range, so it frees none that its author has
 // not seen.

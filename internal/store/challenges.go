@@ -220,7 +220,7 @@ func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done
 		return []column{{"recipe", &s.recipe}, {"failed", &s.failed}, {"until", &s.until}}
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(inspection.StillStopped),
 		p.Recipe, p.OtherRecipe)
-	suspect, suspectDone := readSuspect(q, p)
+	suspect, suspectDone := s.readSuspect(q, p)
 	reads = readBatch{suspect, stops.then(func(found []stop) {
 		for _, s := range found {
 			p.Stopped = inspection.StopReason(s.recipe, s.failed, s.until == inspection.StillStopped)

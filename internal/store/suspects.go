@@ -58,15 +58,27 @@ func (s *Store) IsSuspect(result *inspection.Result) bool {
 // readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
 //
 // A containment records its holds in the background. So a run of a held range stays suspect until it has its own.
-func readSuspect(q querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
-	const including = `SELECT containment FROM suspect_ranges
-		WHERE line = $1 AND station = $2 AND until > $3 AND since <= $4 AND freed = 0`
-	var containments []string
-	ranges := selectValues[string](including, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
-	return ranges.allInto(&containments), func(ctx context.Context) error {
-		for _, id := range containments {
+func (s *Store) readSuspect(q querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
+	const openOrIncluding = `suspect_ranges
+		WHERE line = $1 AND station = $2 AND (until > $3 OR containment = '') AND since <= $4 AND freed = 0`
+	type suspects struct {
+		containment string
+		until       inspection.Instant
+	}
+	var found []suspects
+	ranges := selectRows(func(r *suspects) []column {
+		return []column{{"containment", &r.containment}, {"until", &r.until}}
+	}, openOrIncluding, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
+	return ranges.allInto(&found), func(ctx context.Context) (err error) {
+		isEarlier := func(r suspects) bool { return r.until <= p.Order.Start }
+		if slices.ContainsFunc(found, isEarlier) {
+			if p.Suspect, err = s.hasSuspectRun(ctx, q, p); err != nil {
+				return err
+			}
+		}
+		for _, r := range slices.DeleteFunc(found, isEarlier) {
 			frames, args := p.framesClause(q.dialect())
-			args = append(args, id)
+			args = append(args, r.containment)
 			items := fmt.Sprintf(`SELECT coalesce((SELECT i.state FROM containment_items i
 				WHERE i.containment = $%d AND i.result = r.n), '') FROM %s`, len(args), frames)
 			states, err := selectValues[string](items, args...).all(ctx, q)
@@ -77,6 +89,28 @@ func readSuspect(q querier, p *partRow) (_ batchedRead, done func(context.Contex
 		}
 		return nil
 	}
+}
+
+// hasSuspectRun reports whether any run of a part at its station is in an open range. Measuring it again frees none.
+func (s *Store) hasSuspectRun(ctx context.Context, q querier, p *partRow) (bool, error) {
+	if p.Serial == "" || p.Carrier || p.Master {
+		return false, nil
+	}
+	d := q.dialect()
+	inRange := `(SELECT count(*) FROM suspect_ranges r WHERE r.line = p.line AND r.station = p.station
+		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.jsonInteger("p.run_order", "start") +
+		" AND r.since <= " + d.jsonInteger("p.run_order", "latest") + ") > 0"
+	from := d.indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
+	runs, err := selectParts(from, p.Serial, p.Line, p.Station, maxStandingPerProduct).all(ctx, q)
+	samePart := s.w.rules.Load().Findings.SamePart
+	return slices.ContainsFunc(runs, func(r *partRow) bool { return samePart(&p.Part, &r.Part) }), err
+}
+
+// hasOpenSuspects reports whether a frame's station has a range that awaits an engineer. It does no I/O.
+func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
+	return slices.ContainsFunc(s.w.challenges.Load().suspects, func(r inspection.SuspectRange) bool {
+		return r.Line == key.Line && r.Station == key.Station
+	})
 }
 
 // assignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are

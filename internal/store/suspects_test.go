@@ -49,8 +49,8 @@ func (c *checkedStation) contain(id string, scope inspection.ContainmentScope) {
 }
 
 var suspectTests = map[string]func(*checkedStation){
-	"OnlyAFreeOrANewRunLetsThemPass": onlyAFreeOrANewRunLetsSuspectsPass,
-	"AHoldTakesOverWithoutAGap":      aHoldTakesOverWithoutAGap,
+	"OnlyAFreeLetsThemPass":     onlyAFreeLetsSuspectsPass,
+	"AHoldTakesOverWithoutAGap": aHoldTakesOverWithoutAGap,
 }
 
 func TestSuspects(t *testing.T) {
@@ -71,7 +71,7 @@ func TestIntegrationSuspectsOnAllNodes(t *testing.T) {
 	}
 }
 
-func onlyAFreeOrANewRunLetsSuspectsPass(c *checkedStation) {
+func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	t := c.t
 	c.inspect("first", inspection.Pass)
 	c.inspect("again", inspection.Pass)
@@ -90,8 +90,13 @@ func onlyAFreeOrANewRunLetsSuspectsPass(c *checkedStation) {
 	for _, serial := range []string{"first", "again", "second"} {
 		c.wantRefusal(serial, inspection.RefusalSuspect)
 	}
-	c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
-	c.wantRefusal("again", "")
+	again := c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
+	c.wantRefusal("again", inspection.RefusalSuspect)
+	if veto, err := c.s.Veto(t.Context(), again.Frame.Key, true); veto.Reason != inspection.ReasonSuspect {
+		t.Errorf("a suspect that is measured again: got the veto %+v (%v), want SUSPECT", veto, err)
+	}
+	c.inspect("new", inspection.Pass)
+	c.wantRefusal("new", "")
 
 	w.Line = "other"
 	if err := c.s.FreeSuspects(t.Context(), w); !errors.Is(err, inspection.ErrNotFound) {
@@ -110,6 +115,8 @@ func onlyAFreeOrANewRunLetsSuspectsPass(c *checkedStation) {
 	if n, err := c.s.NumberForTest(t.Context(), frees); n != 1 || err != nil {
 		t.Errorf("got %d audited overrides (%v), want 1", n, err)
 	}
+	c.free(ranges[0])
+	c.wantRefusal("again", "")
 }
 
 func aHoldTakesOverWithoutAGap(c *checkedStation) {

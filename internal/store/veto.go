@@ -39,10 +39,11 @@ func (c *vetoCache) take(key inspection.FrameKey) (inspection.Veto, bool) {
 // Veto returns inspection.Part.Veto for the part of a recorded frame. committed says that the caller has just committed
 // the frame, and accepts the answer as of then. A frame without a part has no veto.
 //
-// While a containment is open, each call reads whether that refuses the part.
+// While a containment or a suspect range is open, each call reads whether that refuses the part.
 func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
 	containing := s.HasOpenContainment()
-	if v, ok := s.w.vetoes.take(key); ok && committed && !containing {
+	suspecting := s.hasOpenSuspects(key)
+	if v, ok := s.w.vetoes.take(key); ok && committed && !containing && !suspecting {
 		return v, nil
 	}
 	var v inspection.Veto
@@ -57,6 +58,9 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Part, &latest.Part) {
 				p = latest
 			}
+		}
+		if suspecting && err == nil {
+			p.Suspect, err = s.hasSuspectRun(ctx, q, p)
 		}
 		if v = p.Veto(); containing && v.Reason == "" && err == nil {
 			v, err = s.containmentVeto(ctx, q, p)

@@ -57,7 +57,7 @@ func (n *simulatedNode) start() {
 	log := slog.New(slog.DiscardHandler)
 	cfg := store.Config{Dir: n.dir}
 	if n.without == repairIsRequired {
-		cfg.Parts.Retests.MaxRetests = 8
+		cfg.Parts.Findings.MaxRetests = 8
 	}
 	var err error
 	n.store, err = store.Open(n.t.Context(), cfg, log, nil)

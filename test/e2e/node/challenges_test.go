@@ -122,13 +122,13 @@ func TestAPLCRunsMastersAndSuspectsAfterAFailedCheck(t *testing.T) {
 	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusConflict, "SUSPECT"))
 
 	told, awaitSN1 := measure("SN1", "SN1;L2")
-	if told != inspection.Pass {
-		t.Fatalf("a suspect part that is measured again: got %v, want PASS", told)
+	if told != inspection.Undetermined {
+		t.Fatalf("a suspect part that is measured again: got %v, want UNDETERMINED", told)
 	}
-	awaitSN1(assayv1.Verdict_VERDICT_PASS)
-	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusOK, "PASS"))
+	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusConflict, "SUSPECT"))
 	awaitSN2(assayv1.Verdict_VERDICT_UNDETERMINED)
 	n.MustAssay("challenges", "free", "line-1/aoi", "--reason", "the master was dusty")
+	awaitSN1(assayv1.Verdict_VERDICT_PASS)
 	awaitSN2(assayv1.Verdict_VERDICT_PASS)
 }
 

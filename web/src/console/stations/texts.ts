@@ -96,8 +96,7 @@ const en = {
     remedy: 'Check lens, light and product. Then run all master parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
       `The parts from ${from} to ${to} may have been judged wrongly.`,
-    suspectRemedy:
-      'They are refused until an engineer holds or frees them, or they are measured again.',
+    suspectRemedy: 'They are refused until an engineer holds or frees them.',
     hold: {
       title: 'Hold the suspect parts',
       verb: 'Hold',
@@ -250,7 +249,7 @@ const zh: typeof en = {
     stopped: '样件点检已使此工位停止放行。',
     remedy: '请检查镜头、光源和产品设置，然后重新检测全部样件，即可恢复。',
     suspect: (from, to) => `${from} 至 ${to} 的工件可能被误判。`,
-    suspectRemedy: '在工程师扣留或放行之前，这些工件会被拒绝，除非重新检测。',
+    suspectRemedy: '在工程师扣留或放行之前，这些工件会被拒绝。',
     hold: {
       title: '扣留可疑工件',
       verb: '扣留',
