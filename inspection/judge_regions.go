@@ -38,9 +38,24 @@ func (c *evaluation) newDefect(k Candidate) Defect {
 }
 
 // assignRegion sets a defect's region and unit, and reports whether it may be called there. An exclude region that
-// covers it takes precedence. Among the include regions that it touches, the one that contains its centre wins, or else
-// the first. A tool's defect always names the tool's region.
+// covers it takes precedence. A tool's defect always names the tool's region.
 func (c *evaluation) assignRegion(d *Defect) bool {
+	box := c.facts.templateBox(*d)
+	if c.region != nil && !c.region.touches(box) {
+		return false
+	}
+	for i := range c.recipe.Regions {
+		if g := &c.recipe.Regions[i]; g.Exclude && g.Tool == "" && g.applies(c.view) && g.covers(box) {
+			c.place(d, g)
+			return false
+		}
+	}
+	return c.assignIncluded(d)
+}
+
+// assignIncluded is assignRegion without the exclude regions. Among the include regions that a defect touches, the one
+// that contains its centre wins, or else the first.
+func (c *evaluation) assignIncluded(d *Defect) bool {
 	var region *Region
 	centred, includes := false, false
 	box := c.facts.templateBox(*d)
@@ -50,12 +65,7 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 	for i := range c.recipe.Regions {
 		g := &c.recipe.Regions[i]
 		switch {
-		case g.Tool != "" || !g.applies(c.view):
-		case g.Exclude:
-			if g.covers(box) {
-				c.place(d, g)
-				return false
-			}
+		case g.Exclude || g.Tool != "" || !g.applies(c.view):
 		case c.region == nil || g.Overlaps(*c.region):
 			includes = true
 			if !centred && g.touches(box) {

@@ -200,7 +200,7 @@ func (c *evaluation) count(class string, rule ClassRule) int {
 		if d.Class != class || !reaches(d.Score, rule.PresentAt) || !c.holdsCentre(d) {
 			continue
 		}
-		if c.largeEnough(rule, d) && c.inCountedArea(d) {
+		if c.largeEnough(rule, d) && c.assignIncluded(&d) {
 			all++
 		}
 		if c.admits(d, rule) {
@@ -211,18 +211,6 @@ func (c *evaluation) count(class string, rule ClassRule) int {
 		return all
 	}
 	return admitted
-}
-
-// inCountedArea reports whether a candidate touches the tool's region or, without tools, an include region if there is
-// one. Exclude regions do not matter.
-func (c *evaluation) inCountedArea(d Defect) bool {
-	box := c.facts.templateBox(d)
-	if c.region != nil {
-		return c.region.touches(box)
-	}
-	includes := func(g Region) bool { return !g.Exclude && g.applies(c.view) }
-	return !slices.ContainsFunc(c.recipe.Regions, includes) ||
-		slices.ContainsFunc(c.recipe.Regions, func(g Region) bool { return includes(g) && g.touches(box) })
 }
 
 // admits reports whether a kept candidate is large enough, and is where the regions let it count.

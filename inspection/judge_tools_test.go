@@ -290,7 +290,10 @@ func TestAnIgnoredAreaNeverMakesACountSucceed(t *testing.T) {
 	hidden := spotAt("seated", 0.9, 12, 12)
 	emptySeat := finding(spotAt("anomaly", 0.9, 12, 12))
 	emptySeat.AnomalyLabels = []string{"anomaly"}
-	for _, area := range []string{"kind: exclude, box: [10, 10, 18, 18]", "kind: include, box: [0, 0, 9, 9]"} {
+	for area, withASecond := range map[string]string{
+		"kind: exclude, box: [10, 10, 18, 18]": "FAIL DEFECT screws/surplus@screw-1",
+		"kind: include, box: [0, 0, 9, 9]":     "PASS", // it says where to count
+	} {
 		text := strings.Replace(toolsRecipe, logo, "  - {name: head, "+area+"}\n"+logo, 1)
 		r, err := recipe.Parse("", []byte(text), nil)
 		if err != nil {
@@ -303,7 +306,7 @@ func TestAnIgnoredAreaNeverMakesACountSucceed(t *testing.T) {
 			{finding(spotAt("seated", 0.9, 2, 2), spotAt("burr", 0.9, 12, 12)), "PASS"},
 			{emptySeat, "FAIL DEFECT screws/missing@screw-1"},
 			{finding(hidden), "FAIL DEFECT screws/missing@screw-1"},
-			{finding(spotAt("seated", 0.9, 2, 2), hidden), "FAIL DEFECT screws/surplus@screw-1"},
+			{finding(spotAt("seated", 0.9, 2, 2), hidden), withASecond},
 		} {
 			if got := summary(r.Judge(goodPump("top", outputs{"screw-1": c.output}))); got != c.want {
 				t.Errorf("%s, case %d: got %s, want %s", area, i, got, c.want)

@@ -15,7 +15,10 @@ func Presence(anomaly float64) float64 {
 // countGoodAppearance returns 1 if an anomaly model finds its region as it was taught, and else 0.
 func (c *evaluation) countGoodAppearance(o Observation, rule ClassRule) int {
 	for _, k := range o.Candidates {
-		if c.inCountedArea(c.newDefect(k)) && !(Presence(k.Score) >= rule.PresentAt) {
+		d := c.newDefect(k)
+		// An include region that covers only some of a tool's region must not hide an empty seat.
+		inTool := c.region != nil && c.region.touches(c.facts.templateBox(d))
+		if (inTool || c.assignIncluded(&d)) && !(Presence(k.Score) >= rule.PresentAt) {
 			return 0
 		}
 	}
