@@ -42,8 +42,9 @@ func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
 	return c, true
 }
 
-// explainObjects gives ref fixtures for the objects that all images show in one place, and a window if there are others.
-func (s *survey) explainObjects(ctx context.Context, ref *inspection.ReferenceSpec) error {
+// explainObjects proposes fixtures for the objects that all images show in one place, and a window if there are others.
+func (s *survey) explainObjects(ctx context.Context, proposal *Proposal) error {
+	ref := &proposal.Reference
 	l, err := New(s.sample.worker, *ref, TemplateKey)
 	if err != nil {
 		return err
@@ -71,20 +72,29 @@ func (s *survey) explainObjects(ctx context.Context, ref *inspection.ReferenceSp
 
 	trigger := triggerPoint(images, centreOf(inspection.BoxOf(frame)))
 	var announced inspection.Area
-	var neighbours []inspection.Point
+	var neighbours, pitches []inspection.Point
 	for _, c := range images {
 		slices.SortFunc(c.parts, byDistanceFrom(trigger))
 		announced.Polygon = append(announced.Polygon, c.parts[0])
-		neighbours = append(neighbours, c.parts[1:]...)
+		others := slices.Clone(c.parts[1:])
 		for _, cells := range c.objects {
 			cells = slices.DeleteFunc(cells, func(i int) bool { return fixed.set[i] })
 			if float64(len(cells)) >= minObject*c.belt.area {
-				neighbours = append(neighbours, c.belt.centreOf(cells...))
+				others = append(others, c.belt.centreOf(cells...))
 			}
 		}
+		if len(others) > 0 {
+			nearest := slices.MinFunc(others, byDistanceFrom(c.parts[0]))
+			pitches = append(pitches, inspection.Point{X: nearest.X - c.parts[0].X, Y: nearest.Y - c.parts[0].Y})
+			neighbours = append(neighbours, others...)
+		}
+	}
+	seen := announced.Bounds()
+	if len(pitches) > 0 && l.holdsTwo(seen, pitches, len(images)) {
+		proposal.Scattered = true
+		return nil
 	}
 	// Later parts need room, but at most half of the way to a neighbour.
-	seen := announced.Bounds()
 	room := math.Inf(1)
 	for _, p := range neighbours {
 		if gap := beyond(seen, p); gap > 0 {
@@ -96,6 +106,21 @@ func (s *survey) explainObjects(ctx context.Context, ref *inspection.ReferenceSp
 		ref.Window = []inspection.Area{inspection.BoxArea(inspection.BoxOf(window))}
 	}
 	return nil
+}
+
+// holdsTwo reports whether the centres of two parts fit into a box. A window around it would not tell the announced part
+// from its neighbour. pitches has the way to the nearest neighbour, in px, for each of the images that show one.
+func (l *Locator) holdsTwo(box inspection.Box, pitches []inspection.Point, images int) bool {
+	if float64(len(pitches)) <= max(2*worstShare*float64(images), 1) { // strays show no pitch, so parts may touch
+		return max(box.W(), box.H()) >= min(l.part.W(), l.part.H())
+	}
+	fit := 0
+	for _, p := range pitches {
+		if math.Abs(p.X) <= box.W() && math.Abs(p.Y) <= box.H() {
+			fit++
+		}
+	}
+	return 2*fit >= len(pitches)
 }
 
 // fixedCells returns the objects that have the same outline in nearly all images. Neighbours at a regular pitch have

@@ -138,6 +138,15 @@ func (l *Locator) beltAround(frame pyramid, m match) *belt {
 // measureBelt takes for the belt what lies around the part, since the machine may fill most of the frame. If that does
 // not reach the border, it is a carrier or a shadow, and the belt is what the frame mostly shows.
 func (b *belt) measureBelt() {
+	b.measureRim()
+	border := slices.DeleteFunc(borderOf(b.w, b.h), func(i int) bool { return b.difference(i) > b.noise })
+	if float64(len(border)) < b.length/2 {
+		b.grey, b.noise = medianAndNoise(b.histogram[:])
+	}
+}
+
+// measureRim fills the histogram, and takes the cells around the part for the background.
+func (b *belt) measureRim() {
 	for i, v := range b.pix {
 		if !b.explained.set[i] {
 			b.histogram[v]++
@@ -148,10 +157,6 @@ func (b *belt) measureBelt() {
 		around[b.pix[i]]++
 	}
 	b.grey, b.noise = medianAndNoise(around[:])
-	border := slices.DeleteFunc(borderOf(b.w, b.h), func(i int) bool { return b.difference(i) > b.noise })
-	if float64(len(border)) < b.length/2 {
-		b.grey, b.noise = medianAndNoise(b.histogram[:])
-	}
 }
 
 // medianAndNoise takes the noise from the nearer quartile, since objects may fill the other.
@@ -200,9 +205,49 @@ func (b *belt) centreOf(cells ...int) (p inspection.Point) {
 	return p
 }
 
-// objects returns the cells of each object that has at least a share of the part's area. They are connected components
-// at several thresholds, so that uneven light hides none. One object may be listed once for each threshold.
-func (b *belt) objects(share float64) (objects [][]int) {
+// objects returns the cells of each object that has at least a share of the part's area. One may be listed repeatedly.
+func (b *belt) objects(share float64) [][]int {
+	objects, carrier := b.segment(share)
+	if carrier != nil {
+		objects = append(objects, b.objectsOn(carrier, share)...)
+	}
+	return objects
+}
+
+// objectsOn searches a carrier with its own grey as the background, since against the belt it merges with its load.
+// A carrier has pockets and walls, so only what has the part's brightness, and at most its length, counts.
+func (b *belt) objectsOn(carrier []int, share float64) [][]int {
+	off := b.bitmapOf(carrier)
+	for i, in := range off.set {
+		off.set[i] = !in && !b.explained.set[i]
+	}
+	on := belt{raster: b.raster, frame: b.frame, level: b.level, rim: b.rim, length: b.length}
+	on.explained = off.dilated(1) // the cells of the outline show some of the belt
+	for i, known := range b.explained.set {
+		on.explained.set[i] = on.explained.set[i] || known
+	}
+	on.measureRim()
+	on.measurePart(slices.Clone(b.part))
+	if 2*len(on.part) <= len(b.part) { // it is no carrier, but more of the part
+		return nil
+	}
+	objects, _ := on.segment(share)
+	return slices.DeleteFunc(objects, func(cells []int) bool {
+		step := 0.0
+		for _, i := range cells {
+			step += (float64(on.pix[i]) - on.grey) / on.contrast / float64(len(cells))
+		}
+		size := off.boundsOf(cells).Size()
+		return !isPartsStep(step) || float64(max(size.X, size.Y)) > b.length
+	})
+}
+
+// isPartsStep reports whether a step, in units of the part's contrast, could be that of another part.
+func isPartsStep(step float64) bool { return step > 0.65 && step < 1.5 }
+
+// segment returns the objects on the background, and the piece that carries the part, if any. They are connected
+// components at several thresholds, so that uneven light hides none.
+func (b *belt) segment(share float64) (objects [][]int, carrier []int) {
 	for _, step := range [...]float64{0.4, -0.4, 0.75, -0.75, 0.12, -0.12} {
 		sign := math.Copysign(1, step)
 		var differs [256]bool
@@ -223,12 +268,18 @@ func (b *belt) objects(share float64) (objects [][]int) {
 		for _, piece := range b.withoutRails(set).pieces() {
 			size := set.boundsOf(piece).Size()
 			lengths := max(float64(max(size.X, size.Y))/b.length, 1) // a long streak is no object
-			if float64(len(piece)) >= share*b.area*lengths && !b.carries(piece) && b.isObject(piece, set) {
+			switch {
+			case float64(len(piece)) < share*b.area*lengths:
+			case b.carries(piece):
+				if carrier == nil {
+					carrier = piece
+				}
+			case b.isObject(piece, set):
 				objects = append(objects, piece)
 			}
 		}
 	}
-	return objects
+	return objects, carrier
 }
 
 // withoutRails removes the rows and columns that are set from border to border, and are longer than a part: guides,
@@ -383,7 +434,7 @@ func (b *belt) isSolid(inner, outer int, size float64) bool {
 	case in > out && size < 2: // a larger piece may be the belt beside a shadow
 		return true
 	}
-	likeThePart := !b.tinted && step > 0.65 && step < 1.5
+	likeThePart := !b.tinted && isPartsStep(step)
 	return likeThePart || min(in, out) < deepestShadow*max(in, out)
 }
 

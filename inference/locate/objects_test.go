@@ -99,6 +99,31 @@ func TestAFurtherObjectRefusesTheFrame(t *testing.T) {
 	}
 }
 
+func TestABrokenPartOnTheCarrierRefusesTheFrame(t *testing.T) {
+	part := func(x, y float64) float64 { return keyed(plate)(x, y) * 100 / 180 }
+	tray := block(20, 30, 340, 160, 200)
+	ref := reference(t, part)
+	at := []inspection.Pose{{X: middle.X, Y: middle.Y}}
+	ref.Templates = templateOf(t, scene{w: 144, h: 128, part: part, poses: at, belt: block(-9, -9, 200, 200, 200)})
+	cutter := cutterFor(t, ref)
+	for _, c := range []struct {
+		name   string
+		darker drawing
+		want   string
+	}{
+		{"a broken part", block(220, 60, 290, 130, 100), further},
+		{"one at the tray's edge", block(270, 60, 340, 130, 100), further},
+		{"dirt", block(220, 60, 250, 90, 100), ""},
+		{"an empty pocket", block(200, 60, 320, 132, 50), ""},
+		{"a hole", block(200, 60, 320, 132, 170), ""},
+		{"a wall", func(x, y float64) float64 { return 100 - block(32, 42, 322, 146, 100)(x, y) }, ""},
+	} {
+		s := scene{w: 480, h: 260, part: part, poses: []inspection.Pose{{X: 110, Y: 94}}}
+		s.belt = func(x, y float64) float64 { return max(tray(x, y)-c.darker(x, y), 30) }
+		wantLocated(t, c.name, cutter, s, c.want)
+	}
+}
+
 func TestAShadowIsNoObject(t *testing.T) {
 	for _, c := range []struct{ belt, part float64 }{{120, 200}, {220, 60}, {220, 190}} {
 		part := func(x, y float64) float64 { return keyed(plate)(x, y) * c.part / 180 }
@@ -223,6 +248,25 @@ func TestAProposalHasAWindowOnlyIfItsImagesShowNeighbours(t *testing.T) {
 	}
 }
 
+func TestPartsThatLieAnywhereGetNoWindow(t *testing.T) {
+	var scenes []scene
+	for i, pose := range randomPoses(10, 7) {
+		pose.X = 100 + 28*float64(i)
+		scenes = append(scenes, scene{w: 520, h: 200, part: keyed(plate), poses: []inspection.Pose{pose}})
+	}
+	scenes[1].poses = append(scenes[1].poses, inspection.Pose{X: 520, Y: 100})
+	p, err := sampleOf(t, scenes...).Propose(t.Context(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !p.Scattered {
+		t.Error("the proposal does not say why it has no window")
+	}
+	cutter := cutterFor(t, throughARecipe(t, p.Reference))
+	wantLocated(t, "alone", cutter, scenes[0], "")
+	wantLocated(t, "beside a part that is half out of view", cutter, scenes[1], further)
+}
+
 // All parts of a tray are to be inspected, not one of them.
 func TestSeveralPartsThatLieStillGetNoWindow(t *testing.T) {
 	var scenes []scene
@@ -232,5 +276,15 @@ func TestSeveralPartsThatLieStillGetNoWindow(t *testing.T) {
 	}
 	if _, err := sampleOf(t, scenes...).Propose(t.Context(), false); !errors.Is(err, ErrStill) {
 		t.Errorf("got %v, want ErrStill", err)
+	}
+}
+
+func TestRegularNeighboursKeepTheirWindowOnAWideBelt(t *testing.T) {
+	l := Locator{part: inspection.Box{X2: 120, Y2: 72}}
+	pitches := []inspection.Point{{X: 160}, {X: -160, Y: 90}, {X: 170, Y: -40}}
+	for box, want := range map[inspection.Box]bool{{X2: 20, Y2: 300}: false, {X2: 300, Y2: 300}: true} {
+		if got := l.holdsTwo(box, pitches, len(pitches)); got != want {
+			t.Errorf("%v: got %v, want %v", box, got, want)
+		}
 	}
 }

@@ -29,6 +29,8 @@ type Proposal struct {
 	// Clutter is the share, 0..1, of the images' strong edges that lie beyond the mask's margin. If it is high, the
 	// background is not plain, or the mask misses a piece of the part.
 	Clutter float64
+	// Scattered says that the images show neighbours, but Reference has no window since two parts would fit into it.
+	Scattered bool
 }
 
 // Turns returns how many turned copies of a crop show what a located frame may show, the crop itself included.
@@ -120,13 +122,17 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))),
 		)
 	}
-	if err := s.explainObjects(ctx, &ref); err != nil {
+	p := Proposal{Reference: ref, Clutter: lay.clutter}
+	if err := s.explainObjects(ctx, &p); err != nil {
 		return Proposal{}, err
 	}
-	if err := s.try(ctx, ref); err != nil {
+	if err := s.try(ctx, p.Reference); err != nil {
+		if p.Scattered {
+			err = fmt.Errorf("their places vary so much that a window would hold two: %w", err)
+		}
 		return Proposal{}, err
 	}
-	return Proposal{Reference: ref, Clutter: lay.clutter}, nil
+	return p, nil
 }
 
 // try locates the sample's images, and checks that good parts score well above min_score.

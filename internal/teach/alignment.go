@@ -74,7 +74,7 @@ func ProposeAlignment(
 	case ctx.Err() != nil:
 		return Alignment{}, ctx.Err()
 	case err == nil:
-		note := describe(p) + describeObjects(p.Reference.Search)
+		note := describe(p) + describeObjects(p)
 		return Alignment{Reference: p.Reference, Turns: locate.Turns(p.Reference.Search), Note: note}, nil
 	case always:
 		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
@@ -109,9 +109,14 @@ func describe(p locate.Proposal) string {
 	return note + " The background outside their mask is not inspected."
 }
 
-func describeObjects(s inspection.Search) (note string) {
+func describeObjects(p locate.Proposal) (note string) {
+	s := p.Reference.Search
 	if len(s.Fixtures) > 0 {
 		note = "\nWhat all images show in the same place is taken for the machine: see reference.fixtures."
+	}
+	if p.Scattered {
+		note += "\nSome images show a neighbour, but the parts' places vary so much that a window would hold two. " +
+			"So none is written. If neighbours are normal, trigger each part at the same place, and teach again."
 	}
 	if len(s.Window) == 0 {
 		return note + "\nA frame that shows a further object beside the part is refused."
