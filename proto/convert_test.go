@@ -33,6 +33,9 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 			v.Set(reflect.ValueOf(time.Unix(0, ns).UTC()))
 		}
 		return
+	case reflect.TypeFor[inspection.ProductID]():
+		v.Set(reflect.ValueOf(rapid.MapOfN(rapid.String(), rapid.String(), 1, 3).Draw(t, path)))
+		return
 	case reflect.TypeFor[*inspection.Buffer]():
 		return
 	case reflect.TypeFor[inspection.Verdict](),
