@@ -160,7 +160,14 @@ class RegionResult(_message.Message):
     def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ...) -> None: ...
 
 class CodeReading(_message.Message):
-    __slots__ = ("tool", "region", "text", "serial", "lot", "fault", "detail")
+    __slots__ = ("tool", "region", "text", "serial", "lot", "fault", "detail", "product", "serials")
+    class ProductEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     TOOL_FIELD_NUMBER: _ClassVar[int]
     REGION_FIELD_NUMBER: _ClassVar[int]
     TEXT_FIELD_NUMBER: _ClassVar[int]
@@ -168,6 +175,8 @@ class CodeReading(_message.Message):
     LOT_FIELD_NUMBER: _ClassVar[int]
     FAULT_FIELD_NUMBER: _ClassVar[int]
     DETAIL_FIELD_NUMBER: _ClassVar[int]
+    PRODUCT_FIELD_NUMBER: _ClassVar[int]
+    SERIALS_FIELD_NUMBER: _ClassVar[int]
     tool: str
     region: str
     text: str
@@ -175,7 +184,9 @@ class CodeReading(_message.Message):
     lot: str
     fault: str
     detail: str
-    def __init__(self, tool: _Optional[str] = ..., region: _Optional[str] = ..., text: _Optional[str] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., fault: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
+    product: _containers.ScalarMap[str, str]
+    serials: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, tool: _Optional[str] = ..., region: _Optional[str] = ..., text: _Optional[str] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., fault: _Optional[str] = ..., detail: _Optional[str] = ..., product: _Optional[_Mapping[str, str]] = ..., serials: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Pose(_message.Message):
     __slots__ = ("x", "y", "angle", "score")
