@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -81,7 +80,7 @@ func runMES(ctx context.Context, a *cli.App, opts demo.Options) error {
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipe, l.start,
+		l.addMQTT, l.addCFX, l.addFiles, l.writeRecipes, l.start,
 		l.runBoards, l.repairBoard, l.checkInterlock, startReceiver, l.checkInboxes,
 	} {
 		if err := step(ctx); err != nil {
@@ -115,32 +114,33 @@ func (l *mesLine) addSetting(format string, args ...any) {
 	l.settings = append(l.settings, fmt.Sprintf(format, args...))
 }
 
-// writeRecipe writes the demo's recipe for boards with two sides.
-func (l *mesLine) writeRecipe(context.Context) (err error) {
+// writeRecipes gives each station its own recipe for boards with two sides. Under a common one, a defect at the second
+// station would count at the first too.
+func (l *mesLine) writeRecipes(context.Context) (err error) {
 	cfg := synthetic.DefaultSeries(synthetic.SetDemo)
 	cfg.Schedule = []synthetic.Flaws{{}, {Defects: 1}, {}}
 	if l.series, err = synthetic.NewSeries(cfg); err != nil {
 		return err
 	}
-	recipe := filepath.Join(l.dir, "recipes", "demo-board.yaml")
-	if err := demo.WriteRecipe(filepath.Dir(recipe), l.series); err != nil {
+	dir := filepath.Join(l.dir, "recipes")
+	if err := demo.WriteRecipe(dir, l.series); err != nil {
 		return err
 	}
-	text, err := os.ReadFile(recipe)
+	file := filepath.Join(dir, "demo-board.yaml")
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	two := bytes.Replace(
-		text,
-		[]byte("views: [top]"),
-		[]byte("views: [top, bottom]\npart_timeout: "+demo.FrameTimeout.String()),
-		1,
-	)
-	if len(two) == len(text) {
-		return fmt.Errorf("%s does not say views: [top]", recipe)
+	for _, station := range []string{hermesStation, plcStation} {
+		own := strings.NewReplacer(
+			"name: demo-board", "name: board-"+station,
+			"views: [top]", "views: [top, bottom]\npart_timeout: "+demo.FrameTimeout.String(),
+			// All boards show the same images. A bottom that is decoded before its top would look frozen.
+			"refuse_repeated: true", "refuse_repeated: false",
+		).Replace(string(text))
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "board-"+station+".yaml"), []byte(own), 0o600))
 	}
-	// All boards show the same images. A bottom that is decoded before its top would look like a frozen camera.
-	return errors.Join(os.WriteFile(recipe, two, 0o600), allowRepeats(recipe))
+	return errors.Join(err, os.Remove(file))
 }
 
 // start starts the node, the cameras, the conveyor and the PLC.
@@ -193,7 +193,7 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 		Line:    "demo",
 		Station: station,
 		Lot:     "LOT-7",
-		Recipe:  "demo-board",
+		Recipe:  "board-" + station,
 		By:      "mes",
 	}
 	if _, err := assayv1.NewJobServiceClient(l.conn).SetJob(ctx, job); err != nil {
@@ -354,17 +354,4 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// allowRepeats turns off the frozen-camera check of the demo's recipe, so that an image may be used twice in a row.
-func allowRepeats(recipe string) error {
-	text, err := os.ReadFile(recipe)
-	if err != nil {
-		return fmt.Errorf("read the demo's recipe: %w", err)
-	}
-	before, after, found := strings.Cut(string(text), "refuse_repeated: true")
-	if !found {
-		return fmt.Errorf("%s does not say refuse_repeated: true", recipe)
-	}
-	return os.WriteFile(recipe, []byte(before+"refuse_repeated: false"+after), 0o600)
 }

@@ -258,8 +258,8 @@ func TestIntegrationJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 	for _, hours := range []int{-1, 1} {
 		db := pgtest.Database(t)
 		a, b := twoNodes(t, db)
-		old := entryAt("A", "SN", good)
-		a.measure("A", "SN", bad)
+		old := entryAt("A", "OLD", good)
+		a.measure("A", "OLD", bad)
 		b.link.Cut(true)
 		execShared(t, db, fmt.Sprintf("UPDATE server SET clock_offset = clock_offset + %d", hours*3600e6))
 		b.measure("B", "SN", bad)
@@ -267,10 +267,10 @@ func TestIntegrationJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 		old.Key.Session = "two"
 		old.Frame.Key.Session = "two"
 		a.commit(old)
-		a.answers("A", "SN", "FAIL")
+		a.answers("A", "OLD", "FAIL")
 		b.link.Cut(false)
 		a.answers("B", "SN", "FAIL")
-		a.passesWhenMeasured("A", "SN")
+		a.passesWhenMeasured("A", "OLD")
 		b.passesWhenMeasured("B", "SN")
 	}
 }
