@@ -148,6 +148,16 @@ const views: View[] = [
     texts: [['in 13 of the last 20 images', '最近 20 幅图像中有 13 幅']],
   },
   {
+    name: 'a false call on a code mismatch',
+    mock(page, results) {
+      const defects = results.flatMap(({ judgements }) => judgements[0].defects)
+      for (const defect of defects) defect.class = 'code_mismatch'
+      return mockResults(page, results)
+    },
+    act: pressing('KeyF'),
+    texts: [['The code is not the announced one', '读到的码与预告的不符']],
+  },
+  {
     name: 'masks and a heatmap',
     mock(page, results) {
       for (const { image, judgements } of results) {
