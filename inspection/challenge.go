@@ -134,7 +134,6 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 	called := "" // describes the first call
 	proof := ""  // and the first one that a bad master is there for
 	seen := false
-	otherPart := false
 	for _, f := range frames {
 		j := f.Primary()
 		calls := m.calls(j)
@@ -142,9 +141,6 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 			verdict = Strictest(verdict, j.Verdict)
 		}
 		seen = seen || region.applies(f.Frame.View)
-		for _, c := range j.Codes {
-			otherPart = otherPart || m.contradicts(c) && c.Region != m.Region
-		}
 		for _, d := range calls {
 			if region.holdsDefect(f.Frame.View, d, j.Facts) {
 				proof = cmp.Or(proof, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d)))
@@ -158,7 +154,7 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 		return ChallengeRight, "PASS"
 	case !m.Bad:
 		return ChallengeWrong, fmt.Sprintf("the good master got %s: %s", verdict, called)
-	case proof != "" && otherPart:
+	case proof != "" && slices.ContainsFunc(frames, m.showsOtherPart):
 		return ChallengeUnproven, "its code has the serial of another part"
 	case proof != "":
 		return ChallengeRight, proof
@@ -171,6 +167,13 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 	}
 	return ChallengeWrong, fmt.Sprintf("the bad master got %s, but nothing was called in region %s: %s",
 		verdict, m.Region, called)
+}
+
+// showsOtherPart reports whether a code outside the master's defect has another serial.
+func (m Master) showsOtherPart(f Result) bool {
+	return slices.ContainsFunc(f.Primary().Codes, func(c CodeReading) bool {
+		return m.contradicts(c) && c.Region != m.Region
+	})
 }
 
 // RepeatedMasterImage says why a master's run with a known image proves nothing.

@@ -336,15 +336,27 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Parts = n.parts()
 	deps.Details = n.partDetails()
 	deps.Images = n.imageSource()
+	deps.Stations = n.stationRouter()
+	deps.Modbus = n.serveModbus
+	deps.Queue = n.store
+	n.openQualityServices(&deps)
+	srv, err := server.New(sc, deps) //nolint:contextcheck // its goroutines end with Close
+	if err != nil {
+		return err
+	}
+	n.server = srv
+	n.onClose(srv.Close)
+	return nil
+}
+
+// openQualityServices adds the services that work on recorded images, which they read from deps.Images.
+func (n *Node) openQualityServices(deps *server.Deps) {
 	n.testSets = testset.New(n.store, deps.Images)
 	n.replays = n.newReplays(deps.Images)
 	deps.Replays = n.replays
 	n.containments = containment.New(n.store, n.replays, n.log)
 	deps.Containments = n.containments
 	n.catalog.SetGate(release.New(n.testSets, n.replays))
-	deps.Stations = n.stationRouter()
-	deps.Modbus = n.serveModbus
-	deps.Queue = n.store
 	deps.Taught = &learn.TaughtImages{Models: n.models.Repository()}
 	n.learner = n.newLearner(deps.Images)
 	n.catalog.SetLearner(n.learner)
@@ -353,13 +365,6 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.TestSets = n.testSets
 	deps.Thresholds = thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog})
 	deps.Exporter = export.New(n.store, deps.Images)
-	srv, err := server.New(sc, deps) //nolint:contextcheck // its goroutines end with Close
-	if err != nil {
-		return err
-	}
-	n.server = srv
-	n.onClose(srv.Close)
-	return nil
 }
 
 func (n *Node) onClose(f func(context.Context) error) {

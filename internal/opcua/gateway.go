@@ -92,10 +92,11 @@ func New(ctx context.Context, cfg Config, server ua.Server) (*Gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.ctx, g.stop = context.WithCancel(ctx)
+	ctx, g.stop = context.WithCancel(ctx)
+	g.ctx = ctx
 	g.tasks.Go(g.findStations)
 	for _, node := range cfg.Nodes {
-		g.tasks.Go(func() { g.reportEvictions(assayv1.NewHandshakeServiceClient(node)) })
+		g.tasks.Go(func() { g.reportEvictions(ctx, assayv1.NewHandshakeServiceClient(node)) })
 	}
 	return g, nil
 }

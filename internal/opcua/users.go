@@ -171,14 +171,14 @@ func (g *Gateway) Evicted(caller string, held int) {
 }
 
 // reportEvictions tells one node of the latest eviction, for its status.
-func (g *Gateway) reportEvictions(node assayv1.HandshakeServiceClient) {
+func (g *Gateway) reportEvictions(ctx context.Context, node assayv1.HandshakeServiceClient) {
 	var reported *assayv1.ReportEvictionRequest
-	for syncutil.Sleep(g.ctx, pollEvery) {
+	for syncutil.Sleep(ctx, pollEvery) {
 		latest := g.evicted.Load()
 		if latest == reported {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(g.ctx, callTimeout)
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		if _, err := node.ReportEviction(ctx, latest); statusOf(err) != ua.BadNoCommunication {
 			reported = latest
 		}

@@ -154,15 +154,16 @@ func (t *tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err e
 	}
 	var parts []*inspection.Part
 	for _, r := range h.runs {
-		if c.repair != nil && r.Carrier && r.SameStation(&changed.Part) {
-			policy.MarkRepaired(*c.repair, &r.Part, []*inspection.Part{&r.Part})
-		}
 		if !r.Carrier && (!r.Master || r.Serial != h.serial) {
 			parts = append(parts, &r.Part)
 		}
 	}
-	if c.repair != nil && !changed.Carrier {
-		policy.MarkRepaired(*c.repair, &changed.Part, parts)
+	if c.repair != nil {
+		repaired := parts
+		if changed.Carrier { // its other runs are other parts
+			repaired = []*inspection.Part{&changed.Part}
+		}
+		policy.MarkRepaired(*c.repair, &changed.Part, repaired)
 	}
 	policy.Apply(h.serial, parts)
 	for _, r := range h.runs {

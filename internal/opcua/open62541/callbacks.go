@@ -74,10 +74,10 @@ func goCheckCertificate(handle C.uintptr_t, chain C.Bytes) C.uint32_t {
 //export goLogIn
 func goLogIn(handle C.uintptr_t, encodedID, name, password C.Bytes) C.uint32_t {
 	s := serverOf(handle)
-	key := string(own(encodedID))
 	goAttach(handle, encodedID)
-	s.sessions[key].logins++
-	id := s.sessions[key].id
+	open := s.sessions[string(own(encodedID))]
+	open.logins++
+	id := open.id
 	l := &login{}
 	var outcome atomic.Uint32
 	outcome.Store(C.LOGIN_PENDING)

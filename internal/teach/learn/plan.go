@@ -65,11 +65,11 @@ func newPlan(base models.Training, frames []frame) *plan {
 			}
 			continue
 		}
-		if known && f.class != im.Class {
-			im.Class = f.class
-			p.renamed++
-		}
 		if known {
+			if f.class != im.Class {
+				p.renamed++
+			}
+			im.Class = f.class
 			im.Dispositions = f.dispositions
 		}
 		p.valid = append(p.valid, im)
