@@ -108,7 +108,7 @@ func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView
 		configStampQuery.oneInto(&stamp),
 		selectChallengeStates("").allInto(&next.states),
 		openSuspectsQuery.allInto(&next.suspects),
-		selectValues[int](ofOpenContainments("count(*)")).oneInto(&next.openContainments),
+		openContainmentsQuery.oneInto(&next.openContainments),
 	}
 	if err := reads.run(ctx, q); err != nil {
 		return nil, fmt.Errorf("read the states of challenges: %w", err)

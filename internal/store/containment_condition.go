@@ -18,6 +18,8 @@ func ofOpenContainments(aggregate string) string {
 	return "SELECT " + aggregate + " FROM containments WHERE " + isOpenContainment
 }
 
+var openContainmentsQuery = selectValues[int](ofOpenContainments("count(*)"))
+
 // refusingItems is the FROM clause for the items that refuse a frame, whose number is an SQL expression.
 func refusingItems(d dialect, frame string) string {
 	return d.indexed("containment_items i", "containment_items_unsettled") + " WHERE i.result = " + frame + `

@@ -124,7 +124,8 @@ func (s *Store) readRun(
 	var nodes clusterState
 	var held hold
 	setup := s.InSetup(of.line, of.station)
-	reads := readBatch{run.firstInto(&p)}
+	var openContainments int
+	reads := readBatch{run.firstInto(&p), openContainmentsQuery.oneInto(&openContainments)}
 	if s.cfg.shared() {
 		reads = append(reads, s.readSetup(of.line, of.station, &setup))
 		reads = append(reads, lastHoldQuery(of.serial).firstInto(&held))
@@ -164,7 +165,9 @@ func (s *Store) readRun(
 	}
 	reads = append(reads, p.readResultIDs(q.dialect())...)
 	var candidates []frameOfRun
-	reads = append(reads, containmentCandidates(q.dialect(), p).allInto(&candidates))
+	if openContainments > 0 {
+		reads = append(reads, containmentCandidates(q.dialect(), p).allInto(&candidates))
+	}
 	holds, done := s.readChallengeHolds(q, p)
 	if err := append(reads, holds...).run(ctx, q); err != nil {
 		return nil, err
