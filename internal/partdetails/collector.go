@@ -173,14 +173,14 @@ func (c *collector) addCause(r *inspection.Result, run int) {
 
 // addCodes adds a frame's readings, each once. A repeated image has those of an earlier part.
 func (c *collector) addCodes(r *inspection.Result) {
-	type reading struct{ region, text, fault string }
+	type reading struct{ tool, region, text, fault string }
 	seen := map[reading]bool{}
 	for _, j := range r.Judgements {
 		if !j.Role.Counts() || j.Frozen() {
 			continue
 		}
 		for _, code := range j.Codes {
-			key := reading{code.Region, code.Text, code.Fault}
+			key := reading{code.Tool, code.Region, code.Text, code.Fault}
 			if seen[key] {
 				continue
 			}
