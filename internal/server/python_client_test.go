@@ -322,8 +322,10 @@ func TestIntegrationPythonClientMatchesProtoFiles(t *testing.T) {
 
 // withoutJSONNames leaves out what Go's generator writes down and Python's does not.
 func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.FileDescriptorProto {
-	for _, m := range file.GetMessageType() {
-		for _, f := range m.GetField() {
+	messages := slices.Clone(file.GetMessageType())
+	for i := 0; i < len(messages); i++ {
+		messages = append(messages, messages[i].GetNestedType()...) // such as the entry of a map
+		for _, f := range messages[i].GetField() {
 			f.JsonName = nil
 		}
 	}
