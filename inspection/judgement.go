@@ -114,6 +114,8 @@ const (
 	ReasonStationStopped Reason = "STATION_STOPPED"
 	// ReasonSetup means that the station was in setup mode when the image was taken or answered, or may have been.
 	ReasonSetup Reason = "SETUP"
+	// ReasonCutOff means that the node had lost the shared database while another had it, so it may have missed changes.
+	ReasonCutOff Reason = "CUT_OFF"
 	// ReasonFinding and the next two are those of a Veto. The record has them on the part, not on the frame.
 	ReasonFinding        Reason = "FINDING"         // a defect, rejection or hold stands against the part
 	ReasonSerialConflict Reason = "SERIAL_CONFLICT" // a part with another GTIN or part number has the serial

@@ -61,7 +61,7 @@ func (r Reason) DecidedByRule() bool {
 	switch r {
 	case ReasonImageLimits, ReasonRepeatedImage, ReasonAlignment, ReasonReference, ReasonImage, ReasonImageTooLarge,
 		ReasonModelOutput, ReasonUnknownClass, ReasonUnknownRecipe, ReasonPoison, ReasonConflict, ReasonSourceGap, ReasonInvalid,
-		ReasonChangeover, ReasonArming, ReasonExpired, ReasonStationStopped, ReasonSetup:
+		ReasonChangeover, ReasonArming, ReasonExpired, ReasonStationStopped, ReasonSetup, ReasonCutOff:
 		return true
 	case ReasonNone,
 		ReasonDefect,

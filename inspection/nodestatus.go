@@ -30,7 +30,11 @@ type StorageStatus struct {
 }
 
 // RecordingStatus reports whether a node can record. Cameras choose a node by it; see Welcome in inspection.proto.
-type RecordingStatus struct{ DiskFailing, DatabaseAway bool }
+type RecordingStatus struct {
+	DiskFailing  bool
+	DatabaseAway bool
+	CutOff       bool // another node has the database that this one has lost
+}
 
 // MemberStatus is a node of the cluster.
 type MemberStatus struct {
@@ -93,4 +97,10 @@ type NodeAddresses struct {
 	Gossip string   `json:"gossip,omitempty"`
 	GRPC   []string `json:"grpc,omitempty"` // for clients, in order of preference
 	HTTP   []string `json:"http,omitempty"`
+}
+
+// DatabaseContact is the last period in which the shared database answered a node without a break.
+type DatabaseContact struct {
+	Last   time.Time // its last answer, by the monotonic clock
+	Length time.Duration
 }

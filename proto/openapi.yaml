@@ -11642,7 +11642,7 @@ components:
           type: array
           items:
             type: string
-          description: Names the running nodes that were not ready for a version.
+          description: Names the nodes that have not got the release, or were not ready for a version.
       required:
         - recipes
         - models
@@ -12363,6 +12363,9 @@ components:
         rollback:
           type: boolean
           description: It came from a rollback. While it is active, a rollback that names no revision changes nothing.
+        warning:
+          type: string
+          description: 'Only in the response to a change: names the nodes that have not got it.'
       description: One state of a recipe, or of a section of the plant's settings. It never changes. That with the highest number is active on all nodes.
       required:
         - name
@@ -12372,6 +12375,7 @@ components:
         - time
         - reason
         - rollback
+        - warning
     RevokeKeyRequest:
       type: object
       properties:
@@ -12572,8 +12576,12 @@ components:
           type: integer
           description: The revision with the change, which is now active; 0 after a dry run.
           format: int32
+        warning:
+          type: string
+          description: Names the nodes that have not got the revision.
       required:
         - revision
+        - warning
     ScoredPart:
       type: object
       properties:

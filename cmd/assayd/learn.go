@@ -150,9 +150,13 @@ func (l learnFlags) finish(
 		return fmt.Errorf(notActivated, version, "misses other held-out defects", "--accept-escapes")
 	}
 	activation := &assayv1.ActivateProposalRequest{Name: req.GetName(), Version: version, By: req.GetBy()}
-	if _, err := client.ActivateProposal(ctx, activation); err != nil {
+	done, err := client.ActivateProposal(ctx, activation)
+	if err != nil {
 		return withoutCode(err)
 	}
 	fmt.Fprintf(out, "Version %s is active. 'assay models rollback %s' goes back.\n", version, req.GetName())
+	if warning := done.GetActivation().GetWarning(); warning != "" {
+		fmt.Fprintf(out, "Warning: %s\n", warning)
+	}
 	return nil
 }

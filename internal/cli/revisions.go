@@ -83,6 +83,14 @@ func (a *App) PrintChange(r *assayv1.Revision, changed bool) error {
 		format = "%s: unchanged, revision %d stays active\n"
 	}
 	_, err := fmt.Fprintf(a.Out, format, Sanitize(r.GetName()), r.GetNumber())
+	return errors.Join(err, a.PrintWarning(r.GetWarning()))
+}
+
+// PrintWarning prints the warning in the response to a change, if it has one.
+func (a *App) PrintWarning(warning string) (err error) {
+	if warning != "" {
+		_, err = fmt.Fprintf(a.Out, "Warning: %s\n", Sanitize(warning))
+	}
 	return err
 }
 

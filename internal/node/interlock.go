@@ -1,17 +1,22 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/pipeline"
 	"github.com/assay-vision/assay/internal/server/api"
 )
 
 // resendTimeout is how long a camera has to resend an unrecorded frame. A run that starts later is valid without it.
 const resendTimeout = 30 * time.Second
 
-// pipelineParts makes the interlock aware of frames that the node has received but not yet recorded.
+// pipelineParts makes the interlock aware of frames that a node has received but not yet recorded.
 type pipelineParts struct {
 	api.Parts
 	node *Node
@@ -23,7 +28,7 @@ func (n *Node) parts() pipelineParts { return pipelineParts{armedParts{n.store, 
 // LatestRun puts a run in doubt while a frame of its serial is not recorded.
 func (p pipelineParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	// Read the pipeline before the store, so that a frame that is committed in between is seen by at least one read.
-	received, err := p.node.pipeline.Unrecorded(ctx, line, station, serial)
+	received, err := p.node.unrecorded(ctx, line, station, serial)
 	if err != nil {
 		return inspection.Part{}, err
 	}
@@ -37,4 +42,38 @@ func (p pipelineParts) LatestRun(ctx context.Context, line, station, serial stri
 			"measure the part again in a minute"
 	}
 	return run, nil
+}
+
+var errStillReading = fmt.Errorf("%w: a code at this station is still being read: ask again", inspection.ErrNotReady)
+
+// unrecorded is pipeline.Coordinator.Unrecorded for the cluster. All nodes are asked at once, so that a frame that
+// arrives while one of them waits does not delay the answer.
+func (n *Node) unrecorded(ctx context.Context, line, station, serial string) (time.Time, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, pipeline.IdentifyTimeout, errStillReading)
+	defer cancel()
+	var remote time.Time
+	var remoteErr error
+	var asking sync.WaitGroup
+	if n.peersMayReadSerials(line, station) {
+		asking.Go(func() { remote, remoteErr = n.peers.Unrecorded(ctx, line, station, serial) })
+	}
+	received, err := n.pipeline.Unrecorded(ctx, line, station, serial)
+	asking.Wait()
+	if remote.After(received) {
+		received = remote
+	}
+	return received, cmp.Or(err, remoteErr)
+}
+
+// peersMayReadSerials reports whether another node may have a frame of a station that awaits its serial. A frame may
+// name any recipe, and may come before its camera is registered.
+func (n *Node) peersMayReadSerials(line, station string) bool {
+	if holder, _ := n.stations.Holder(line, station); n.peers == nil || holder.Confirmed {
+		return false
+	}
+	return slices.ContainsFunc(n.catalog.Recipes(), func(r inspection.RecipeStatus) bool {
+		return slices.ContainsFunc(r.Recipe.Regions, func(g inspection.Region) bool {
+			return r.Recipe.ReadsSerial(g.View)
+		})
+	})
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/internal/settings"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -86,6 +87,7 @@ type Node struct {
 	certs        *certs.Manager     // nil: only local clients can connect
 
 	liveFrames replay.Tap
+	cutOff     cutOff
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -230,6 +232,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Recorded = n.liveFrames.Recorded
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
+	cfg.CutOff = n.cutOff.refusal
 	coordinator, err := pipeline.New(
 		cfg,
 		n.catalog.WaitForModel(n.inspector()),
@@ -303,6 +306,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Leases:     leases{n},
 		PeerEngine: n.peerEngine(),
 		PeerWriter: n.peerWriter(),
+		PeerState:  ingest.PeerState{Contact: n.store.Contact, Unrecorded: n.pipeline.Unrecorded},
 		Log:        n.log,
 		Registerer: n.reg,
 		Gatherer:   n.reg,
@@ -317,6 +321,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	if n.certs != nil { // an interface that holds nil is not nil
 		deps.Certificates = n.certs
 	}
+	deps.NodesBehind = n.store.NodesBehind
 	deps.Releases = n.store
 	deps.Challenges = n.store
 	deps.Alarms = alarmView{n}
@@ -432,6 +437,7 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 		work.Go(func() { n.advertiseReady(ctx) })
 		n.startTimelineGossip(ctx, &work)
+		n.watchCutOff(ctx, &work)
 	}
 	// Serve only after the first scan, or a waiting camera's first frames would find no recipe.
 	select {

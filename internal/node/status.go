@@ -54,7 +54,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	}
 	var err error
 	var notKept string
-	// An unreachable database does not affect readiness: the journal accepts frames.
+	// A database that is away for all does not affect readiness: the journal accepts frames.
 	if s.Storage, notKept, err = n.storageStatus(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
 		s.Reasons = append(s.Reasons, err.Error())
 	}
@@ -93,6 +93,9 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	if n.router != nil {
 		s.JudgedBy = n.router.JudgedBy()
 	}
+	if why := n.cutOff.refusal(); why != "" {
+		s.Reasons = append(s.Reasons, why)
+	}
 	s.Ready = len(s.Reasons) == 0
 	return s
 }
@@ -119,7 +122,8 @@ func deviceWarnings(devices []inspection.DeviceStatus) (warnings []string) {
 const diskRetry = time.Minute
 
 func (n *Node) recordingStatus() inspection.RecordingStatus {
-	r := inspection.RecordingStatus{DatabaseAway: n.databaseUnreachable()}
+	r := inspection.RecordingStatus{CutOff: n.cutOff.missed() >= sendOnAfter}
+	r.DatabaseAway = r.CutOff || n.databaseUnreachable()
 	if at, refused := n.pipeline.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
 		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < store.DiskReserve

@@ -23,8 +23,9 @@ func (c *Coordinator) commit(
 	announced := c.announced.take(frame.Key)
 	master, stopped := c.challengeOf(frame)
 	setup := c.touchesSetup(frame)
-	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && !master && stopped == "" && !setup &&
-		f.job.Recipe.SpotChecks(frame.Key)
+	cutOff := c.cutOff(frame)
+	passes := j.Verdict == inspection.Pass && stopped == "" && !setup && cutOff == ""
+	j.SpotCheck = passes && !frame.Simulated && !master && f.job.Recipe.SpotChecks(frame.Key)
 	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	if stopped != "" {
@@ -32,6 +33,11 @@ func (c *Coordinator) commit(
 	}
 	if setup {
 		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.Taken))
+	}
+	if cutOff != "" {
+		refusal := inspection.StoppedJudgement(j, cutOff)
+		refusal.Reason = inspection.ReasonCutOff
+		rec.Judgements = append(rec.Judgements, refusal)
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
@@ -96,19 +102,34 @@ func (c *Coordinator) touchesSetup(frame *inspection.Frame) bool {
 		c.cfg.InSetup != nil && c.cfg.InSetup(frame.Key.Line, frame.Key.Station)
 }
 
+// cutOff says why this node must not pass a frame, or returns "". A master part is exempt: it is no product, and a
+// refusal would fail the check of a sound station.
+func (c *Coordinator) cutOff(frame *inspection.Frame) string {
+	if c.cfg.CutOff == nil || frame.Simulated {
+		return ""
+	}
+	why := c.cfg.CutOff()
+	if why != "" && c.cfg.Challenges != nil && c.cfg.Challenges.IsMaster(frame.Serial) {
+		return ""
+	}
+	return why
+}
+
 // complete finishes a recorded frame. It commits pending announcements first, because recorded=true covers every
 // verdict that was sent to the line.
 func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated bool) {
 	key := f.job.Frame.Key
 	recorded := true
 	announced := c.announced.take(key)
-	// The PASS is that of an earlier delivery, or the station was switched during the commit.
-	if c.touchesSetup(&f.job.Frame) && effectForLine(rec).Verdict == inspection.Pass {
-		refusal := inspection.Announcement{
-			Source: inspection.SourceRule,
-			Reason: inspection.ReasonSetup,
-			At:     time.Now(),
-		}
+	// The PASS is that of an earlier delivery, or the station was switched or cut off during the commit.
+	refusal := inspection.Announcement{Source: inspection.SourceRule}
+	if c.touchesSetup(&f.job.Frame) {
+		refusal.Reason = inspection.ReasonSetup
+	} else if c.cutOff(&rec.Frame) != "" {
+		refusal.Reason = inspection.ReasonCutOff
+	}
+	if refusal.Reason != "" && effectForLine(rec).Verdict == inspection.Pass {
+		refusal.At = time.Now()
 		announced = append(announced, refusal)
 	}
 	// Before the last announcements are taken, so that the reply does not wait for this beyond its deadline.

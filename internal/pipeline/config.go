@@ -19,6 +19,8 @@ type Config struct {
 	Challenges Challenges
 	// InSetup reports whether a station is in setup mode now. Every frame asks it, so it must not wait. nil: none is.
 	InSetup func(line, station string) bool
+	// CutOff says why the node must pass nothing now, or returns "". It must not wait either. nil: it may.
+	CutOff func() string
 	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// identifyTimeout is how long after its receipt a frame's record waits for the serial in its image.
-const identifyTimeout = 10 * time.Second
+// IdentifyTimeout is how long after its receipt a frame's record waits for the serial in its image.
+const IdentifyTimeout = 10 * time.Second
 
 // awaitsSerial reports whether only a frame's image can say which part it shows.
 func awaitsSerial(job *inspection.Job) bool {
@@ -28,7 +28,7 @@ func (c *Coordinator) identify(
 	if f.identified == nil || f.engineDone == nil || j.Source != inspection.SourceFallback || len(j.Codes) > 0 {
 		return j.ReadIdentity(), late
 	}
-	deadline := f.job.Received.Add(identifyTimeout)
+	deadline := f.job.Received.Add(IdentifyTimeout)
 	by := c.timerAt(deadline)
 	defer by.stop()
 	for again := false; ; again = true {

@@ -42,7 +42,7 @@ func TestFrameIsRecordedUnderItsCode(t *testing.T) {
 		"dropped by the engine": {reading(3*budget, true), "", "READ", false, true},
 		"late, but announced":   {reading(3*budget, false), "PLC", "PLC", true, true},
 		"never judged":          {reading(time.Hour, true), "", "", true, false},
-		"the engine hangs":      {reading(2*identifyTimeout, false), "", "", false, true},
+		"the engine hangs":      {reading(2*IdentifyTimeout, false), "", "", false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, c.engine, nil, func(t *testing.T, b *fixture) {
@@ -71,7 +71,7 @@ func TestFallbackKeepsItsCode(t *testing.T) {
 	answered := make(chan struct{})
 	close(answered)
 	f := &inFlightFrame{identified: make(chan struct{}), engineDone: answered}
-	f.job.Received = time.Now().Add(-2 * identifyTimeout)
+	f.job.Received = time.Now().Add(-2 * IdentifyTimeout)
 	j := inspection.ErrorJudgement(f.job, inspection.ErrDeadline, "n", time.Now())
 	j.Codes = []inspection.CodeReading{{Serial: "READ"}}
 	f.engineResult.judgement = j

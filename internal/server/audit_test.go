@@ -244,6 +244,7 @@ var unauditedRoutes = map[string][]string{
 		"POST /v1/recipes/check", "POST /v1/try",
 		"POST /v1/models/{name}/import",
 		"ForwardWatch",
+		"FindUnrecorded",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

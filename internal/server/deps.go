@@ -65,13 +65,16 @@ type Deps struct {
 	PeerEngine ingest.Engine     // nil: other nodes send no frames
 	PeerWriter ingest.PeerWriter // nil: this node writes for no other
 	PeerModels ingest.Models     // required with PeerEngine
-	Cameras    *cameras.Registry // nil: a private registry
-	Stations   control.Router    // the zero value: no station is armed
-	Modbus     api.ModbusServer  // nil: other nodes forward no Modbus requests
-	JobOrders  JobOrders
-	InSetup    func(line, station string) bool // must not wait; nil: every station is in production
-	Modes      ingest.Modes                    // nil: no station is in setup mode
-	Directory  api.StationDirectory            // nil: stations are not listed
+	PeerState  ingest.PeerState  // required with PeerEngine
+
+	NodesBehind api.NodesBehind
+	Cameras     *cameras.Registry // nil: a private registry
+	Stations    control.Router    // the zero value: no station is armed
+	Modbus      api.ModbusServer  // nil: other nodes forward no Modbus requests
+	JobOrders   JobOrders
+	InSetup     func(line, station string) bool // must not wait; nil: every station is in production
+	Modes       ingest.Modes                    // nil: no station is in setup mode
+	Directory   api.StationDirectory            // nil: stations are not listed
 
 	// Recipes and models.
 	Catalog    Catalog

@@ -201,6 +201,8 @@ var rules = ruleTable{
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/FetchModelFile",
 		"/assay.v1.PeerService/WarmModel",
+		"/assay.v1.PeerService/GetDatabaseContact",
+		"/assay.v1.PeerService/FindUnrecorded",
 	},
 	{access.RunModels, scopeNode}: {
 		"/inference.GRPCInferenceService/ServerMetadata",

@@ -44,6 +44,7 @@ func (w *wiring) services() []service {
 	budget := ingest.NewBudget(w.cfg.InFlightBytes, w.deps.Registerer)
 	frames := w.inspectionService(budget)
 	models := &api.ModelService{
+		Behind:   w.deps.NodesBehind,
 		Catalog:  w.deps.Catalog,
 		Versions: w.deps.Versions,
 		Errors:   w.errs,
@@ -94,6 +95,7 @@ func (w *wiring) services() []service {
 			Writer: w.deps.PeerWriter,
 			Engine: w.deps.PeerEngine,
 			Models: w.deps.PeerModels,
+			State:  w.deps.PeerState,
 			Budget: budget,
 			Drain:  w.drain,
 			Errors: w.errs,
@@ -134,6 +136,7 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 func (w *wiring) recipeServices(jobs *api.JobService) []service {
 	all := []service{
 		&api.RecipeService{
+			Behind:  w.deps.NodesBehind,
 			Catalog: w.deps.Catalog,
 			Viewer:  w.viewer,
 			Drain:   w.drain,
@@ -142,6 +145,7 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 	}
 	if w.deps.Drafts != nil {
 		all = append(all, &api.DraftService{
+			Behind:   w.deps.NodesBehind,
 			Drafts:   w.deps.Drafts,
 			Versions: w.deps.Versions,
 			Drain:    w.drain,
@@ -159,6 +163,7 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 	}
 	if w.deps.Products != nil {
 		all = append(all, &api.ProductService{
+			Behind:        w.deps.NodesBehind,
 			Products:      w.deps.Products,
 			Jobs:          jobs,
 			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
@@ -187,6 +192,7 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 	}
 	if w.deps.Thresholds != nil {
 		all = append(all, &api.ThresholdService{
+			Behind:     w.deps.NodesBehind,
 			Thresholds: w.deps.Thresholds,
 			Drain:      w.drain,
 			Errors:     w.errs,
@@ -298,7 +304,7 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 		&api.AuditService{Log: w.deps.Audit, Drain: w.drain, Errors: w.errs},
 	}
 	if w.deps.Settings != nil {
-		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Errors: w.errs})
+		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Behind: w.deps.NodesBehind, Errors: w.errs})
 	}
 	return all
 }

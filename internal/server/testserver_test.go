@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -134,6 +135,10 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 		Images:     ts.images,
 		Status:     ts.status,
 		PeerEngine: &ts.peer,
+		PeerState: ingest.PeerState{
+			Contact:    func() inspection.DatabaseContact { return inspection.DatabaseContact{} },
+			Unrecorded: func(context.Context, string, string, string) (time.Time, error) { return time.Time{}, nil },
+		},
 		Cluster:    ts.members,
 		Access:     noKeys{},
 		Audit:      &fakeAudit{},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // startGrace is how long after a start of the database all nodes are waited for: any may know that it lost commits.
@@ -236,4 +237,36 @@ func (s *Store) Nodes(ctx context.Context) (names []string, err error) {
 	}
 	const query = "SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node"
 	return readAll(ctx, s, s.queryPool, selectValues[string](query))
+}
+
+// NodesBehind names the other nodes that have not seen what was committed before the call. It waits until each has
+// renewed its lease or lost it: about 250 ms if all are well, and at most 4 s.
+func (s *Store) NodesBehind(ctx context.Context) ([]string, error) {
+	if !s.cfg.shared() {
+		return nil, nil
+	}
+	var began inspection.Instant
+	for {
+		var p clusterState
+		if err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+			return p.reads(s.w.timeline, "WHERE false").run(ctx, q)
+		}); err != nil {
+			return nil, fmt.Errorf("store: read the leases of the nodes: %w", err)
+		}
+		began = cmp.Or(began, p.server.now())
+		var behind []string
+		leased := false
+		for _, j := range p.journals {
+			if j.renewed <= began && j.node != s.cfg.Node && !p.isReplaced(j) {
+				behind = append(behind, j.node)
+				leased = leased || p.hasLease(j)
+			}
+		}
+		if !leased || p.now.Sub(began) > shortTimeout {
+			return behind, nil
+		}
+		if !syncutil.Sleep(ctx, pollEvery) {
+			return nil, context.Cause(ctx)
+		}
+	}
 }

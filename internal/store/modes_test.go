@@ -182,8 +182,8 @@ func TestIntegrationCutOffNodeMissesASwitch(t *testing.T) {
 	a, b := startNode(t, db, "a"), startNode(t, db, "b")
 	a.connect("A")
 	a.passesWhenMeasured("A", "BEFORE")
-	// missed has node b switch while node a is cut off, and returns the record of a's next frame, a good one.
-	missed := func(mode inspection.Mode, serial string) (r inspection.Result) {
+	// missed has node b switch while node a is cut off, and returns the record of a's next frame.
+	missed := func(mode inspection.Mode, serial string, v inspection.Verdict) (r inspection.Result) {
 		t.Helper()
 		a.link.Cut(true)
 		b.eventually("the switch", func() error { return b.store.ChangeMode(ctx, modeChange("A", mode)) })
@@ -193,7 +193,7 @@ func TestIntegrationCutOffNodeMissesASwitch(t *testing.T) {
 			}
 			return nil
 		})
-		entries := sortedBy(a.store, entryAt("A", serial, good))
+		entries := sortedBy(a.store, entryAt("A", serial, v))
 		a.commit(entries...)
 		a.link.Cut(false)
 		b.eventually("the frame is shipped", func() (err error) {
@@ -203,18 +203,25 @@ func TestIntegrationCutOffNodeMissesASwitch(t *testing.T) {
 		return r
 	}
 
-	if r := missed(inspection.ModeSetup, "AIMED"); !r.Frame.Simulated || r.Effective.Verdict == good {
+	if r := missed(inspection.ModeSetup, "AIMED", inspection.Fail); !r.Frame.Simulated || r.Effective.Verdict == good {
 		t.Errorf("taken in setup mode: got simulated %v and %+v, want no product", r.Frame.Simulated, r.Effective)
 	}
 	if !a.store.InSetup("L1", "A") {
 		t.Error("node a has shipped a frame, and does not know the mode")
 	}
 	a.answers("A", "BEFORE", "setup mode")
-	if r := missed(inspection.ModeProduction, "LIVE"); r.Frame.Simulated || r.Effective.Verdict == good {
+	if r := missed(inspection.ModeProduction, "LIVE", good); r.Frame.Simulated || r.Effective.Verdict == good {
 		t.Errorf("taken in production: got simulated %v and %+v, want a product that has not passed",
 			r.Frame.Simulated, r.Effective)
 	}
 	b.answers("A", "LIVE", "UNDETERMINED")
 	b.answers("A", "AIMED", "not found")
 	a.passesWhenMeasured("A", "AFTER")
+
+	if r := missed(inspection.ModeSetup, "TOLD-PASS", good); r.Frame.Simulated || r.Effective.Verdict == good {
+		t.Errorf("its camera heard PASS: got simulated %v and %+v, want a product that has not passed",
+			r.Frame.Simulated, r.Effective)
+	}
+	noError(t, b.store.ChangeMode(ctx, modeChange("A", inspection.ModeProduction)))
+	b.answers("A", "TOLD-PASS", "UNDETERMINED")
 }

@@ -24,6 +24,8 @@ const (
 	wakeWatchersEvery = 10 * time.Second
 	// maxPulseAge is how long Version relies on a pulse.
 	maxPulseAge = time.Second
+	// contactBreak is the gap between two pulses that ends a period of contact.
+	contactBreak = 1500 * time.Millisecond
 )
 
 // Topic names tables of the shared database that nodes keep a copy of. Each has a trigger that calls stamp_change.
@@ -105,6 +107,11 @@ func (s *Store) readPulse(ctx context.Context, from rowSource, journal string) (
 		}
 		return p, err
 	}
+	contact := inspection.DatabaseContact{Last: p.received}
+	if before := s.Contact(); p.received.Sub(before.Last) < contactBreak {
+		contact.Length = before.Length + p.received.Sub(before.Last)
+	}
+	s.contact.Store(&contact)
 	if last := s.lastPulse.Swap(&p); last == nil || last.revision != p.revision {
 		s.changes.Notify()
 	}
@@ -130,6 +137,14 @@ func (s *Store) NextPulse() <-chan struct{} { return s.pulsed.Next() }
 func (s *Store) AnsweredWithin(age time.Duration) bool {
 	p := s.lastPulse.Load()
 	return p != nil && time.Since(p.received) <= age
+}
+
+// Contact returns the last period in which the shared database answered, or the zero value. It does no I/O.
+func (s *Store) Contact() inspection.DatabaseContact {
+	if c := s.contact.Load(); c != nil {
+		return *c
+	}
+	return inspection.DatabaseContact{}
 }
 
 // poll reads the pulse between two heartbeats while watchers wait, and in their place while there are none.

@@ -44,6 +44,9 @@ func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 		taken, since := history.At(t.w.timeline.Load().entryCaptureTime(it.Entry))
 		switch {
 		case it.Frame != nil && since > it.Frame.Capture.Mode:
+			if taken == inspection.TakenInSetup && t.mayHaveLeftAsGood(it.Entry) {
+				taken = inspection.TakenAtSwitch // it stays a part
+			}
 			entry := *it.Entry // do not modify the caller's
 			entry.Frame = new(*it.Frame)
 			entry.Frame.SetTaken(taken, since)
@@ -60,6 +63,13 @@ func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 		}
 	}
 	return judgements, nil
+}
+
+// mayHaveLeftAsGood reports whether a camera may have heard PASS for a product's frame. Only a journal lets a node
+// answer before the commit.
+func (t *tx) mayHaveLeftAsGood(e *inspection.Entry) bool {
+	passed := e.Frame.Capture.Taken == inspection.TakenInProduction && e.Judgement.Verdict == inspection.Pass
+	return passed && t.w.shared && !t.challenges.masters[e.Frame.Serial]
 }
 
 // applyAll writes entries in their order, by the modes that the database has.

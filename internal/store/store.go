@@ -41,6 +41,7 @@ type Store struct {
 	names       []string // that the node has had on this data directory
 	stopPolling func()
 	lastPulse   atomic.Pointer[pulse] // nil: it failed
+	contact     atomic.Pointer[inspection.DatabaseContact]
 	pulsed      syncutil.Broadcast
 
 	clock   clockWatch

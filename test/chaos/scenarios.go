@@ -111,11 +111,16 @@ func kill(p *plant) {
 	p.expectYes(3)
 }
 
+// isolateB leaves node b only its clients. It hears no peer that has the database, so it keeps its cameras.
+func (p *plant) isolateB() {
+	p.cut(p.b.host, p.db, p.a.host, p.c.host)
+}
+
 // killUnshipped takes away a node whose journal alone knows of defects. Its machine falls silent.
 func killUnshipped(p *plant) {
-	p.cut(p.b.host, p.db)
+	p.isolateB()
 	p.expectOthers(5)
-	p.cut(p.b.host, clients, p.a.host, p.c.host)
+	p.cut(p.b.host, clients)
 	p.b.kill()
 	p.expectYes(4)
 	p.heal()
@@ -131,9 +136,11 @@ func freeze(p *plant) {
 	p.expectYes(3)
 }
 
+// cutDatabase leaves node b its peers. It sends its cameras on, so that its stations pass parts during the cut.
 func cutDatabase(p *plant) {
 	p.cut(p.b.host, p.db)
 	p.expectOthers(8)
+	p.expectYes(3)
 	p.heal()
 	p.expectYes(3)
 }
@@ -162,7 +169,7 @@ func cutOneWay(p *plant) {
 
 // cutCameras leaves the cameras of node a only a node that cannot register them.
 func cutCameras(p *plant) {
-	p.cut(p.b.host, p.db)
+	p.isolateB()
 	p.wait(2)
 	p.moveCameras()
 	p.heal()
@@ -238,6 +245,7 @@ func clocks(p *plant) {
 	p.a.awaitReady()
 	p.expectYes(2)
 	p.cut(p.db, p.b.host, p.c.host)
+	p.cut(p.a.host, p.b.host, p.c.host)
 	p.wait(4)
 	p.b.kill()
 	p.c.kill()
@@ -331,7 +339,7 @@ func databaseRestored(p *plant) {
 
 // powerCut ends cameras, nodes and database. Node b has unshipped frames, and stays off until the line runs again.
 func powerCut(p *plant) {
-	p.cut(p.b.host, p.db)
+	p.isolateB()
 	p.wait(4)
 	for _, n := range p.nodes {
 		n.kill()

@@ -136,7 +136,7 @@ func holderWithoutDatabase(p *plant) {
 // holderCutOff leaves the holder only its PLC and its camera. It cannot learn that it is replaced, and goes on arming.
 func holderCutOff(p *plant) {
 	p.holderIsB()
-	p.cut(p.b.host, p.db, p.a.host, p.c.host)
+	p.isolateB()
 	term := p.expectTakeover(time.Now(), 2*maxTimeToPass)
 	p.heal()
 	p.expectYes(3)

@@ -5171,7 +5171,7 @@ export interface components {
             recipes: components["schemas"]["Revision"][];
             /** @description The versions that became active. */
             models: components["schemas"]["ModelRef"][];
-            /** @description Names the running nodes that were not ready for a version. */
+            /** @description Names the nodes that have not got the release, or were not ready for a version. */
             warnings: string[];
         };
         ReleasePartsRequest: {
@@ -5553,6 +5553,8 @@ export interface components {
             reason: string;
             /** @description It came from a rollback. While it is active, a rollback that names no revision changes nothing. */
             rollback: boolean;
+            /** @description Only in the response to a change: names the nodes that have not got it. */
+            warning: string;
         };
         RevokeKeyRequest: {
             name?: string;
@@ -5678,6 +5680,8 @@ export interface components {
              * @description The revision with the change, which is now active; 0 after a dry run.
              */
             revision: number;
+            /** @description Names the nodes that have not got the revision. */
+            warning: string;
         };
         /** @description What decides a part's verdict under any thresholds of one class. A score of -1 was not recorded. */
         ScoredPart: {

@@ -260,7 +260,7 @@ func retireCommand(a *cli.App) *cobra.Command {
 					return a.PrintProto(resp)
 				}
 				_, err = fmt.Fprintf(a.Out, "%s: retired in revision %d\n", args[0], resp.GetRevision().GetNumber())
-				return err
+				return errors.Join(err, a.PrintWarning(resp.GetRevision().GetWarning()))
 			})
 		},
 	}

@@ -40,6 +40,7 @@ type Drafts interface {
 // DraftService keeps and releases drafts.
 type DraftService struct {
 	assayv1.UnsafeDraftServiceServer
+	Behind   NodesBehind
 	Drafts   Drafts
 	Versions Versions
 	Drain    *transport.Drain
@@ -345,7 +346,13 @@ func (s *DraftService) release(
 	added, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) ([]inspection.Revision, error) {
 		return s.Drafts.Release(ctx, d, a)
 	})
+	if err != nil {
+		return nil, err
+	}
 	resp := &assayv1.ReleaseDraftResponse{}
+	if warning := s.Behind.warning(ctx); warning != "" {
+		resp.Warnings = append(resp.Warnings, warning)
+	}
 	for _, rev := range added {
 		if rev.Kind == inspection.RevisionRecipe {
 			resp.Recipes = append(resp.Recipes, proto.FromRevision(rev))
@@ -364,5 +371,5 @@ func (s *DraftService) release(
 			}
 		}
 	}
-	return resp, err
+	return resp, nil
 }

@@ -49,6 +49,7 @@ type Versions interface {
 // ModelService lists, profiles, uploads and activates models.
 type ModelService struct {
 	assayv1.UnsafeModelServiceServer
+	Behind   NodesBehind
 	Catalog  ModelCatalog
 	Versions Versions
 	Errors   *apierror.Reporter

@@ -27,6 +27,7 @@ type Products interface {
 // ProductService teaches products, and improves their models from dispositions.
 type ProductService struct {
 	assayv1.UnsafeProductServiceServer
+	Behind        NodesBehind
 	Products      Products
 	Jobs          *JobService // assigns a new product to its station
 	MaxImageBytes int64       // of an uploaded image
@@ -144,7 +145,7 @@ func (s *ProductService) activateProposal(
 	if err != nil {
 		return nil, fmt.Errorf("activate %s@%s: %w", r.GetName(), r.GetVersion(), err)
 	}
-	return &assayv1.ActivateProposalResponse{Activation: fromActivation(a)}, nil
+	return &assayv1.ActivateProposalResponse{Activation: s.Behind.activation(ctx, a)}, nil
 }
 
 func (s *ProductService) registerRoutes(mux transport.Router) {

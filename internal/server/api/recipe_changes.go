@@ -178,7 +178,7 @@ func (s *RecipeService) apply(ctx context.Context, c inspection.RecipeChange) (*
 	}
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.ApplyRecipeResponse, error) {
 		active, changed, err := s.Catalog.ApplyRecipe(ctx, c)
-		return &assayv1.ApplyRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+		return &assayv1.ApplyRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 	})
 }
 
@@ -234,7 +234,7 @@ func (s *RecipeService) rollback(
 	r.Override = m.GetOverride()
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
 		active, changed, err := s.Catalog.RollBackRecipe(ctx, r, int(m.GetTo()))
-		return &assayv1.RollbackRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+		return &assayv1.RollbackRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 	})
 }
 
@@ -259,7 +259,7 @@ func (s *RecipeService) retire(
 		return nil, err
 	}
 	active, changed, err := s.Catalog.RetireRecipe(ctx, r, m.GetForce())
-	return &assayv1.RetireRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+	return &assayv1.RetireRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 }
 
 func (s *RecipeService) registerChangeRoutes(mux transport.Router) {

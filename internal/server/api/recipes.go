@@ -36,6 +36,7 @@ type RecipeCatalog interface {
 // RecipeService serves and changes recipes and their reference images.
 type RecipeService struct {
 	assayv1.UnsafeRecipeServiceServer
+	Behind  NodesBehind
 	Catalog RecipeCatalog
 	Viewer  *Viewer
 	Drain   *transport.Drain

@@ -36,6 +36,7 @@ type Settings interface {
 // SettingsService shows and changes the plant's settings.
 type SettingsService struct {
 	assayv1.UnsafeSettingsServiceServer
+	Behind   NodesBehind
 	Settings Settings
 	Errors   *apierror.Reporter
 }
@@ -198,8 +199,10 @@ func (s *SettingsService) apply(
 		return nil, err
 	}
 	resp := &assayv1.ApplySettingsResponse{}
+	warning := s.Behind.warning(ctx)
 	for i, revision := range active {
 		outcome := &assayv1.SettingsOutcome{Revision: proto.FromRevision(revision), Changed: added[i]}
+		outcome.Revision.Warning = warning
 		resp.Outcomes = append(resp.Outcomes, outcome)
 	}
 	return resp, nil
@@ -217,6 +220,6 @@ func (s *SettingsService) rollback(
 	if err != nil {
 		return nil, err
 	}
-	outcome := &assayv1.SettingsOutcome{Revision: proto.FromRevision(active), Changed: added}
+	outcome := &assayv1.SettingsOutcome{Revision: s.Behind.revision(ctx, active), Changed: added}
 	return &assayv1.RollbackSettingsResponse{Outcome: outcome}, nil
 }

@@ -25,6 +25,7 @@ type Thresholds interface {
 // ThresholdService reports scores and edits the thresholds of recipes.
 type ThresholdService struct {
 	assayv1.UnsafeThresholdServiceServer
+	Behind     NodesBehind
 	Thresholds Thresholds
 	Drain      *transport.Drain
 	Errors     *apierror.Reporter
@@ -93,7 +94,11 @@ func (s *ThresholdService) saveThresholds(
 	}
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.SaveThresholdsResponse, error) {
 		revision, err := s.Thresholds.Save(ctx, c)
-		return &assayv1.SaveThresholdsResponse{Revision: int32(revision)}, err
+		resp := &assayv1.SaveThresholdsResponse{Revision: int32(revision)}
+		if revision != 0 {
+			resp.Warning = s.Behind.warning(ctx)
+		}
+		return resp, err
 	})
 }
 

@@ -162,7 +162,7 @@ func (s *ModelService) activate(
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
 	}
-	return &assayv1.ActivateModelResponse{Activation: fromActivation(a), Changed: changed}, nil
+	return &assayv1.ActivateModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
 
 // RollbackModel implements assayv1.ModelServiceServer.
@@ -200,7 +200,7 @@ func (s *ModelService) rollback(
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}
-	return &assayv1.RollbackModelResponse{Activation: fromActivation(a), Changed: changed}, nil
+	return &assayv1.RollbackModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
 
 // RemoveModel implements assayv1.ModelServiceServer.

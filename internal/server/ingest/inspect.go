@@ -213,7 +213,7 @@ func (st *stream) newWelcome(lastSent sentState) outgoing {
 		Credits:             uint32(s.cfg.Credits),
 		Peers:               lastSent.peers,
 		HeartbeatInterval:   durationpb.New(heartbeatInterval),
-		CannotRecord:        lastSent.recording.DiskFailing,
+		CannotRecord:        lastSent.sendsOn(),
 		DatabaseUnreachable: lastSent.recording.DatabaseAway,
 	}
 	for _, r := range lastSent.recipes {

@@ -32,6 +32,7 @@ type Engine interface {
 type PeerDeps struct {
 	Engine Engine
 	Models Models
+	State  PeerState
 	Budget *Budget
 	Writer PeerWriter // nil: there is no shared database
 	Drain  *transport.Drain

@@ -151,6 +151,12 @@ type sentState struct {
 	recipe        string                   // of the station's job order
 }
 
+// sendsOn reports whether the camera should move to any sound node. That of an armed station leaves a node that is cut
+// off only for the next holder, which it looks for anyway.
+func (s *sentState) sendsOn() bool {
+	return s.recording.DiskFailing || s.recording.CutOff && s.holder == inspection.StationHolder{}
+}
+
 // sendUpdates sends heartbeats until the stream ends, independently of models and disk. It also sends a new Welcome
 // when the peers, the recipes, the recording state or the station's holder change, and the recipe of a new job order.
 func (st *stream) sendUpdates(lastSent sentState) {

@@ -1282,7 +1282,7 @@ type ReleaseDraftResponse struct {
 	Recipes []*Revision `protobuf:"bytes,1,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	// The versions that became active.
 	Models []*ModelRef `protobuf:"bytes,2,rep,name=models,proto3" json:"models,omitempty"`
-	// Names the running nodes that were not ready for a version.
+	// Names the nodes that have not got the release, or were not ready for a version.
 	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -36,7 +36,9 @@ type Revision struct {
 	Time   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=time,proto3" json:"time,omitempty"`
 	Reason string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	// It came from a rollback. While it is active, a rollback that names no revision changes nothing.
-	Rollback      bool `protobuf:"varint,7,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	Rollback bool `protobuf:"varint,7,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	// Only in the response to a change: names the nodes that have not got it.
+	Warning       string `protobuf:"bytes,8,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -120,11 +122,18 @@ func (x *Revision) GetRollback() bool {
 	return false
 }
 
+func (x *Revision) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 var File_assay_v1_revisions_proto protoreflect.FileDescriptor
 
 const file_assay_v1_revisions_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/revisions.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\x01\n" +
+	"\x18assay/v1/revisions.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe4\x01\n" +
 	"\bRevision\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x05R\x06number\x12\x16\n" +
@@ -132,7 +141,8 @@ const file_assay_v1_revisions_proto_rawDesc = "" +
 	"\x06author\x18\x04 \x01(\tR\x06author\x12.\n" +
 	"\x04time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
-	"\brollback\x18\a \x01(\bR\brollbackB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\brollback\x18\a \x01(\bR\brollback\x12\x18\n" +
+	"\awarning\x18\b \x01(\tR\awarningB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_revisions_proto_rawDescOnce sync.Once

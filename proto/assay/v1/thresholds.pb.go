@@ -787,7 +787,9 @@ func (x *SaveThresholdsRequest) GetOverride() bool {
 type SaveThresholdsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision with the change, which is now active; 0 after a dry run.
-	Revision      int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Names the nodes that have not got the revision.
+	Warning       string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -827,6 +829,13 @@ func (x *SaveThresholdsResponse) GetRevision() int32 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *SaveThresholdsResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
 }
 
 var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
@@ -900,9 +909,10 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x17\n" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
-	"\boverride\x18\t \x01(\bR\boverride\"4\n" +
+	"\boverride\x18\t \x01(\bR\boverride\"N\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x05R\brevision*p\n" +
+	"\brevision\x18\x01 \x01(\x05R\brevision\x12\x18\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning*p\n" +
 	"\x05Truth\x12\x15\n" +
 	"\x11TRUTH_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fTRUTH_UNDECIDED\x10\x01\x12\x0e\n" +

@@ -5,12 +5,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inference/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -105,15 +109,61 @@ func TestCodesNameTheirParts(t *testing.T) {
 	}
 }
 
+// readRecipe reads the serial in a square image.
+func readRecipe(size int) string {
+	return fmt.Sprintf(`name: read
+budget: 1m
+image: {size: [%[1]d, %[1]d]}
+regions: [{name: mark, tool: serial, box: [0, 0, %[1]d, %[1]d]}]
+tools: {serial: {code: {format: datamatrix}, sets: serial}}
+`, size)
+}
+
+func TestEveryInterlockWaitsForACode(t *testing.T) {
+	t.Parallel()
+	const size = 1000 // the code takes far longer than the question
+	db := pgtest.Database(t)
+	a := joinCluster(testutil.NewNode(t), "a", db)
+	a.WriteRecipe("read.yaml", readRecipe(size))
+	a.Start().WaitReady()
+	b := joinCluster(testutil.NewNode(t), "b", db, a).Start().WaitReady()
+	waitMembers(t, b, "a")
+	// The bundled client would announce a fallback of its own, before the node has the frame.
+	cam, err := assayv1.NewInspectionServiceClient(a.Conn()).Inspect(a.Context())
+	testutil.NoError(t, err)
+	hello := &assayv1.Hello{Line: "line-1", Station: "aoi", Camera: "cam-1", Session: "1", Recipe: "read"}
+	testutil.NoError(t, cam.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}))
+	var f inspection.Frame
+	measure := func(serial string, budget time.Duration) {
+		f.Key.Seq++
+		f.Budget = budget
+		mark := codetest.Mark{Text: serial, X: size/2 + float64(f.Key.Seq), Y: size / 2, ModulePx: 12}
+		f.Image = codetest.Raw(codetest.Draw(t, size, size, mark))
+		frame := &assayv1.Frame{Header: proto.FromFrame(f), Image: testutil.ImageBytes(f)}
+		testutil.NoError(t, cam.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: frame}}))
+		for answered := false; !answered; {
+			resp, err := cam.Recv()
+			testutil.NoError(t, err)
+			answered = resp.GetAnswer() != nil
+		}
+	}
+	for _, serial := range []string{"PC1", "PC2", "PC3"} {
+		measure(serial, time.Minute)
+		testutil.Eventually(t, "the first run passes", func() error {
+			return checkInterlock(b, serial, http.StatusOK, "PASS")
+		})
+		givenUp := time.Now().Add(pipeline.IdentifyTimeout) // a busy machine may not read the code by then
+		measure(serial, time.Millisecond)
+		if checkInterlock(b, serial, http.StatusOK, "") == nil && time.Now().Before(givenUp) {
+			t.Errorf("node b passes %s by its first run, after the camera has had a fallback for its second", serial)
+		}
+	}
+}
+
 func TestAPeerReadsAndComparesCodes(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t)
-	a.WriteRecipe("read.yaml", `name: read
-budget: 1m
-image: {size: [400, 400]}
-regions: [{name: mark, tool: serial, box: [0, 0, 400, 400]}]
-tools: {serial: {code: {format: datamatrix}, sets: serial}}
-`)
+	a.WriteRecipe("read.yaml", readRecipe(400))
 	a.WaitRecipeReady("read")
 	b.WaitRecipeReady("read")
 	im := codetest.Draw(t, 400, 400, codetest.Mark{Text: "PC1", X: 200, Y: 200, ModulePx: 6})

@@ -153,6 +153,7 @@ function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
   return (
     <p className="better" role="alert">
       {text.saved(saved.revision)}
+      {saved.warning && <strong lang="en"> {saved.warning}</strong>}
     </p>
   )
 }

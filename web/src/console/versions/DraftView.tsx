@@ -64,7 +64,7 @@ function DraftDetails({ details, ...props }: Props) {
   const others = details.effects.map((it) => it.recipe).filter((it) => it !== product.name)
   const when = (at: string | null) => (at ? formatDateTime(at, language) : '')
   const close = () => setDialog(undefined)
-  const save = () => saving.run(() => saveAgain(draft, user.by).then(reload))
+  const save = () => saving.run(() => saveAgain(draft, user.by).then(() => reload()))
   const discard = (reason: string) =>
     post(path`/v1/drafts/${draft.id}/discard`, { by: user.by, reason }).then(reload)
   const actions = user.canChange && (

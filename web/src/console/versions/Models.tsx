@@ -71,12 +71,13 @@ function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
     if (action === 'remove') {
       const query = new URLSearchParams({ by: user.by, reason })
       await fetchJSON(`${versionURL(model)}?${query}`, { method: 'DELETE' })
+      reload()
     } else {
       const version = action === 'activate' ? model.version : undefined
       const request = { version, base, by: user.by, reason }
-      await throughGate(post(path`/v1/models/${model.name}/${action}`, request), product?.name)
+      const change = post(path`/v1/models/${model.name}/${action}`, request)
+      reload(await throughGate(change, product?.name))
     }
-    reload()
   }
   return (
     <FormDialog
@@ -170,9 +171,9 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   facts.push(text.classes(labels.length))
   const userNames = users.map((it) => it.name).join(', ')
   if (products) facts.push(userNames ? text.usedBy(userNames) : text.unused)
-  const reload = () => {
+  const reload: Props['reload'] = (done) => {
     history.reload()
-    props.reload()
+    props.reload(done)
   }
   return (
     <Card title={name} actions={user.canChange && previous && ask('rollback', previous)}>
@@ -220,9 +221,9 @@ export function Models(props: Props) {
     product
       ? linkTo(product.name, 'models', { upload: open })
       : `#versions?${open ? 'upload=1' : 'models'}`
-  const reload = () => {
+  const reload: Props['reload'] = (done) => {
     list.reload()
-    props.reload()
+    props.reload(done)
   }
   const cards = ({ models }: ListModelsResponse) => {
     const names = [...new Set(models.map((it) => it.ref.name))].filter(

@@ -31,8 +31,8 @@ function RollbackDialog({ product, user, to, reload, onClose }: DialogProps & { 
   })
   const submit = async (reason: string) => {
     const request: RollbackRecipeRequest = { base: base.number, to: to.number, by: user.by, reason }
-    await throughGate(post(path`/v1/recipes/${product.name}/rollback`, request), product.name)
-    reload()
+    const change = post(path`/v1/recipes/${product.name}/rollback`, request)
+    reload(await throughGate(change, product.name))
   }
   const retired = isRetirement(base)
   return (

@@ -1,4 +1,4 @@
-import type { ComponentType } from 'react'
+import { useState, type ComponentType } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
@@ -17,6 +17,7 @@ import {
   modelLabels,
   productsOf,
   tabs,
+  type Change,
   type Product,
   type Tab,
   type TabProps,
@@ -42,6 +43,7 @@ function useProducts() {
   const recipes = useResource<ListRecipesResponse>('/v1/recipes')
   const revisions = useResource<ListRecipeRevisionsResponse>('/v1/recipes/revisions')
   const drafts = useResource<ListDraftsResponse>('/v1/drafts?all=true&page_size=1000')
+  const [warning, setWarning] = useState<string>()
   const all = [recipes, revisions, drafts]
   return {
     products:
@@ -50,7 +52,11 @@ function useProducts() {
       drafts.value &&
       productsOf(recipes.value.recipes, revisions.value.revisions, drafts.value.drafts),
     error: all.find((it) => it.error)?.error,
-    reload: () => all.forEach((it) => it.reload()),
+    warning,
+    reload: (change?: Change) => {
+      setWarning((change?.revision ?? change?.activation)?.warning)
+      all.forEach((it) => it.reload())
+    },
   }
 }
 
@@ -72,7 +78,12 @@ function ProductState({ product }: { product: Product }) {
 export default function VersionsPage({ route, identity, operator }: ViewProps) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { products, error, reload } = useProducts()
+  const { products, error, warning, reload } = useProducts()
+  const warningNote = warning && (
+    <Note tone="warning">
+      <p lang="en">{warning}</p>
+    </Note>
+  )
   const { params } = route
   const user: User = {
     identity,
@@ -102,6 +113,7 @@ export default function VersionsPage({ route, identity, operator }: ViewProps) {
     return (
       <Page className="versions" title={text.allModels} summary={text.models.summary} side={side}>
         {products?.length === 0 && <Note tone="neutral">{text.noProducts}</Note>}
+        {warningNote}
         <Models user={user} params={params} products={products} reload={reload} />
       </Page>
     )
@@ -146,6 +158,7 @@ export default function VersionsPage({ route, identity, operator }: ViewProps) {
         }))}
       />
       <ErrorText error={error} />
+      {warningNote}
       <Content key={product.name} {...props} />
     </Page>
   )

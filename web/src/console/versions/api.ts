@@ -37,9 +37,12 @@ export interface TabProps {
   product: Product
   user: User
   params: Params
-  /** Reads the products and their drafts again. */
-  reload(): void
+  /** Reads the products and their drafts again, and shows the warning of a change. */
+  reload(change?: Change): void
 }
+
+/** The response to a change. Its warning names the nodes that have not got it. */
+export type Change = Partial<Record<'revision' | 'activation', { warning: string }>>
 
 export const tabs = ['revisions', 'replays', 'tests', 'models', 'containment'] as const
 export type Tab = (typeof tabs)[number]
@@ -55,7 +58,7 @@ export function go(link: string): void {
 export const changeTimeout = 3_600_000
 
 /** Posts a change that may take long. */
-export const post = <T>(url: string, body: object) =>
+export const post = <T = Change>(url: string, body: object) =>
   fetchJSON<T>(url, { method: 'POST', body: JSON.stringify(body) }, changeTimeout)
 
 export const saveDraft = async (request: SaveDraftRequest) =>

@@ -96,9 +96,9 @@ export function usePage<T extends { nextPageToken: string }>(url: string, interv
 }
 
 /** Waits for a change. If the gate keeps it as a draft, this opens the draft, which explains why. */
-export async function throughGate(change: Promise<unknown>, product?: string): Promise<void> {
+export async function throughGate<T>(change: Promise<T>, product?: string): Promise<T | undefined> {
   try {
-    await change
+    return await change
   } catch (error) {
     const draft = heldOf(error)?.draft
     if (!draft) throw error
@@ -106,6 +106,7 @@ export async function throughGate(change: Promise<unknown>, product?: string): P
     const name = product ?? effects[0]?.recipe
     if (!name) throw error
     go(linkTo(name, 'revisions', { draft, held: '1' }))
+    return undefined
   }
 }
 

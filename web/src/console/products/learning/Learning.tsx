@@ -12,6 +12,7 @@ import type {
   Thresholds,
   VersionScore,
 } from '../../../wire.gen.ts'
+import { Note } from '../../ui/layout.tsx'
 import { Refusal, useReleaseTexts } from '../Refusal.tsx'
 import { api } from './api.ts'
 import { RateTable } from './Rates.tsx'
@@ -35,6 +36,7 @@ export function Learning({
   const [activated, setActivated] = useState('')
   const [reason, setReason] = useState('')
   const report = ownReport?.base === version ? ownReport : product.proposal
+  const [warning, setWarning] = useState('')
   const learn = () =>
     request.run(async () => {
       setActivated('')
@@ -43,13 +45,19 @@ export function Learning({
     })
   const activate = (candidate: string, override?: string) =>
     request.run(async () => {
-      await api.activate(name, candidate, operator, override)
+      const { activation } = await api.activate(name, candidate, operator, override)
+      setWarning(activation.warning)
       setActivated(candidate)
       onChanged()
     })
   return (
     <section className="card learning">
       <h2>{text.learning}</h2>
+      {warning && (
+        <Note tone="warning">
+          <p lang="en">{warning}</p>
+        </Note>
+      )}
       <div className="choices">
         <p>{text.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
         <button

@@ -2,6 +2,7 @@
 import { fetchJSON } from '../../../api/http.ts'
 import type {
   ActivateProposalRequest,
+  ActivateProposalResponse,
   LearnRequest,
   LearnResponse,
   ListProductsResponse,
@@ -29,7 +30,7 @@ export const api = {
     ).report,
   /** A reason overrides the gate's objection that confirmed defects would pass. */
   activate: (name: string, version: string, by: string, reason = '') =>
-    post(
+    post<ActivateProposalResponse>(
       `/v1/products/${name}/activate`,
       JSON.stringify({
         version,
