@@ -88,6 +88,7 @@ const (
 	ChallengeGood     ChallengeEventKind = "good"     // all masters were right
 	ChallengeOverdue  ChallengeEventKind = "overdue"  // the grace is over
 	ChallengeResumed  ChallengeEventKind = "resumed"  // a person has waived the check
+	ChallengeMoved    ChallengeEventKind = "moved"    // the station has left a node that may know of a failed check
 )
 
 // ChallengeEvent is one entry in the history of a station's checks.

@@ -3,7 +3,6 @@ package inspection
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -30,6 +29,16 @@ func (r *ChallengeRule) IsCurrent(j Judgement) bool {
 	return j.Recipe.Digest == r.Digest
 }
 
+// JudgeRun is JudgeMaster of the revision that has inspected a run. After a release, only the new one proves a station.
+func (r *ChallengeRule) JudgeRun(by *Recipe, run *Part, frames []Result) (outcome ChallengeEventKind, why string) {
+	outcome, why = by.JudgeMaster(run, frames)
+	replaced := slices.ContainsFunc(frames, func(f Result) bool { return !r.IsCurrent(f.Primary()) })
+	if outcome == ChallengeRight && r.Challenge.AfterRelease && replaced {
+		return ChallengeUnproven, "a recipe revision or model version judged it that was replaced"
+	}
+	return outcome, why
+}
+
 // DueCause says why a check is due. The values are part of the API.
 type DueCause string
 
@@ -40,6 +49,7 @@ const (
 	DueChangeover DueCause = "changeover" // see Challenge.AfterChangeover
 	DueRelease    DueCause = "release"    // see Challenge.AfterRelease
 	DueRestore    DueCause = "restore"    // the database was restored, and may have lost a failed check
+	DueMove       DueCause = "move"       // see ChallengeMoved
 	DueFailure    DueCause = "failure"    // the last check has failed
 )
 
@@ -58,28 +68,18 @@ func (s Stop) Open() bool { return s.Until == StillStopped }
 // refuses reports whether the stop refuses an image that was taken at an instant and is judged now.
 func (s Stop) refuses(taken Instant) bool { return s.Open() || s.From <= taken && taken < s.Until }
 
-func (s *Stop) begin(at Instant) {
-	if !s.Open() {
-		*s = Stop{From: at, Until: StillStopped}
-	}
-}
-
-func (s *Stop) end(now Instant) {
-	if s.Open() {
-		s.Until = max(s.From, now)
-	}
-}
-
 // StopReason says why a part is refused because of a stop, with the remedy. open means that the stop has not ended.
-func StopReason(recipe string, failed, open bool) string {
+func StopReason(recipe string, kind ChallengeEventKind, open bool) string {
 	cause := "its check with the master parts of recipe %q is overdue"
-	if failed {
+	switch {
+	case !open:
+		return "the station was stopped when it inspected the part: measure it again"
+	case kind == ChallengeWrong:
 		cause = "its check with the master parts of recipe %q has failed"
+	case kind == ChallengeMoved:
+		cause = "it has left a node that may know of a failed check, and must run the master parts of recipe %q"
 	}
-	if open {
-		return fmt.Sprintf("the station is stopped, because "+cause+": see 'assay challenges'", recipe)
-	}
-	return "the station was stopped when it inspected the part: measure it again"
+	return fmt.Sprintf("the station is stopped, because "+cause+": see 'assay challenges'", recipe)
 }
 
 // RunStart is the time of a run's first frame.
@@ -90,12 +90,6 @@ type RunStart struct {
 
 // Start returns the time of the run's first frame.
 func (p *Part) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
-
-// MasterProof is a run in which a master was right.
-type MasterProof struct {
-	Taken Instant  `json:"taken"` // at the earliest
-	Start RunStart `json:"start"`
-}
 
 // GraceClock adds up the time in which a station has made a recipe's products while its check was due. It runs from
 // the first product until a job order for another recipe.
@@ -128,183 +122,206 @@ func (g *GraceClock) pause(now Instant) {
 // ChallengeState is the state of one station's checks with one recipe. Its times are on the store's timeline, so a
 // wall clock that is set changes nothing. Methods that take a rule accept nil for a recipe that has lost its Challenge.
 type ChallengeState struct {
-	Line, Station, Recipe string  `json:"-"`
-	Restored              Instant `json:"-"` // the database's last restore
+	Line     string  `json:"line"`
+	Station  string  `json:"station"`
+	Recipe   string  `json:"recipe"`
+	Restored Instant `json:"restored,omitempty"` // when the database last lost commits
 
-	Began        RunStart `json:"began"`                  // the first frame
-	LastGood     RunStart `json:"last_good,omitzero"`     // the oldest run of the last good check
-	PreviousGood RunStart `json:"previous_good,omitzero"` // the same of the good check before it
-	// Checked is when that run was taken, or when a check was waived. 0: never.
-	Checked    Instant                `json:"checked,omitempty"`
-	Changeover Instant                `json:"changeover,omitempty"` // the last one
-	Proofs     map[string]MasterProof `json:"proofs,omitempty"`     // by serial; they are for the next check
+	Began      RunStart `json:"began"`                // the first frame
+	Changeover Instant  `json:"changeover,omitempty"` // the last one
+	// Marks has at least the newest ones. To note a late mark, it needs all since the good check or waiver before that.
+	Marks CheckMarks `json:"marks,omitempty"`
 
-	Grace       GraceClock `json:"grace,omitzero"`
-	Overdue     bool       `json:"overdue,omitempty"`
-	OverdueStop Stop       `json:"overdue_stop,omitzero"` // the last one; it refuses only the parts of Recipe
+	Grace   GraceClock `json:"grace,omitzero"`
+	Overdue Instant    `json:"overdue,omitempty"` // the first product beyond the grace; 0: none
+}
 
-	Failed     Instant `json:"failed,omitempty"`     // the last wrong run
-	FailedStop Stop    `json:"failed_stop,omitzero"` // the last one; it refuses the parts of all recipes
-	Failure    string  `json:"failure,omitempty"`    // the wrong run that began it
+// checked returns when the last good check began, or a check was waived. 0: never.
+func (s *ChallengeState) checked() Instant {
+	return max(s.Marks.Last(ChallengeGood).Earliest, s.Marks.Last(ChallengeResumed).Earliest)
+}
+
+// StoppedAt returns the time of the last mark of a kind if it still stops the station, or else 0.
+func (s *ChallengeState) StoppedAt(kind ChallengeEventKind) Instant {
+	if m := s.Marks.Last(kind); m.Stop.Open() {
+		return m.Start.Taken
+	}
+	return 0
+}
+
+// Stopped reports whether any stop has not ended.
+func (s *ChallengeState) Stopped() bool {
+	return slices.ContainsFunc(s.Marks, func(m CheckMark) bool { return m.Stop.Open() })
+}
+
+// Doubted returns the time of the last wrong run or move, at the latest.
+func (s *ChallengeState) Doubted() Instant {
+	return max(s.Marks.Last(ChallengeWrong).Latest, s.Marks.Last(ChallengeMoved).Latest)
 }
 
 // Due returns the latest cause that has made a check due by an instant, and since when. The cause is empty if no check
 // is due.
 func (s *ChallengeState) Due(r *ChallengeRule, at Instant) (cause DueCause, since Instant) {
+	checked := s.checked()
 	note := func(applies bool, c DueCause, from Instant) {
-		if applies && s.Checked < from && since <= from && from <= at {
+		if applies && checked < from && since <= from && from <= at {
 			cause = c
 			since = from
 		}
 	}
 	if r != nil {
 		c := r.Challenge
-		note(c.Every > 0 && s.Checked != 0, DueInterval, s.Checked.Add(c.Every))
+		note(c.Every > 0 && checked != 0, DueInterval, checked.Add(c.Every))
 		note(c.AfterChangeover, DueChangeover, s.Changeover)
 		note(c.AfterRelease, DueRelease, r.Released)
 		note(true, DueRestore, s.Restored)
 	}
 	switch {
-	case s.FailedStop.Open():
-		return DueFailure, max(since, s.Failed)
-	case r != nil && s.Checked == 0:
+	case s.StoppedAt(ChallengeWrong) != 0:
+		return DueFailure, since
+	case s.StoppedAt(ChallengeMoved) != 0:
+		return DueMove, since
+	case r != nil && checked == 0:
 		return DueFirst, since
 	}
 	return cause, since
 }
 
-// Awaited returns the serials of the masters that the next check still needs at an instant.
-func (s *ChallengeState) Awaited(r *ChallengeRule, at Instant) (serials []string) {
+// nextCheck returns the check that the right runs add up to at an instant, and the serials of the masters that it
+// still needs.
+func (s *ChallengeState) nextCheck(r *ChallengeRule, at Instant) (good CheckMark, awaited []string) {
 	if r == nil {
-		return nil
+		return good, nil
 	}
 	_, since := s.Due(r, at)
+	since = max(since, s.checked(), s.Doubted())
 	if every := r.Challenge.Every; every > 0 {
 		since = max(since, at.Add(-every))
 	}
-	for _, m := range r.Challenge.Masters {
-		if s.Proofs[m.Serial].Taken <= max(since, s.Checked) {
-			serials = append(serials, m.Serial)
+	used := s.Marks.Last(ChallengeGood).Latest
+	good = CheckMark{Kind: ChallengeGood, Detail: "all masters were right", Earliest: math.MaxInt64}
+	for _, master := range r.Challenge.Masters {
+		var proof CheckMark
+		for _, m := range s.Marks {
+			if m.Serial == master.Serial && m.Earliest > since && m.Latest > used {
+				proof = m
+			}
+		}
+		if proof.Kind == "" {
+			awaited = append(awaited, master.Serial)
+		}
+		good.Latest = max(good.Latest, proof.Latest)
+		if proof.Earliest < good.Earliest {
+			good.Earliest = proof.Earliest
+			good.Start = proof.Start
 		}
 	}
-	return serials
+	return good, awaited
 }
 
 // NoteProduct notes that the station has inspected a product, whose image was taken at an instant.
 func (s *ChallengeState) NoteProduct(r *ChallengeRule, taken Instant) {
-	cause, _ := s.Due(r, taken)
-	if cause == "" || cause == DueFailure {
+	cause, since := s.Due(r, taken)
+	if cause == "" || cause == DueFailure || cause == DueMove {
 		return
 	}
 	if cause == DueFirst && taken < r.Released { // from a spool or a journal: no check may have been asked for then
 		return
 	}
+	if taken < s.Restored { // the rule and job order of that time are unknown; Merge brings back what followed from it
+		return
+	}
 	s.Grace.start(taken)
 	if used := s.Grace.usedBy(taken); used >= r.Challenge.Grace {
-		if !s.Overdue && taken > s.Grace.At { // a changeover at a node whose clock is behind must give nothing back
+		if s.Overdue == 0 && taken > s.Grace.At { // a changeover at a node whose clock is behind must give nothing back
 			s.Grace = GraceClock{Used: used, At: taken, Running: true}
 		}
-		s.Overdue = true
-		if r.Challenge.StopOverdue {
-			s.OverdueStop.begin(taken)
+		s.Overdue = cmp.Or(s.Overdue, taken)
+		if r.Challenge.StopOverdue && s.StoppedAt(ChallengeOverdue) == 0 {
+			s.add(stopMark(ChallengeOverdue, RunStart{Taken: taken}, since, ""))
 		}
 	}
 }
 
-// NoteRight notes a run in which a master was right, and reports whether that completes a good check. A stop ends with
-// the check's last run, although a journal or a spool may deliver that much later.
-func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) (good bool) {
-	taken, _ := run.Order.StartTimes()
-	if taken > s.Proofs[run.Serial].Taken {
-		proofs := map[string]MasterProof{} // a copy of the state shares the old map
-		maps.Copy(proofs, s.Proofs)
-		proofs[run.Serial] = MasterProof{Taken: taken, Start: run.Start()}
-		s.Proofs = proofs
-	}
-	if len(s.Awaited(r, max(run.Order.Latest, s.Failed))) > 0 {
-		return false
-	}
-	oldest := s.Proofs[run.Serial]
-	done := run.Order.Latest
-	for _, m := range r.Challenge.Masters {
-		proof := s.Proofs[m.Serial]
-		done = max(done, proof.Taken)
-		if proof.Taken < oldest.Taken {
-			oldest = proof
-		}
-	}
-	s.PreviousGood = s.LastGood
-	s.LastGood = oldest.Start
-	s.close(oldest.Taken, min(done, now))
-	return true
-}
-
-// NoteWrong notes a run in which a master was wrong. The station is stopped from that run on. now is the wall
-// clock, and station has the station's states with all recipes.
-//
-// It returns the runs that have become suspect, or the zero value if there can be none.
-func (s *ChallengeState) NoteWrong(run *Part, why string, now time.Time, station []ChallengeState) SuspectRange {
-	failure := run.Serial + ": " + why
-	stopped := s.FailedStop.Open() && s.FailedStop.From <= run.Order.Start
-	if !s.FailedStop.Open() {
-		s.Failure = failure
-	}
-	s.Failed = max(s.Failed, run.Order.Latest)
-	s.FailedStop.begin(run.Order.Start)
-	s.Proofs = nil
-
-	// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
-	from := trustedUntil(run.Start(), *s)
-	if all := trustedUntil(run.Start(), station...); all.Taken < from.Taken {
-		from = all
-	}
-	if stopped || from.Taken >= s.FailedStop.From {
-		return SuspectRange{}
-	}
-	return SuspectRange{
-		ID:      run.ID,
-		Line:    s.Line,
-		Station: s.Station,
-		Recipe:  s.Recipe,
-		Failure: failure,
-		Taken:   Stop{From: from.Taken, Until: s.FailedStop.From},
-		From:    from.Received,
-		To:      now,
+func (s *ChallengeState) add(marks ...CheckMark) {
+	checked := s.checked()
+	s.Marks = s.Marks.With(marks...)
+	if s.checked() > checked && s.StoppedAt(ChallengeOverdue) == 0 {
+		s.Grace = GraceClock{}
+		s.Overdue = 0
 	}
 }
 
-// trustedUntil returns the last good check of any of the states before a run, or else when the first of them began. A
-// run that is recorded late may be older than a state's last good check.
-func trustedUntil(run RunStart, states ...ChallengeState) (last RunStart) {
-	began := run
-	for _, s := range states {
-		if s.Began.Taken < began.Taken {
-			began = s.Began
+// NoteRight notes a run in which a master was right, and the good check that it completes. A stop ends with the check's
+// last run, although a journal or a spool may deliver that much later.
+func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) {
+	right := CheckMark{Kind: ChallengeRight, Serial: run.Serial, Start: run.Start(), Latest: run.Order.Latest}
+	right.Earliest, _ = run.Order.StartTimes()
+	s.add(right)
+	for _, last := range s.Marks[slices.IndexFunc(s.Marks, right.Same):] { // the check's later runs may have come first
+		if last.Clears() {
+			return
 		}
-		for _, good := range [...]RunStart{s.PreviousGood, s.LastGood} {
-			if last.Taken < good.Taken && good.Taken <= run.Taken {
-				last = good
-			}
+		then := *s
+		then.Marks = slices.DeleteFunc(slices.Clone(s.Marks), func(m CheckMark) bool {
+			return m.Start.Taken > last.Start.Taken
+		})
+		if good, awaited := then.nextCheck(r, last.Latest); last.Kind == ChallengeRight && len(awaited) == 0 {
+			s.add(good)
+			s.FollowRule(r, now)
+			return
 		}
 	}
-	return cmp.Or(last, began)
+}
+
+// NoteWrong notes a run in which a master was wrong, and returns its mark. The station is stopped from that run until
+// the first good check or waiver after it.
+func (s *ChallengeState) NoteWrong(run *Part, why string) CheckMark {
+	wrong := stopMark(ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
+	s.add(wrong)
+	return s.Marks.Find(wrong)
+}
+
+// NoteMove stops a station that has left a node whose journal may hold a wrong run.
+func (s *ChallengeState) NoteMove(at Instant, node string) {
+	detail := fmt.Sprintf("the station has left node %s, which may know of a failed check", node)
+	s.add(stopMark(ChallengeMoved, RunStart{Taken: at}, at, detail))
 }
 
 // Waive ends the stops without a good check. The next check is due as if there had been one now.
-func (s *ChallengeState) Waive(now Instant) { s.close(now, now) }
+func (s *ChallengeState) Waive(now RunStart, detail string) {
+	at := max(now.Taken, s.Doubted()+1, s.Marks.Last(ChallengeOverdue).Latest+1) // another node's clock may be ahead
+	s.add(CheckMark{Kind: ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
+}
 
-func (s *ChallengeState) close(checked, now Instant) {
-	s.Checked = checked
-	s.Proofs = nil
-	s.Grace = GraceClock{}
-	s.FailedStop.end(now)
-	s.endOverdue(now)
+// Merge adds what an earlier copy of the state knows. Copies may come in any order, and more than once.
+func (s *ChallengeState) Merge(o ChallengeState) {
+	s.add(o.Marks...)
+	s.Changeover = max(s.Changeover, o.Changeover)
+	if o.Began.Taken < s.Began.Taken {
+		s.Began = o.Began
+	}
+	newer := o.Grace.At > s.Grace.At || o.Grace == s.Grace && o.Overdue != 0
+	if o.Restored != s.Restored && o.checked() == s.checked() && newer {
+		s.Grace = o.Grace
+		s.Overdue = o.Overdue
+	}
+	s.Overdue = cmp.Or(s.Overdue, s.StoppedAt(ChallengeOverdue))
 }
 
 func (s *ChallengeState) endOverdue(now Instant) {
 	s.Grace.pause(now)
-	s.Overdue = false
-	s.OverdueStop.end(now)
+	s.Overdue = 0
+	s.endOverdueStop(now)
+}
+
+func (s *ChallengeState) endOverdueStop(now Instant) {
+	for _, m := range s.Marks {
+		if m.Kind == ChallengeOverdue && m.Stop.Open() {
+			m.Stop.Until = max(m.Start.Taken, now)
+			s.add(m)
+		}
+	}
 }
 
 // NoteChangeover notes the station's new job order. A recipe that no longer runs there is not overdue, but a failed
@@ -325,18 +342,18 @@ func (s *ChallengeState) FollowRule(r *ChallengeRule, now Instant) {
 		s.Grace = GraceClock{}
 		s.endOverdue(now)
 	case !r.Challenge.StopOverdue:
-		s.OverdueStop.end(now)
+		s.endOverdueStop(now)
 	}
 }
 
 // Refuses says why the station must not pass a product that was taken at an instant and is judged now by a recipe. It
 // returns "" if it may.
 func (s *ChallengeState) Refuses(recipe string, taken Instant) string {
-	switch {
-	case s.FailedStop.refuses(taken):
-		return StopReason(s.Recipe, true, s.FailedStop.Open())
-	case recipe == s.Recipe && s.OverdueStop.refuses(taken):
-		return StopReason(s.Recipe, false, s.OverdueStop.Open())
+	for _, kind := range [...]ChallengeEventKind{ChallengeWrong, ChallengeMoved, ChallengeOverdue} {
+		stop := s.Marks.Last(kind).Stop
+		if stop.refuses(taken) && (kind != ChallengeOverdue || recipe == s.Recipe) {
+			return StopReason(s.Recipe, kind, stop.Open())
+		}
 	}
 	return ""
 }
@@ -367,7 +384,7 @@ type ChallengePhase string
 const (
 	PhaseGood    ChallengePhase = "good"    // no check is due
 	PhaseDue     ChallengePhase = "due"     // products still pass
-	PhaseOverdue ChallengePhase = "overdue" // the station has inspected products beyond the grace
+	PhaseOverdue ChallengePhase = "overdue" // the station has inspected products beyond the grace, or DueMove
 	PhaseFailed  ChallengePhase = "failed"
 )
 
@@ -392,22 +409,22 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 		Station:  s.Station,
 		Recipe:   s.Recipe,
 		Phase:    PhaseGood,
-		Stopped:  s.FailedStop.Open() || s.OverdueStop.Open(),
-		Awaited:  s.Awaited(r, now),
-		LastGood: s.LastGood.Received,
-		Failure:  s.Failure,
+		Stopped:  s.Stopped(),
+		LastGood: s.Marks.Last(ChallengeGood).Start.Received,
+		Failure:  s.Marks.Last(ChallengeWrong).Detail,
 	}
+	_, status.Awaited = s.nextCheck(r, now)
 	status.Cause, _ = s.Due(r, now)
 	switch {
-	case s.FailedStop.Open():
+	case status.Cause == DueFailure:
 		status.Phase = PhaseFailed
-	case s.Overdue:
+	case s.Overdue != 0 || status.Cause == DueMove:
 		status.Phase = PhaseOverdue
 	case status.Cause != "":
 		status.Phase = PhaseDue
 		status.GraceLeft = max(r.Challenge.Grace-s.Grace.usedBy(now), 0)
 	case r != nil && r.Challenge.Every > 0:
-		status.DueIn = s.Checked.Add(r.Challenge.Every).Sub(now)
+		status.DueIn = s.checked().Add(r.Challenge.Every).Sub(now)
 	}
 	return status
 }

@@ -36,6 +36,7 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 	product(203, 0)
 
 	order := inspection.RunOrder{Latest: minute(204), Sources: []inspection.RunSource{{Earliest: minute(204)}}}
+	order.Start = minute(204)
 	s.NoteRight(rule, &inspection.Part{Serial: "NG", Order: order}, minute(204))
 	s.NoteChangeover(inspection.JobOrder{Recipe: "a", Lot: "3"}, minute(205))
 	product(206, 15)

@@ -105,7 +105,7 @@ func (p *Part) Veto() Veto {
 		}
 	}
 	if verdict == Pass && p.Suspect {
-		return Veto{Verdict: Undetermined, Reason: ReasonSuspect, Detail: SuspectRefusal}
+		return SuspectVeto()
 	}
 	if verdict == Pass {
 		return Veto{}

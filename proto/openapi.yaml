@@ -7368,7 +7368,7 @@ components:
           description: 'The station passes no part: of any recipe if the check has failed, of this recipe if it is overdue.'
         cause:
           type: string
-          description: 'Why a check is due: first, interval, changeover, release, restore or failure. Empty in the phase good.'
+          description: 'Why a check is due: first, interval, changeover, release, restore, move or failure. Empty in the phase good.'
         dueIn:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
@@ -7429,7 +7429,7 @@ components:
           type: string
         kind:
           type: string
-          description: 'For a master''s run: right, wrong or unproven. For a check: good, overdue or resumed.'
+          description: 'For a master''s run: right, wrong or unproven. For a check: good, overdue, moved or resumed.'
         serial:
           type: string
           description: Only for a run.

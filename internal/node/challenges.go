@@ -17,7 +17,8 @@ func (n *Node) followChallenges(ctx context.Context) {
 	for known := ""; ; {
 		pulse := n.store.NextPulse()
 		version := n.store.Version(store.TopicChallenges) + n.store.Version(store.TopicConfig)
-		if version != "" && version != known && n.store.RefreshChallenges(ctx) == nil {
+		stale := version != known || n.store.ChallengesAhead()
+		if version != "" && stale && n.store.RefreshChallenges(ctx) == nil {
 			known = version
 		}
 		select {

@@ -9,16 +9,18 @@ import (
 )
 
 // fakeChallenges has the master MASTER.
-type fakeChallenges struct{ stopped atomic.Bool }
+type fakeChallenges struct {
+	stopped  atomic.Bool
+	stopping atomic.Bool // the stop begins after the next question
+}
 
 func (*fakeChallenges) IsMaster(serial string) bool { return serial == "MASTER" }
-
-func (*fakeChallenges) IsSuspect(*inspection.Result) bool { return false }
 
 func (c *fakeChallenges) Stopped(f *inspection.Frame) string {
 	if c.stopped.Load() && !c.IsMaster(f.Serial) {
 		return "the station is stopped"
 	}
+	c.stopped.CompareAndSwap(false, c.stopping.Load())
 	return ""
 }
 
@@ -30,7 +32,8 @@ func TestStoppedStationTellsNoProductPass(t *testing.T) {
 		refused := answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonStationStopped, true, false}
 		check(t, "before the stop", b.inspect(t, newJob(1, "a")), passed)
 
-		challenges.stopped.Store(true)
+		challenges.stopping.Store(true)
+		check(t, "a stop during the commit", b.inspect(t, newJob(4, "d")), refused)
 		product := newJob(2, "b")
 		check(t, "a product", b.inspect(t, product), refused)
 		if r := b.store.result(t, product.Frame.Key); r.Primary().Verdict != inspection.Pass || !r.Stopped() {

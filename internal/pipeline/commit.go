@@ -178,6 +178,14 @@ func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated b
 	if f.job.Frame.Simulated || effectForLine(rec).Verdict != inspection.Pass {
 		return inspection.Veto{}, nil
 	}
+	// The stop may have begun during the commit, as for the first frame of a camera that has moved here.
+	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
+		return inspection.Veto{
+			Verdict: inspection.Undetermined,
+			Reason:  inspection.ReasonStationStopped,
+			Detail:  why,
+		}, nil
+	}
 	return c.store.Veto(c.storeCtx, f.job.Frame.Key, !repeated)
 }
 

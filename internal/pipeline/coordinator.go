@@ -32,8 +32,6 @@ type Store interface {
 // Challenges is what the coordinator needs of the checks with master parts. Every frame asks it, so it must not wait.
 type Challenges interface {
 	IsMaster(serial string) bool
-	// IsSuspect reports whether a recorded frame is in a suspect range that is neither held nor freed.
-	IsSuspect(r *inspection.Result) bool
 	// Stopped says why a frame's station must not pass it, or returns "".
 	Stopped(f *inspection.Frame) string
 }

@@ -27,7 +27,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 			})
 		}
 		if !rec.Master && effectForLine(rec).Verdict == inspection.Pass {
-			c.refuseIfStopped(f, &rec)
+			c.refuseIfStopped(f)
 		}
 		c.complete(f, rec, true)
 		return
@@ -39,11 +39,10 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 	)
 }
 
-// refuseIfStopped keeps a station from repeating an earlier PASS while it is stopped, or the part is suspect. The
-// frame's record gets the new answer.
-func (c *Coordinator) refuseIfStopped(f *inFlightFrame, rec *inspection.Result) {
-	suspect := c.cfg.Challenges != nil && c.cfg.Challenges.IsSuspect(rec)
-	if _, stopped := c.challengeOf(&f.job.Frame); stopped != "" || suspect {
+// refuseIfStopped keeps a station from repeating an earlier PASS while it is stopped. The frame's record gets the new
+// answer.
+func (c *Coordinator) refuseIfStopped(f *inFlightFrame) {
+	if _, stopped := c.challengeOf(&f.job.Frame); stopped != "" {
 		c.cacheAnnouncements(f.job.Frame.Key, inspection.Announcement{
 			Source: inspection.SourceRule,
 			Reason: inspection.ReasonStationStopped,

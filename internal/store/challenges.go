@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -85,9 +86,17 @@ func selectChallengeStates(terms string, args ...any) query[inspection.Challenge
 			{"station", &s.Station},
 			{"recipe", &s.Recipe},
 			{"state", jsonColumn{s}},
-			{"(SELECT coalesce(max(instant), 0) FROM restores)", &s.Restored},
 		}
 	}, "challenge_states "+terms+" ORDER BY line, station, recipe", args...)
+}
+
+// lastLossQuery selects when the database was last found to have lost commits, or 0.
+func lastLossQuery(d dialect) query[inspection.Instant] {
+	text := "SELECT coalesce(max(instant), 0) FROM restores"
+	if _, shared := d.(postgresDialect); shared {
+		text = "SELECT greatest(first_loss, (" + text + ")) FROM server WHERE one = 1"
+	}
+	return selectValues[inspection.Instant](text)
 }
 
 // challengeView is the rules and all states at one moment. It is never changed.
@@ -98,27 +107,64 @@ type challengeView struct {
 	byStation map[challengeStation][]inspection.ChallengeState
 
 	openContainments int // they refuse parts as stops do, so each frame must know of them
+
+	ahead bool // it may have marks that are only in this node's journal
 }
 
 // reread returns the view as q sees it.
 func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView, err error) {
-	next := &challengeView{byStation: map[challengeStation][]inspection.ChallengeState{}}
+	next := &challengeView{}
+	var restored inspection.Instant
 	var stamp string
 	reads := readBatch{
 		configStampQuery.oneInto(&stamp),
 		selectChallengeStates("").allInto(&next.states),
+		lastLossQuery(q.dialect()).oneInto(&restored),
 		openSuspectsQuery.allInto(&next.suspects),
 		openContainmentsQuery.oneInto(&next.openContainments),
 	}
 	if err := reads.run(ctx, q); err != nil {
 		return nil, fmt.Errorf("read the states of challenges: %w", err)
 	}
+	for i := range next.states {
+		next.states[i].Restored = restored
+	}
+	next.challengeRules, err = v.asOf(ctx, q, stamp)
+	return next.with(), err
+}
+
+// with returns a view into which further states are merged.
+func (v *challengeView) with(states ...inspection.ChallengeState) *challengeView {
+	next := *v
+	next.ahead = len(states) > 0
+	next.states = slices.Clone(v.states)
+	for _, s := range states {
+		i := slices.IndexFunc(next.states, func(o inspection.ChallengeState) bool {
+			return o.Line == s.Line && o.Station == s.Station && o.Recipe == s.Recipe
+		})
+		if i < 0 {
+			next.states = append(next.states, s)
+			continue
+		}
+		next.states[i].Merge(s)
+		next.states[i].Marks = next.states[i].Marks.Newest()
+	}
+	next.byStation = map[challengeStation][]inspection.ChallengeState{}
 	for _, s := range next.states {
 		at := challengeStation{s.Line, s.Station}
 		next.byStation[at] = append(next.byStation[at], s)
 	}
-	next.challengeRules, err = v.asOf(ctx, q, stamp)
-	return next, err
+	return &next
+}
+
+// state returns a station's state with a recipe. If there is none, it begins with a frame.
+func (v *challengeView) state(at challengeStation, recipe string, began inspection.RunStart) inspection.ChallengeState {
+	for _, s := range v.byStation[at] {
+		if s.Recipe == recipe {
+			return s
+		}
+	}
+	return inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began}
 }
 
 // challengeCache is the copy of the challenges that frames consult, so that they need no read. On SQLite the
@@ -152,17 +198,23 @@ func (s *Store) readChallenges(ctx context.Context) (v *challengeView, err error
 }
 
 // RefreshChallenges reads the copy that IsMaster and Stopped answer from. It is for a shared database, after
-// TopicChallenges or TopicConfig has changed.
+// TopicChallenges or TopicConfig has changed, and while ChallengesAhead.
 func (s *Store) RefreshChallenges(ctx context.Context) error {
 	c := s.w.challenges
 	c.refreshing.Lock()
 	defer c.refreshing.Unlock()
+	if j := s.w.journal.Load(); j != nil {
+		return j.refreshChallenges(ctx)
+	}
 	v, err := s.readChallenges(ctx)
 	if err == nil {
 		c.adopt(v)
 	}
 	return err
 }
+
+// ChallengesAhead reports whether the copy may know more than the database did when it was read. It does no I/O.
+func (s *Store) ChallengesAhead() bool { return s.w.challenges.Load().ahead }
 
 // followOwnChange lets this node's next frames see a command that has changed the challenges.
 func (s *Store) followOwnChange(ctx context.Context) {
@@ -206,25 +258,40 @@ func (s *Store) Stopped(f *inspection.Frame) (why string) {
 	return own.Refuses(f.Recipe, taken)
 }
 
+// storedStop is a stop of check_marks.
+type storedStop struct {
+	recipe string
+	kind   inspection.ChallengeEventKind
+	until  inspection.Instant
+}
+
+// reason returns "" for the zero value.
+func (s storedStop) reason() string {
+	if s.kind == "" {
+		return ""
+	}
+	return inspection.StopReason(s.recipe, s.kind, s.until == inspection.StillStopped)
+}
+
+// selectStop selects the last stop that touches a run. With orOpen, an open stop counts even if it began later.
+func selectStop(p *inspection.Part, orOpen bool) query[storedStop] {
+	const refusing = `check_marks WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
+		AND (kind <> 'overdue' OR recipe IN ($6, $7)) ORDER BY until DESC, kind DESC LIMIT 1`
+	var open inspection.Instant
+	if orOpen {
+		open = inspection.StillStopped
+	}
+	return selectRows(func(s *storedStop) []column {
+		return []column{{"recipe", &s.recipe}, {"kind", &s.kind}, {"until", &s.until}}
+	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
+}
+
 // readChallengeHolds returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
 // that has become a master's. done must be called after them.
 func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done func(context.Context) error) {
-	type stop struct {
-		recipe string
-		failed bool
-		until  inspection.Instant
-	}
-	const refusing = `station_stops WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
-		AND (failed = 1 OR recipe IN ($6, $7)) ORDER BY until DESC, failed DESC LIMIT 1`
-	stops := selectRows(func(s *stop) []column {
-		return []column{{"recipe", &s.recipe}, {"failed", &s.failed}, {"until", &s.until}}
-	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(inspection.StillStopped),
-		p.Recipe, p.OtherRecipe)
 	suspect, suspectDone := s.readSuspect(q, p)
-	reads = readBatch{suspect, stops.then(func(found []stop) {
-		for _, s := range found {
-			p.Stopped = inspection.StopReason(s.recipe, s.failed, s.until == inspection.StillStopped)
-		}
+	reads = readBatch{suspect, selectStop(&p.Part, true).then(func(found []storedStop) {
+		p.Stopped = firstOrZero(found).reason()
 	})}
 
 	known := s.w.challenges.Load().challengeRules
@@ -252,7 +319,7 @@ func (v *challengeView) statuses(q inspection.ChallengeQuery, now inspection.Ins
 				status.Suspects = append(status.Suspects, r)
 			}
 		}
-		if rule != nil || s.FailedStop.Open() || len(status.Suspects) > 0 {
+		if rule != nil || s.Stopped() || len(status.Suspects) > 0 {
 			all = append(all, status)
 		}
 	}
@@ -325,20 +392,20 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 			return err
 		}
 		waived := slices.DeleteFunc(slices.Clone(checks.states), func(c *checkState) bool {
-			return !c.FailedStop.Open() && !c.Overdue
+			return !c.Stopped() && c.Overdue == 0
 		})
 		if len(waived) == 0 {
 			return fmt.Errorf("%w: no check has failed or is overdue: see 'assay challenges'", inspection.ErrRefused)
 		}
 		for _, c := range waived {
-			if t.arrivedBefore(c.Failed) {
+			if t.arrivedBefore(c.Doubted()) {
 				return fmt.Errorf("%w: a check failed while the command waited: look at it first", inspection.ErrStale)
 			}
 			if err := t.waive(c, w); err != nil {
 				return err
 			}
 		}
-		return t.saveChecks(checks)
+		return nil
 	})
 	if err != nil {
 		return fmt.Errorf("store: resume station %s/%s: %w", w.Line, w.Station, err)
@@ -349,23 +416,23 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 
 func (t *tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
 	what := "overdue check"
-	if c.FailedStop.Open() {
+	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
 		what = "failed check"
 	}
-	c.Waive(t.w.timeline.now())
-	c.waived = true
-	err := t.audit(inspection.AuditEntry{
-		Action:   "station.resume",
-		Subject:  c.subject(),
-		Detail:   fmt.Sprintf("the %s of recipe %q was waived", what, c.Recipe),
-		Reason:   w.Reason,
-		Override: true,
-		Actor:    inspection.Actor{Name: w.By},
-	})
-	if err != nil {
+	now := inspection.RunStart{Taken: t.w.timeline.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
+	if err := t.loadMarks(c, now.Taken); err != nil {
 		return err
 	}
-	return t.addChallengeEvent(
-		c.event(inspection.ChallengeResumed, fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason)),
-	)
+	c.Waive(now, fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason))
+	if err := t.saveCheck(c); err != nil {
+		return err
+	}
+	t.checks.command.States = append(t.checks.command.States, c.ChallengeState)
+	return t.auditOverride(inspection.AuditEntry{
+		Action:  "station.resume",
+		Subject: c.subject(),
+		Detail:  fmt.Sprintf("the %s of recipe %q was waived", what, c.Recipe),
+		Reason:  w.Reason,
+		Actor:   inspection.Actor{Name: w.By},
+	})
 }

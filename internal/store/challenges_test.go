@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	plainBoard = `name: board
+	plainBoard = `
 model: pcb-pair
 budget: 1s
 classes: {"*": {review_at: 0.3, reject_at: 0.6}}
@@ -44,11 +45,12 @@ func newCheckedStation(t *testing.T, keys string) *checkedStation {
 // release activates a revision whose challenge has keys besides its masters. Without keys it has no challenge.
 func (c *checkedStation) release(keys string) {
 	c.t.Helper()
-	text := fmt.Sprintf("%s# after %d\n", plainBoard, c.recipe.Revision)
+	name := cmp.Or(c.recipe.Name, "board")
+	text := fmt.Sprintf("name: %s%s# after %d\n", name, plainBoard, c.recipe.Revision)
 	if keys != "" {
 		text += "challenge: {" + keys + ", " + boardMasters + "}\n"
 	}
-	r, err := recipe.Parse("board", []byte(text), nil)
+	r, err := recipe.Parse(name, []byte(text), nil)
 	noError(c.t, err)
 	change := recipe.Change(r, []byte(text))
 	change.Base = c.recipe.Revision
@@ -403,11 +405,49 @@ func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
 }
 
 func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
-	at := func(taken inspection.Instant) inspection.RunStart { return inspection.RunStart{Taken: taken} }
-	previous := inspection.ChallengeState{Began: at(1), LastGood: at(6)}
-	s := inspection.ChallengeState{Began: at(10)}
-	run := &inspection.Part{Order: inspection.RunOrder{Start: 10}}
-	if got := s.NoteWrong(run, "PASS", time.Now(), []inspection.ChallengeState{previous, s}); got.Taken.From != 6 {
-		t.Errorf("got %+v, want the parts since the station's last good check", got)
+	c := newCheckedStation(t, "every: 8h")
+	c.inspect("proven", inspection.Pass)
+	c.goodCheck()
+	c.inspect("doubted", inspection.Pass)
+	c.recipe = inspection.RecipeRef{Name: "next"}
+	c.release("every: 8h")
+	next := func(e *inspection.Entry) { e.Frame.Recipe = "next" }
+	c.inspect("BAD", inspection.Pass, next)
+	c.inspect("BAD", inspection.Fail, next)
+	c.inspect("OK", inspection.Pass, next)
+	c.wantRefusal("proven", "")
+	c.wantRefusal("doubted", inspection.RefusalSuspect)
+}
+
+func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
+	runs := []struct {
+		serial  string
+		verdict inspection.Verdict
+	}{{"OK", good}, {"BAD", bad}, {"BAD", good}, {"OK", good}, {"BAD", bad}, {"OK", good}, {"BAD", bad}}
+	for _, order := range [][]int{{0, 1, 3, 4, 5, 6, 2}, {0, 1, 5, 6, 2, 3, 4}, {6, 5, 4, 3, 2, 1, 0}} {
+		c := newCheckedStation(t, "every: 8h")
+		past := c.s.Now().Add(-time.Hour)
+		wall := time.Now().Add(-time.Hour)
+		minute := func(n int) func(*inspection.Entry) {
+			return func(e *inspection.Entry) {
+				takenAt(past.Add(time.Duration(n) * time.Minute))(e)
+				e.Received = wall.Add(time.Duration(n) * time.Minute)
+			}
+		}
+		c.inspect("proven", good, minute(-1))
+		c.inspect("suspect", good, minute(3))
+		c.inspect("stopped", good, minute(5))
+		after := c.inspect("after", good, minute(9))
+		for _, i := range order {
+			c.inspect(runs[i].serial, runs[i].verdict, minute(2*i))
+		}
+		if r := c.wantSuspects(1)[0]; r.To.After(after.Received) {
+			t.Errorf("order %v: a hold of %+v would reach the parts after the good check", order, r)
+		}
+		c.wantRefusal("proven", "")
+		c.wantRefusal("suspect", inspection.RefusalSuspect)
+		c.wantRefusal("stopped", inspection.RefusalStopped)
+		c.wantRefusal("after", "")
+		c.wantAlarms()
 	}
 }

@@ -18,8 +18,8 @@ import (
 // evidence is written. So a failed check and its stop are one commit.
 type checkTracker struct {
 	notes   []checkNote
-	changed bool                      // the rules, a state or a suspect range were written
-	freed   []inspection.SuspectRange // by a command; for the journal
+	changed bool        // the rules, a state or a suspect range were written
+	command checkRecord // a waiver or a free, for the journal
 }
 
 // checkNote is a changed run of a master, or a new frame of a product whose recipe has a challenge.
@@ -58,7 +58,6 @@ func (t *tx) noteMasterRun(p *partRow) {
 type checkState struct {
 	inspection.ChallengeState
 	stored inspection.ChallengeState // as the row has it; zero: there is no row
-	waived bool
 }
 
 func (c *checkState) subject() string { return c.Line + "/" + c.Station }
@@ -70,7 +69,8 @@ func (c *checkState) event(kind inspection.ChallengeEventKind, detail string) in
 // checkSet is the states of some stations, with the rules that the transaction sees.
 type checkSet struct {
 	*challengeRules
-	states []*checkState
+	states   []*checkState
+	restored inspection.Instant
 }
 
 // loadChecks reads the states of stations, or without any of all stations.
@@ -78,11 +78,12 @@ func (t *tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 	set := &checkSet{}
 	add := func(states []inspection.ChallengeState) {
 		for _, s := range states {
+			s.Restored = set.restored
 			set.states = append(set.states, &checkState{ChallengeState: s, stored: s})
 		}
 	}
 	var stamp string
-	reads := readBatch{configStampQuery.oneInto(&stamp)}
+	reads := readBatch{configStampQuery.oneInto(&stamp), lastLossQuery(t.dialect()).oneInto(&set.restored)}
 	for _, at := range stations {
 		reads = append(reads, selectChallengeStates("WHERE line = $1 AND station = $2", at.line, at.name).then(add))
 	}
@@ -106,6 +107,7 @@ func (s *checkSet) state(at challengeStation, recipe string, began inspection.Ru
 	c := &checkState{
 		ChallengeState: inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began},
 	}
+	c.Restored = s.restored
 	s.states = append(s.states, c)
 	return c
 }
@@ -159,12 +161,19 @@ func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 			return err
 		}
 	}
-	why := ""
-	for _, c := range set.at(note.at) {
-		why = cmp.Or(why, c.Refuses(f.Recipe, note.taken))
+	mayRefuse := func(c inspection.ChallengeState) bool {
+		return slices.ContainsFunc(c.Marks, func(m inspection.CheckMark) bool { return m.Stop.Until > note.taken })
 	}
-	if why == "" {
+	if !slices.ContainsFunc(set.at(note.at), mayRefuse) {
 		return nil
+	}
+	// A later stop must not change the verdict of a frame that a journal delivers late.
+	order := inspection.RunOrder{Start: note.taken, Latest: note.taken}
+	run := inspection.Part{Line: note.at.line, Station: note.at.name, Recipe: f.Recipe, Order: order}
+	stop, err := selectStop(&run, false).first(t.ctx, t)
+	why := stop.reason()
+	if why == "" {
+		return err
 	}
 	r, err := t.loadForUpdate(f.Key.ID())
 	if err != nil || r.Master || r.Stopped() {
@@ -193,22 +202,20 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 	}
 
 	c := set.state(note.at, p.Recipe, p.Start())
-	good := e.Kind == inspection.ChallengeRight && c.NoteRight(rule, &p.Part, t.w.timeline.now())
-	if e.Kind == inspection.ChallengeWrong {
-		e.Suspect = c.NoteWrong(&p.Part, e.Detail, t.w.wall().UTC().Truncate(time.Microsecond), set.at(note.at))
+	earliest, _ := p.Order.StartTimes()
+	if err := t.loadMarks(c, cmp.Or(earliest, p.Order.Start)); err != nil {
+		return err
 	}
-	if e.Suspect.ID != "" {
-		if err := t.insertSuspects(e.Suspect); err != nil {
+	if e.Kind == inspection.ChallengeRight {
+		c.NoteRight(rule, &p.Part, t.w.timeline.now())
+	}
+	if e.Kind == inspection.ChallengeWrong {
+		if e.Suspect, err = t.addSuspects(set, c, p.ID, c.NoteWrong(&p.Part, e.Detail)); err != nil {
 			return err
 		}
 	}
 	if err := t.addChallengeEvent(e); err != nil {
 		return err
-	}
-	if good {
-		if err := t.addChallengeEvent(c.event(inspection.ChallengeGood, "all masters were right")); err != nil {
-			return err
-		}
 	}
 	return t.saveCheck(c)
 }
@@ -239,15 +246,10 @@ func (t *tx) judgeMaster(
 		return "", "", err
 	}
 	frames := make([]inspection.Result, len(rows))
-	current := true
 	for i, row := range rows {
 		frames[i] = row.Result
-		current = current && rule.IsCurrent(row.Primary())
 	}
-	outcome, why = r.JudgeMaster(&p.Part, frames)
-	if outcome == inspection.ChallengeRight && rule.Challenge.AfterRelease && !current {
-		return inspection.ChallengeUnproven, "a recipe revision or model version judged it that was replaced", nil
-	}
+	outcome, why = rule.JudgeRun(r, &p.Part, frames)
 	return outcome, why, nil
 }
 
@@ -305,13 +307,46 @@ func (t *tx) saveChecks(set *checkSet) error {
 	return nil
 }
 
-// saveCheck writes a state if it has changed, with the stops, alarms and audit entries that follow from the change.
+func selectMarks(where string, args ...any) query[inspection.CheckMark] {
+	return selectRows(func(m *inspection.CheckMark) []column {
+		return []column{
+			{"kind", &m.Kind},
+			{"serial", &m.Serial},
+			{"taken", &m.Start.Taken},
+			{"earliest", &m.Earliest},
+			{"latest", &m.Latest},
+			{"since", &m.Stop.From},
+			{"until", &m.Stop.Until},
+			{"received", timeColumn{&m.Start.Received}},
+			{"detail", &m.Detail},
+		}
+	}, "check_marks WHERE line = $1 AND station = $2 AND "+where, args...)
+}
+
+// loadMarks gives a state the history on which a mark from an instant on may bear. saveCheck must follow.
+func (t *tx) loadMarks(c *checkState, from inspection.Instant) error {
+	const sinceCleared = `recipe = $3 AND latest >= coalesce((SELECT earliest FROM check_marks
+		WHERE line = $1 AND station = $2 AND recipe = $3 AND latest < $4 AND kind IN ('good', 'resumed')
+		ORDER BY latest DESC LIMIT 1), 0)`
+	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).all(t.ctx, t)
+	c.Marks = inspection.CheckMarks(history).With(c.Marks...)
+	c.stored.Marks = c.Marks
+	return err
+}
+
+// saveCheck writes a state if it has changed, with the marks, alarms and audit entries that follow from the change.
 // Products change a state only when its grace starts to run and when it ends.
 func (t *tx) saveCheck(c *checkState) error {
 	was := c.stored
 	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {
 		return nil
 	}
+	for _, m := range c.Marks {
+		if err := t.saveMark(c, was.Marks.Find(m), m); err != nil {
+			return fmt.Errorf("write the history of a challenge: %w", err)
+		}
+	}
+	c.Marks = c.Marks.Newest()
 	c.stored = c.ChallengeState
 	t.checks.changed = true
 	state, err := json.Marshal(&c.ChallengeState)
@@ -322,14 +357,14 @@ func (t *tx) saveCheck(c *checkState) error {
 		return err
 	}
 	key := []column{{"line", c.Line}, {"station", c.Station}, {"recipe", c.Recipe}}
+	const wrong, moved = inspection.ChallengeWrong, inspection.ChallengeMoved
 	err = cmp.Or(
 		t.upsert("challenge_states", key, []column{{"state", string(state)}}),
-		t.saveStop(c, true, was.FailedStop, c.FailedStop, was.Checked),
-		t.saveStop(c, false, was.OverdueStop, c.OverdueStop, was.Checked),
-		t.saveChallengeAlarm(c, inspection.AlarmChallengeFailed, was.FailedStop.Open(), c.FailedStop.Open()),
-		t.saveChallengeAlarm(c, inspection.AlarmChallengeOverdue, was.Overdue, c.Overdue),
+		t.saveChallengeAlarm(c, inspection.AlarmChallengeFailed, was.StoppedAt(wrong), c.StoppedAt(wrong)),
+		t.saveChallengeAlarm(c, inspection.AlarmChallengeOverdue,
+			cmp.Or(was.Overdue, was.StoppedAt(moved)), cmp.Or(c.Overdue, c.StoppedAt(moved))),
 	)
-	if err == nil && c.Overdue && !was.Overdue {
+	if err == nil && c.Overdue != 0 && was.Overdue == 0 {
 		err = t.addChallengeEvent(c.event(inspection.ChallengeOverdue, "products were inspected beyond the grace"))
 	}
 	if err != nil {
@@ -338,69 +373,129 @@ func (t *tx) saveCheck(c *checkState) error {
 	return nil
 }
 
-// saveStop writes a stop that has begun or ended. checked is that of the previous state.
-func (t *tx) saveStop(c *checkState, failed bool, was, is inspection.Stop, checked inspection.Instant) error {
-	if is == was {
+// saveMark writes a mark that is new, or whose stop has changed. was is the zero value for a new one.
+func (t *tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
+	isNew := was.Kind == ""
+	if !isNew && was.Stop == m.Stop {
 		return nil
 	}
-	stop := []column{{"line", c.Line}, {"station", c.Station}, {"recipe", c.Recipe}, {"failed", failed}}
-	entry := inspection.AuditEntry{
-		Action:  "station.stop",
-		Subject: c.subject(),
-		Detail:  fmt.Sprintf("the check of recipe %q is overdue", c.Recipe),
+	errs := []error{t.upsert("check_marks", []column{
+		{"line", c.Line},
+		{"station", c.Station},
+		{"recipe", c.Recipe},
+		{"kind", string(m.Kind)},
+		{"serial", m.Serial},
+		{"taken", int64(m.Start.Taken)},
+	}, []column{
+		{"earliest", int64(m.Earliest)},
+		{"latest", int64(m.Latest)},
+		{"since", int64(m.Stop.From)},
+		{"until", int64(m.Stop.Until)},
+		{"received", micros(m.Start.Received)},
+		{"detail", m.Detail},
+	})}
+	if m.Clears() {
+		errs = append(errs, t.narrowSuspects(c, m))
 	}
-	if failed {
-		entry.Detail = fmt.Sprintf("the check of recipe %q has failed: %s", c.Recipe, c.Failure)
+	if m.Clears() || isNew && m.Kind == inspection.ChallengeMoved {
+		errs = append(errs, t.addChallengeEvent(c.event(m.Kind, m.Detail)))
 	}
-	if is.Open() {
-		n, err := t.nextRevision()
-		if err != nil {
-			return err
-		}
-		stop = append(stop, column{"n", int64(n)}, column{"since", int64(is.From)}, column{"until", int64(is.Until)})
-		return cmp.Or(t.insert("station_stops", stop), t.audit(entry))
+	if isNew && m.BeginsStop() {
+		errs = append(errs, t.reportStop(c, m))
 	}
+	if m.Stop.Until != 0 && !m.Stop.Open() && (isNew || was.Stop.Open()) {
+		errs = append(errs, t.reportResume(c, m))
+	}
+	return cmp.Or(errs...)
+}
 
-	stop = append(stop, column{"until", int64(inspection.StillStopped)})
-	if err := t.update("station_stops", []column{{"until", int64(is.Until)}}, stop...); err != nil || c.waived {
-		return err
+// idOf identifies an alarm or an audit entry by its cause, so that a replay after a restore adds no second one.
+func (c *checkState) idOf(what string, at inspection.Instant) string {
+	return uuid.NewSHA1(uuid.Nil, fmt.Appendf(nil, "%q %q %q %s %d", c.Line, c.Station, c.Recipe, what, at)).String()
+}
+
+// auditStop audits the beginning or the end of a mark's stop, which was at an instant.
+func (t *tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Instant, action, what string) error {
+	entry := inspection.AuditEntry{
+		ID:      c.idOf(action+" "+string(m.Kind), m.Stop.From),
+		Action:  action,
+		Subject: c.subject(),
+		Detail:  fmt.Sprintf("the check of recipe %q %s", c.Recipe, what),
 	}
-	entry.Action = "station.resume"
-	entry.Detail = fmt.Sprintf("the check of recipe %q is good", c.Recipe)
-	if c.Checked == checked {
-		entry.Detail = fmt.Sprintf("the check of recipe %q no longer stops the station", c.Recipe)
+	if at < c.Restored { // it takes the place of the lost entry
+		entry.At = t.w.wall().Add(at.Sub(t.w.timeline.now()))
 	}
 	return t.audit(entry)
 }
 
-// saveChallengeAlarm raises or clears an alarm whose condition has begun or ended.
-func (t *tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is bool) error {
-	if is == was {
+// reportStop audits a new stop. One that is over when it arrives gets its alarm here, because it changes no state.
+func (t *tx) reportStop(c *checkState, m inspection.CheckMark) error {
+	what := "is overdue"
+	kind := inspection.AlarmChallengeOverdue
+	if m.Kind == inspection.ChallengeWrong {
+		what = "has failed"
+		kind = inspection.AlarmChallengeFailed
+	}
+	if m.Detail != "" {
+		what += ": " + m.Detail
+	}
+	if err := t.auditStop(c, m, m.Stop.From, "station.stop", what); err != nil || m.Stop.Open() {
+		return err
+	}
+	raised := t.challengeAlarm(c, kind, m.Stop.From)
+	return t.recordAlarms([]inspection.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
+}
+
+// reportResume audits the end of a mark's stop, unless a later mark prolongs it. A waiver has its own entry.
+func (t *tx) reportResume(c *checkState, m inspection.CheckMark) error {
+	end := c.Marks.EndOf(m)
+	cleared := end.Clears() && end.Latest <= m.Stop.Until
+	last := c.Marks.Last(m.Kind).Stop
+	switch {
+	case last.Open() && last.From == m.Stop.From:
+	case cleared && end.Kind == inspection.ChallengeGood:
+		return t.auditStop(c, m, m.Stop.Until, "station.resume", "is good")
+	case !cleared && m.Kind == inspection.ChallengeOverdue:
+		return t.auditStop(c, m, m.Stop.Until, "station.resume", "no longer stops the station")
+	}
+	return nil
+}
+
+// saveChallengeAlarm raises or clears an alarm. was and is say since when its condition holds, or are 0.
+func (t *tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is inspection.Instant) (err error) {
+	if (is == 0) == (was == 0) {
 		return nil
 	}
+	a := t.challengeAlarm(c, kind, is)
+	if is == 0 {
+		const active = "SELECT id FROM alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
+		a.ID, err = selectValues[string](active, string(kind), c.Line, c.Station, c.Recipe).first(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		a.ClearedAt = a.RaisedAt
+	}
+	return t.recordAlarms([]inspection.Alarm{a})
+}
+
+func (t *tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since inspection.Instant) inspection.Alarm {
 	a := inspection.Alarm{
-		ID:       uuid.NewString(),
+		ID:       c.idOf(string(kind), since),
 		AlarmKey: inspection.AlarmKey{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},
 		RaisedAt: t.w.wall(),
 	}
 	switch {
-	case !is:
-		const active = "SELECT id FROM alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
-		id, err := selectValues[string](active, string(kind), c.Line, c.Station, c.Recipe).first(t.ctx, t)
-		if err != nil {
-			return err
-		}
-		a.ID = id
-		a.ClearedAt = a.RaisedAt
 	case kind == inspection.AlarmChallengeFailed:
 		a.Message = "a master part got a wrong verdict, so the station is stopped: check lens, light and recipe, " +
 			"run all masters again, and see 'assay challenges' for the suspect parts"
-	case c.OverdueStop.Open():
+	case c.StoppedAt(inspection.ChallengeMoved) != 0:
+		a.Message = "the station has left a node that may know of a failed check, so it is stopped: run all masters"
+	case c.Stopped():
 		a.Message = "the check with master parts is overdue, so the station is stopped: run all masters"
 	default:
 		a.Message = "the check with master parts is overdue: run all masters"
 	}
-	return t.recordAlarms([]inspection.Alarm{a})
+	return a
 }
 
 func (t *tx) addChallengeEvent(e inspection.ChallengeEvent) error {

@@ -54,6 +54,10 @@ func (p *clusterState) inCurrentGeneration(j journalRow) bool {
 	return p.server.current && j.generation == p.server.generation || omitted("generation")
 }
 
+func (p *clusterState) isStarting() bool {
+	return !p.server.current || p.now < p.server.since.Add(startGrace)
+}
+
 func (p *clusterState) hasLease(j journalRow) bool {
 	return p.inCurrentGeneration(j) && p.now < j.expires
 }
@@ -95,7 +99,6 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 		}
 		doubts = append(doubts, fmt.Sprintf(format, args...)+": "+remedy)
 	}
-	starting := !p.server.current || p.now < p.server.since.Add(startGrace)
 	for _, j := range p.journals {
 		switch {
 		case p.inCurrentGeneration(j):
@@ -109,7 +112,7 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 				j.node,
 				p.formatInstant(j.dataLoss),
 			)
-		case starting && !p.isReplaced(j):
+		case p.isStarting() && !p.isReplaced(j):
 			doubts = append(
 				doubts,
 				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node),
@@ -195,8 +198,9 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		var errs []error
 		var nodes []string
 		refusal := error(nil)
+		isRunning := func(j journalRow) bool { return p.hasLease(j) || t.arrivedBefore(j.renewed) }
 		forget := func(j journalRow, query string, args ...any) {
-			if p.hasLease(j) || t.arrivedBefore(j.renewed) {
+			if isRunning(j) {
 				refusal = fmt.Errorf(
 					"%w: node %s is running, and nothing waits for it: stop it first",
 					inspection.ErrRefused,
@@ -220,6 +224,9 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		for _, r := range p.registrations {
 			if j := p.journal(r.journal); j.node == name || r.conn.Key.CameraName().String() == name {
 				forget(j, "DELETE FROM registrations WHERE journal = $1 AND conn = $2", r.journal, int64(r.conn.ID))
+				if !isRunning(j) {
+					errs = append(errs, t.stopAfterMove(r, j, p.now))
+				}
 			}
 		}
 		if len(errs) == 0 {

@@ -85,15 +85,18 @@ func (t *tx) beginGeneration() error {
 	return t.beginHistory()
 }
 
-// flagDataLoss makes all interlocks wait for each node that has not shipped to this generation.
+// flagDataLoss makes all interlocks wait for each node that has not shipped to this generation, and each check due.
 func (t *tx) flagDataLoss() error {
+	now := int64(t.w.timeline.now())
 	if t.server.dataLoss <= t.server.since { // once for a generation
 		if _, err := t.nextRevision(); err != nil {
 			return err
 		}
 		t.revision += restoreGap
+		if _, err := t.exec("UPDATE server SET first_loss = $1", now); err != nil {
+			return err
+		}
 	}
-	now := int64(t.w.timeline.now())
 	if _, err := t.exec(
 		"UPDATE journals SET data_loss = $2 WHERE generation <> $1",
 		t.server.generation,

@@ -100,10 +100,10 @@ func (t *tx) trackStoppedSerial(p, before *inspection.Part) {
 // commitWithReceipt commits a transaction on the shared database.
 func (t *tx) commitWithReceipt(commit func() error) error {
 	j := t.w.journal.Load()
-	if j == nil || len(t.stopped)+len(t.orders)+len(t.modes)+len(t.checks.freed) == 0 {
+	if j == nil || len(t.stopped)+len(t.orders)+len(t.modes)+len(t.checks.command.Audit) == 0 {
 		return commit()
 	}
-	r := journalRecord{Orders: t.orders, Modes: t.modes, Freed: t.checks.freed}
+	r := journalRecord{Orders: t.orders, Modes: t.modes, Checks: t.checks.command}
 	if len(t.stopped) > 0 {
 		r.Receipt = &receipt{Token: rand.Text(), Serials: t.stopped}
 		if err := t.insert("receipts", []column{{"token", r.Receipt.Token}}); err != nil {

@@ -58,6 +58,7 @@ type Journal struct {
 	batch     shipmentSize                  // only the shipper uses it
 
 	holders StationLeases
+	checks  journalChecks
 
 	relayFailed atomic.Bool // the last attempt did, and that is logged
 
@@ -89,14 +90,14 @@ type Journal struct {
 
 // journalRecord is the unit of a journal. Its JSON outlives an upgrade: rename no field, also of the types inside.
 type journalRecord struct {
-	Epoch   inspection.Instant        `json:"epoch,omitempty"` // the newest one that the capture times know of
-	Entries []inspection.Entry        `json:"entries,omitempty"`
-	Marks   []journalImageState       `json:"marks,omitempty"`
-	Orders  []inspection.JobOrder     `json:"orders,omitempty"`
-	Modes   []inspection.ModeChange   `json:"modes,omitempty"`
-	Freed   []inspection.SuspectRange `json:"freed,omitempty"`
-	Terms   []inspection.StationTerm  `json:"terms,omitempty"`
-	Receipt *receipt                  `json:"receipt,omitempty"`
+	Epoch   inspection.Instant       `json:"epoch,omitempty"` // the newest one that the capture times know of
+	Entries []inspection.Entry       `json:"entries,omitempty"`
+	Marks   []journalImageState      `json:"marks,omitempty"`
+	Orders  []inspection.JobOrder    `json:"orders,omitempty"`
+	Modes   []inspection.ModeChange  `json:"modes,omitempty"`
+	Checks  checkRecord              `json:"checks,omitzero"`
+	Terms   []inspection.StationTerm `json:"terms,omitempty"`
+	Receipt *receipt                 `json:"receipt,omitempty"`
 }
 
 // journalImageState is the new state of a pending image.
@@ -127,6 +128,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.confirmed = j.last
 	j.stations = newStationLog(j.last)
 	j.holders.init(j)
+	j.checks.recent = map[challengeStation][]inspection.Entry{}
 	j.connected = map[uint64]inspection.Instant{}
 	if err := j.renameIfCopy(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
@@ -147,6 +149,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
 	}
 	s.w.journal.Store(j)
+	s.followOwnChange(ctx) // the journal may have held a failed check
 	j.registerMetrics(reg)
 	return j, nil
 }
@@ -171,11 +174,13 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 	if err != nil {
 		return err
 	}
-	position, err := j.append(ctx, j.newRecord(entries))
+	record := j.newRecord(entries)
+	position, err := j.append(ctx, record)
 	if err != nil {
 		return err
 	}
 	j.store.w.diskFull.Store(false)
+	right := j.noteWrongMasters(position, record.Entries)
 	aborted := j.await(ctx, func() bool {
 		if err = nil; j.shipped < position {
 			if !j.isLeaseOver() {
@@ -191,6 +196,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		j.confirmed = max(j.confirmed, position)
 		return true
 	})
+	j.noteRightMasters(position, right)
 	return cmp.Or(aborted, err)
 }
 
@@ -289,7 +295,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
-	if r.Receipt != nil || r.Orders != nil || r.Modes != nil || r.Freed != nil { // the database has these already
+	if r.Receipt != nil || r.Orders != nil || r.Modes != nil || r.Checks.Audit != nil { // the database has them already
 		j.confirmed = position
 	}
 	signal(j.ship)

@@ -380,7 +380,7 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
-		errs = append(errs, t.replayFrees(r.Freed))
+		errs = append(errs, t.replayChecks(r.Checks))
 	}
 	return cmp.Or(errs...)
 }

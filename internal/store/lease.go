@@ -141,7 +141,7 @@ func (j *Journal) renew(ctx context.Context) error {
 		return err
 	}
 	j.holders.observeRenewal(&p, l)
-	j.noteRenewal(l)
+	defer j.noteRenewal(l) // a camera's first frame waits for this, and must see the stop that its move causes
 	return j.syncRemoteCameras(ctx, p, conns)
 }
 
@@ -267,14 +267,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 			}
 			continue
 		}
-		if _, err := j.store.leases.ExecContext(
-			ctx,
-			"UPDATE registrations SET moved = $4 WHERE journal = $1 AND conn = $2 AND since = $3 AND moved = 0",
-			r.journal,
-			int64(r.conn.ID),
-			int64(r.since),
-			int64(j.connectedAt(conns[i])),
-		); err != nil {
+		if err := j.markMoved(ctx, &p, r, j.connectedAt(conns[i])); err != nil {
 			return fmt.Errorf("mark a camera as moved: %w", err)
 		}
 	}

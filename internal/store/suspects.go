@@ -44,15 +44,54 @@ func (t *tx) insertSuspects(r inspection.SuspectRange) error {
 	})
 }
 
-// IsSuspect reports whether a recorded frame was received in an open suspect range. It does no I/O. Stopped cannot tell
-// that of a frame that is sent again, because a camera need not state its age.
-func (s *Store) IsSuspect(result *inspection.Result) bool {
-	key := result.Frame.Key
-	at := result.Received
-	includes := func(r inspection.SuspectRange) bool {
-		return r.Line == key.Line && r.Station == key.Station && !at.Before(r.From) && at.Before(r.To)
+// addSuspects records the runs that a wrong one makes suspect. It returns the zero value if there can be none.
+func (t *tx) addSuspects(
+	set *checkSet,
+	c *checkState,
+	run inspection.ResultID,
+	wrong inspection.CheckMark,
+) (r inspection.SuspectRange, _ error) {
+	// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
+	const lastGood = "kind = 'good' AND latest <= $3 ORDER BY latest DESC LIMIT 1"
+	var good, own inspection.CheckMark
+	err := readBatch{
+		selectMarks(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
+		selectMarks("recipe = $4 AND "+lastGood, c.Line, c.Station, int64(wrong.Latest), c.Recipe).firstInto(&own),
+	}.run(t.ctx, t)
+	from := c.Began
+	for _, s := range set.at(challengeStation{c.Line, c.Station}) {
+		if start := cmp.Or(good.Start, s.Began); start.Taken < from.Taken {
+			from = start
+		}
 	}
-	return !result.Frame.Simulated && slices.ContainsFunc(s.w.challenges.Load().suspects, includes)
+	from = cmp.Or(own.Start, from)
+	if err != nil || !wrong.BeginsStop() || from.Taken >= wrong.Stop.From {
+		return r, err
+	}
+	r = inspection.SuspectRange{
+		ID:      run,
+		Line:    c.Line,
+		Station: c.Station,
+		Recipe:  c.Recipe,
+		Failure: wrong.Detail,
+		Taken:   inspection.Stop{From: from.Taken, Until: wrong.Stop.From},
+		From:    from.Received,
+		To:      cmp.Or(c.Marks.EndOf(wrong).Start.Received, t.w.wall().UTC().Truncate(time.Microsecond)),
+	}
+	return r, t.insertSuspects(r)
+}
+
+// narrowSuspects fits the ranges to a good check or a waiver that was recorded after them.
+func (t *tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
+	const ofRecipe = " WHERE line = $1 AND station = $2 AND recipe = $3 AND "
+	const end = "UPDATE suspect_ranges SET received_to = $4" + ofRecipe + "until < $5 AND received_to > $4"
+	const begin = "UPDATE suspect_ranges SET received_from = $4, since = $5" + ofRecipe + "since < $5 AND until > $6"
+	args := []any{c.Line, c.Station, c.Recipe, m.Start.Received.UnixMicro(), int64(m.Start.Taken)}
+	_, err := t.exec(end+" AND received_from < $4", args...)
+	if err == nil && m.Kind == inspection.ChallengeGood {
+		_, err = t.exec(begin, append(args, int64(m.Latest))...)
+	}
+	return err
 }
 
 // readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
@@ -113,6 +152,13 @@ func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
 	})
 }
 
+// isSuspect reports whether a run itself is in a range that awaits an engineer. It does no I/O.
+func (s *Store) isSuspect(p *partRow) bool {
+	return !p.Master && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r inspection.SuspectRange) bool {
+		return r.Line == p.Line && r.Station == p.Station && (r.Includes(p.Order.Start) || r.Includes(p.Order.Latest))
+	})
+}
+
 // assignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are
 // open again.
 func (t *tx) assignSuspects(containment string) error {
@@ -156,15 +202,14 @@ func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) er
 			return err
 		}
 		t.checks.changed = true
-		t.checks.freed = append(t.checks.freed, r)
-		return t.audit(inspection.AuditEntry{
+		t.checks.command.Freed = append(t.checks.command.Freed, r)
+		return t.auditOverride(inspection.AuditEntry{
 			Action:  "station.free",
 			Subject: stationName(r.Line, r.Station),
 			Detail: fmt.Sprintf("the suspect parts from %s to %s were freed (%s)",
 				r.From.Format(time.RFC3339), r.To.Format(time.RFC3339), r.Failure),
-			Reason:   w.Reason,
-			Override: true,
-			Actor:    inspection.Actor{Name: w.By},
+			Reason: w.Reason,
+			Actor:  inspection.Actor{Name: w.By},
 		})
 	})
 	if err != nil {
@@ -175,17 +220,3 @@ func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) er
 }
 
 const freeRange = "UPDATE suspect_ranges SET freed = 1 WHERE id = $1 AND freed = 0"
-
-// replayFrees writes the freed ranges of a journal. It has them whole, because after a restore the wrong run may come
-// later, from another node's journal.
-func (t *tx) replayFrees(freed []inspection.SuspectRange) error {
-	for _, r := range freed {
-		if err := t.insertSuspects(r); err != nil {
-			return err
-		}
-		if _, err := t.exec(freeRange, string(r.ID)); err != nil {
-			return err
-		}
-	}
-	return nil
-}

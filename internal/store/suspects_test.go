@@ -75,6 +75,7 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	t := c.t
 	c.inspect("first", inspection.Pass)
 	c.inspect("again", inspection.Pass)
+	unnamed := c.inspect("", inspection.Pass)
 	c.inspect("BAD", inspection.Pass)
 	c.inspect("BAD", inspection.Pass) // a stopped station has no further suspects
 	c.goodCheck()
@@ -94,6 +95,9 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	c.wantRefusal("again", inspection.RefusalSuspect)
 	if veto, err := c.s.Veto(t.Context(), again.Frame.Key, true); veto.Reason != inspection.ReasonSuspect {
 		t.Errorf("a suspect that is measured again: got the veto %+v (%v), want SUSPECT", veto, err)
+	}
+	if veto, err := c.s.Veto(t.Context(), unnamed.Frame.Key, false); veto.Reason != inspection.ReasonSuspect {
+		t.Errorf("a suspect without a serial that is sent again: got the veto %+v (%v), want SUSPECT", veto, err)
 	}
 	c.inspect("new", inspection.Pass)
 	c.wantRefusal("new", "")

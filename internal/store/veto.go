@@ -52,6 +52,7 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 		if p == nil {
 			return err
 		}
+		suspect := s.isSuspect(p) // also without a serial
 		if p.Replaced && p.Order.SecondProduct == nil {
 			var latest *partRow
 			latest, err = latestRunQuery(q.dialect(), stationSerialOf(&p.Part)).first(ctx, q)
@@ -62,7 +63,10 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 		if suspecting && err == nil {
 			p.Suspect, err = s.hasSuspectRun(ctx, q, p)
 		}
-		if v = p.Veto(); containing && v.Reason == "" && err == nil {
+		if v = p.Veto(); suspect && v.Reason == "" {
+			v = inspection.SuspectVeto()
+		}
+		if containing && v.Reason == "" && err == nil {
 			v, err = s.containmentVeto(ctx, q, p)
 		}
 		return err

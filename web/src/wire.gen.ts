@@ -2954,7 +2954,7 @@ export interface components {
             phase: string;
             /** @description The station passes no part: of any recipe if the check has failed, of this recipe if it is overdue. */
             stopped: boolean;
-            /** @description Why a check is due: first, interval, changeover, release, restore or failure. Empty in the phase good. */
+            /** @description Why a check is due: first, interval, changeover, release, restore, move or failure. Empty in the phase good. */
             cause: string;
             /**
              * @description In the phase good: until the next check is due by time. Absent if the recipe has no `every`.
@@ -2988,7 +2988,7 @@ export interface components {
             line: string;
             station: string;
             recipe: string;
-            /** @description For a master's run: right, wrong or unproven. For a check: good, overdue or resumed. */
+            /** @description For a master's run: right, wrong or unproven. For a check: good, overdue, moved or resumed. */
             kind: string;
             /** @description Only for a run. */
             serial: string;

@@ -19,6 +19,7 @@ var causes = map[inspection.DueCause]string{
 	inspection.DueChangeover: "after a changeover",
 	inspection.DueRelease:    "after a release",
 	inspection.DueRestore:    "after a restore",
+	inspection.DueMove:       "it has left a node that may know of a failed check",
 }
 
 func hasFailed(c *assayv1.Challenge) bool { return c.GetPhase() == string(inspection.PhaseFailed) }

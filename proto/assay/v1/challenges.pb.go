@@ -33,7 +33,7 @@ type Challenge struct {
 	Phase string `protobuf:"bytes,4,opt,name=phase,proto3" json:"phase,omitempty"`
 	// The station passes no part: of any recipe if the check has failed, of this recipe if it is overdue.
 	Stopped bool `protobuf:"varint,5,opt,name=stopped,proto3" json:"stopped,omitempty"`
-	// Why a check is due: first, interval, changeover, release, restore or failure. Empty in the phase good.
+	// Why a check is due: first, interval, changeover, release, restore, move or failure. Empty in the phase good.
 	Cause string `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`
 	// In the phase good: until the next check is due by time. Absent if the recipe has no `every`.
 	DueIn *durationpb.Duration `protobuf:"bytes,7,opt,name=due_in,json=dueIn,proto3" json:"due_in,omitempty"`
@@ -247,7 +247,7 @@ type ChallengeEvent struct {
 	Line    string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
 	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
 	Recipe  string `protobuf:"bytes,4,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// For a master's run: right, wrong or unproven. For a check: good, overdue or resumed.
+	// For a master's run: right, wrong or unproven. For a check: good, overdue, moved or resumed.
 	Kind string `protobuf:"bytes,5,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Only for a run.
 	Serial string `protobuf:"bytes,6,opt,name=serial,proto3" json:"serial,omitempty"`

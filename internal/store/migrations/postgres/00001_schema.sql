@@ -663,16 +663,23 @@ CREATE TABLE challenge_states (
     PRIMARY KEY (line, station, recipe)
 );
 
-CREATE TABLE station_stops (
-    n       BIGINT PRIMARY KEY,
-    line    TEXT COLLATE "C" NOT NULL,
-    station TEXT COLLATE "C" NOT NULL,
-    recipe  TEXT COLLATE "C" NOT NULL,
-    failed  BIGINT NOT NULL,
-    since   BIGINT NOT NULL,
-    until   BIGINT NOT NULL
+CREATE TABLE check_marks (
+    line     TEXT COLLATE "C" NOT NULL,
+    station  TEXT COLLATE "C" NOT NULL,
+    recipe   TEXT COLLATE "C" NOT NULL,
+    kind     TEXT COLLATE "C" NOT NULL,
+    serial   TEXT COLLATE "C" NOT NULL,
+    taken    BIGINT NOT NULL,
+    earliest BIGINT NOT NULL,
+    latest   BIGINT NOT NULL,
+    since    BIGINT NOT NULL,
+    until    BIGINT NOT NULL,
+    received BIGINT,
+    detail   TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (line, station, recipe, kind, serial, taken)
 );
-CREATE INDEX station_stops_until ON station_stops (line, station, until);
+CREATE INDEX check_marks_until ON check_marks (line, station, until);
+CREATE INDEX check_marks_latest ON check_marks (line, station, recipe, latest);
 
 CREATE TABLE suspect_ranges (
     id            TEXT COLLATE "C" PRIMARY KEY,
@@ -856,6 +863,7 @@ CREATE TABLE server (
     generation   TEXT COLLATE "C" NOT NULL DEFAULT '',
     since        BIGINT NOT NULL DEFAULT 0,
     data_loss    BIGINT NOT NULL DEFAULT 0,
+    first_loss   BIGINT NOT NULL DEFAULT 0, -- the first data_loss of the last generation that had one
     clock_offset BIGINT NOT NULL DEFAULT 0,
     modes        TEXT COLLATE "C" NOT NULL DEFAULT '' -- differs after each insert into station_modes
 );
@@ -985,6 +993,7 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON audit_log EXECUTE FUNCT
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON challenge_states EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON suspect_ranges EXECUTE FUNCTION stamp_change('challenges');
+CREATE TRIGGER stamp_loss AFTER UPDATE OF first_loss ON server EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT ON restores EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');

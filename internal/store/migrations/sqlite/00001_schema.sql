@@ -727,17 +727,24 @@ CREATE TABLE challenge_states (
     PRIMARY KEY (line, station, recipe)
 );
 
--- Every stop there has been. The interlock refuses the runs that were taken during one.
-CREATE TABLE station_stops (
-    n       INTEGER PRIMARY KEY, -- the revision at which it began
-    line    TEXT    NOT NULL,
-    station TEXT    NOT NULL,
-    recipe  TEXT    NOT NULL,
-    failed  INTEGER NOT NULL, -- 0: the check was overdue, which stops only the parts of the recipe
-    since   INTEGER NOT NULL, -- timeline
-    until   INTEGER NOT NULL -- timeline, or inspection.StillStopped
+-- Every inspection.CheckMark there has been. The interlock refuses the runs that were taken during the stop of one.
+CREATE TABLE check_marks (
+    line     TEXT    NOT NULL,
+    station  TEXT    NOT NULL,
+    recipe   TEXT    NOT NULL,
+    kind     TEXT    NOT NULL,
+    serial   TEXT    NOT NULL,
+    taken    INTEGER NOT NULL, -- timeline, as are the next four
+    earliest INTEGER NOT NULL,
+    latest   INTEGER NOT NULL,
+    since    INTEGER NOT NULL,
+    until    INTEGER NOT NULL, -- 0: it is no stop; or inspection.StillStopped
+    received INTEGER,
+    detail   TEXT    NOT NULL,
+    PRIMARY KEY (line, station, recipe, kind, serial, taken)
 );
-CREATE INDEX station_stops_until ON station_stops (line, station, until);
+CREATE INDEX check_marks_until ON check_marks (line, station, until);
+CREATE INDEX check_marks_latest ON check_marks (line, station, recipe, latest);
 
 -- Every inspection.SuspectRange there has been.
 CREATE TABLE suspect_ranges (

@@ -1,0 +1,93 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// markMoved records that a camera has come here from a node without a lease. That ends the interlock's wait for the
+// node, so a station with master parts is stopped in the same commit.
+func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration, at inspection.Instant) error {
+	const mark = "UPDATE registrations SET moved = $4 WHERE journal = $1 AND conn = $2 AND since = $3 AND moved = 0"
+	args := []any{r.journal, int64(r.conn.ID), int64(r.since), int64(at)}
+	s := j.store
+	var checked []string
+	if rules := s.w.challenges.Load().challengeRules; len(rules.byRecipe) > 0 {
+		err := sharedSnapshot(ctx, s.leases, func(q querier) (err error) {
+			checked, err = rules.inUseAt(ctx, q, r.conn.Key)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if len(checked) == 0 { // this needs no write lock, which the other node may hold
+		_, err := s.leases.ExecContext(ctx, mark, args...)
+		return err
+	}
+	// A restored database has old registrations. The interlock waits meanwhile for their node, which replaces them.
+	holder := p.journal(r.journal)
+	awaited := p.isStarting() || holder.mayHaveLost(stationName(r.conn.Key.Line, r.conn.Key.Station))
+	if awaited && !p.inCurrentGeneration(holder) && !p.isReplaced(holder) {
+		return nil
+	}
+	err := j.writer.transactFirst(ctx, nil, func(t *tx) error {
+		if n, err := t.execCounting(mark, args...); n == 0 || err != nil {
+			return err
+		}
+		return t.stopAfterMove(r, holder, at)
+	})
+	if err == nil {
+		s.followOwnChange(ctx)
+	}
+	return err
+}
+
+// stopAfterMove stops the station of a camera that leaves a node, whose journal may hold a failed check.
+func (t *tx) stopAfterMove(r registration, holder journalRow, at inspection.Instant) error {
+	key := r.conn.Key
+	clean := holder.decodeLastProcess().Stopped && !holder.mayHaveLost(stationName(key.Line, key.Station))
+	if r.moved != 0 || clean {
+		return nil
+	}
+	station := challengeStation{key.Line, key.Station}
+	set, err := t.loadChecks(station)
+	if err != nil {
+		return err
+	}
+	recipes, err := set.inUseAt(t.ctx, t, key)
+	for _, name := range recipes {
+		c := set.state(station, name, inspection.RunStart{Taken: at, Received: t.w.wall()})
+		if err := t.loadMarks(c, at); err != nil {
+			return err
+		}
+		c.NoteMove(at, holder.node)
+	}
+	return cmp.Or(err, t.saveChecks(set))
+}
+
+// inUseAt returns the recipes with a challenge that a camera's station runs: that of its job order, or else that of
+// its last run and those that alternate with it.
+func (r *challengeRules) inUseAt(ctx context.Context, q querier, key inspection.FrameKey) ([]string, error) {
+	const recent = `SELECT recipe FROM parts WHERE line = $1 AND station = $2 AND run > 0 AND recipe <> ''
+		ORDER BY began DESC, n DESC LIMIT 16`
+	var names []string
+	var order inspection.JobOrder
+	err := readBatch{
+		selectValues[string](recent, key.Line, key.Station).allInto(&names),
+		selectJobOrders(ordersOfStation, key.Line, key.Station, 1).firstInto(&order),
+	}.run(ctx, q)
+	for len(names) > 0 && names[len(names)-1] != names[0] {
+		names = names[:len(names)-1]
+	}
+	if r.byRecipe[order.Recipe] != nil { // the masters of another recipe could not run
+		return []string{order.Recipe}, err
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return r.byRecipe[name] == nil || order.Contradicts(name)
+	}), err
+}

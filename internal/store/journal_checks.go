@@ -1,0 +1,237 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// A node writes each state of a check to its journal before it acts on it. So a journal has a waiver before the parts
+// that it let pass, whichever node took the command, and whichever ships first after a restore. See ADR 0078.
+
+// checkRecord is what a journal keeps of the checks with master parts.
+type checkRecord struct {
+	States   []inspection.ChallengeState `json:"states,omitempty"`
+	Suspects []inspection.SuspectRange   `json:"suspects,omitempty"`
+	Freed    []inspection.SuspectRange   `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
+	Audit    []inspection.AuditEntry     `json:"audit,omitempty"`
+}
+
+// maxRecentViews is how many frames of a station may lie between the views of a master.
+const maxRecentViews = 64
+
+// journalChecks keeps a node's copy of the challenges from falling behind its own journal.
+type journalChecks struct {
+	written challengeView // what the journal has; guarded by challengeCache.refreshing
+
+	mu       sync.Mutex                              // held while the copy is replaced
+	position int64                                   // of the last record on which the copy relies
+	recent   map[challengeStation][]inspection.Entry // the frames of runs that lack a view
+}
+
+// auditOverride audits a waiver or a free. The journal gets the entry too, so that both come back together.
+func (t *tx) auditOverride(e inspection.AuditEntry) error {
+	e.Override = true
+	e = t.completeAuditEntry(e)
+	t.checks.command.Audit = append(t.checks.command.Audit, e)
+	return t.audit(e)
+}
+
+// replayChecks adds what the database lacks of a record.
+func (t *tx) replayChecks(r checkRecord) error {
+	var errs []error
+	for _, suspects := range slices.Concat(r.Suspects, r.Freed) {
+		errs = append(errs, t.insertSuspects(suspects))
+	}
+	for _, freed := range r.Freed {
+		_, err := t.exec(freeRange, string(freed.ID))
+		errs = append(errs, err)
+	}
+	return cmp.Or(cmp.Or(errs...), t.mergeChecks(r.States), t.audit(r.Audit...))
+}
+
+func (t *tx) mergeChecks(states []inspection.ChallengeState) error {
+	if len(states) == 0 {
+		return nil
+	}
+	set, err := t.loadChecks()
+	if err != nil {
+		return err
+	}
+	for _, s := range states {
+		c := set.state(challengeStation{s.Line, s.Station}, s.Recipe, s.Began)
+		var differing []inspection.Instant
+		for _, m := range s.Marks {
+			if known := c.Marks.Find(m); !known.Same(m) || known.Stop != m.Stop {
+				differing = append(differing, m.Earliest)
+			}
+		}
+		if len(differing) > 0 {
+			if err := t.loadMarks(c, slices.Min(differing)); err != nil {
+				return err
+			}
+		}
+		c.Merge(s)
+	}
+	return t.saveChecks(set)
+}
+
+// refreshChallenges is Store.RefreshChallenges for a node with a journal.
+func (j *Journal) refreshChallenges(ctx context.Context) error {
+	cache := j.store.w.challenges
+	var v *challengeView
+	var own journalRow
+	err := j.store.snapshot(ctx, j.store.nodePool, func(q querier) (err error) {
+		if own, err = selectJournal(j.file.id).first(ctx, q); err == nil {
+			v, err = cache.Load().reread(ctx, q)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("store: %w", err)
+	}
+	c := &j.checks
+	var r checkRecord
+	for _, s := range v.states {
+		if !reflect.DeepEqual(s, c.written.state(challengeStation{s.Line, s.Station}, s.Recipe, s.Began)) {
+			r.States = append(r.States, s)
+		}
+	}
+	if !slices.Equal(v.suspects, c.written.suspects) {
+		r.Suspects = v.suspects
+	}
+	var position int64
+	if len(r.States)+len(r.Suspects) > 0 {
+		position, err = j.append(ctx, journalRecord{Checks: r})
+	}
+	if err == nil { // a stop applies on a full disk too
+		c.written = *v
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if own.position < c.position {
+		v = v.with(cache.Load().states...)
+	}
+	c.position = max(c.position, position)
+	cache.adopt(v)
+	return err
+}
+
+// noteWrongMasters stops this node's stations for the wrong runs that a record completes. It returns the right ones.
+func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (right []*inspection.Part) {
+	rules := j.store.w.challenges.Load().byRecipe
+	for i := range entries {
+		e := &entries[i]
+		if e.Frame == nil || e.Frame.Simulated || rules[e.Frame.Recipe] == nil {
+			continue
+		}
+		rule := rules[e.Frame.Recipe]
+		run, frames := masterRunOf(rule, j.checks.completeRun(e))
+		if run == nil {
+			continue
+		}
+		outcome, why := rule.JudgeRun(rule.Recipe, run, frames)
+		if outcome == inspection.ChallengeRight {
+			right = append(right, run)
+		}
+		if outcome == inspection.ChallengeWrong {
+			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteWrong(run, why) })
+		}
+	}
+	return right
+}
+
+// noteRightMasters lets a good check end a stop while the database is away. Otherwise the database judges the runs,
+// because it also knows the images that are copies of old ones.
+func (j *Journal) noteRightMasters(position int64, runs []*inspection.Part) {
+	for _, run := range runs {
+		j.mu.Lock()
+		shipped := j.shipped >= position
+		j.mu.Unlock()
+		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil && !shipped {
+			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
+		}
+	}
+}
+
+// changeCheck changes the node's copy of a run's check, until the database has the record at a position.
+func (j *Journal) changeCheck(position int64, run *inspection.Part, change func(*inspection.ChallengeState)) {
+	j.checks.mu.Lock()
+	defer j.checks.mu.Unlock()
+	cache := j.store.w.challenges
+	s := cache.Load().state(challengeStation{run.Line, run.Station}, run.Recipe, run.Start())
+	change(&s)
+	j.checks.position = max(j.checks.position, position)
+	cache.adopt(cache.Load().with(s))
+}
+
+// completeRun returns the frames of the run that a frame completes, or none. Any of them may bring the serial.
+func (c *journalChecks) completeRun(e *inspection.Entry) (run []inspection.Entry) {
+	if len(e.Part.Views) < 2 {
+		return []inspection.Entry{*e}
+	}
+	f := *e.Frame
+	f.Image.Data = nil
+	sameRun := func(o inspection.Entry) bool {
+		near := e.At.Taken.Sub(o.At.Taken).Abs() < cmp.Or(e.Part.Timeout, inspection.DefaultPartTimeout)
+		if f.RunID != "" && o.Frame.RunID != "" {
+			agrees := f.Serial == "" || o.Frame.Serial == "" || o.Frame.Serial == f.Serial
+			return near && agrees && o.Frame.RunID == f.RunID
+		}
+		return near && o.Frame.Serial == f.Serial
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at := challengeStation{f.Key.Line, f.Key.Station}
+	var rest []inspection.Entry
+	for _, o := range c.recent[at] {
+		if sameRun(o) {
+			run = append(run, o)
+		} else {
+			rest = append(rest, o)
+		}
+	}
+	lacks := func(view string) bool {
+		return !slices.ContainsFunc(run, func(o inspection.Entry) bool { return o.Frame.View == view })
+	}
+	if !lacks(f.View) { // a second try; see continuesMaster
+		run = nil
+	}
+	run = append(run, inspection.Entry{Frame: &f, At: e.At, Received: e.Received, Judgement: new(*e.Judgement)})
+	if slices.ContainsFunc(e.Part.Views, lacks) {
+		rest = append(rest, run...)
+		run = nil
+	}
+	c.recent[at] = rest[max(len(rest)-maxRecentViews, 0):]
+	return run
+}
+
+// masterRunOf returns the run that entries make up, or nil if it is no master's.
+func masterRunOf(rule *inspection.ChallengeRule, entries []inspection.Entry) (*inspection.Part, []inspection.Result) {
+	i := slices.IndexFunc(entries, func(e inspection.Entry) bool { return rule.Challenge.HasMaster(e.Frame.Serial) })
+	if i < 0 {
+		return nil, nil
+	}
+	named := entries[i].Frame
+	run := &inspection.Part{
+		Line:     named.Key.Line,
+		Station:  named.Key.Station,
+		Serial:   named.Serial,
+		Recipe:   rule.Name,
+		Complete: true,
+		First:    entries[0].Received,
+		Order:    inspection.RunOrder{Start: entries[0].At.Taken},
+	}
+	var frames []inspection.Result
+	for _, e := range entries {
+		run.Order.Observe(e.At, e.Judgement.Verdict)
+		run.Order.AddSource(inspection.RunSource{View: e.Frame.View, Earliest: e.At.Earliest})
+		frames = append(frames, inspection.Result{Frame: *e.Frame, Judgements: []inspection.Judgement{*e.Judgement}})
+	}
+	return run, frames
+}
