@@ -252,6 +252,11 @@ bench-replay: setup ## Measure a line's frames in time beside a replay, and a re
 bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time, four writers, interlock, lists; 1 minute
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkRecord$$' -benchtime 1x
 
+.PHONY: bench-containment
+bench-containment: setup ## Compare the interlock's time with ten open containments and with none; 1 minute
+	@scripts/setup.sh postgres
+	@. scripts/env.sh; go test -vet=off ./internal/containment -run '^$$' -bench '^BenchmarkInterlock$$' -benchtime 1x
+
 .PHONY: bench-scale
 bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 2 GB in build/scale; 5 minutes
 	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./internal/store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x

@@ -33,6 +33,7 @@ var suite = map[string]func(*testing.T, *plant){
 	"LateFramesAreListedAndHeld":             lateFramesAreListedAndHeld,
 	"RefusesBeforeAnyHoldIsRecorded":         refusesBeforeAnyHoldIsRecorded,
 	"LateFramesAreRefusedUntilJudged":        lateFramesAreRefusedUntilJudged,
+	"ALostFrameThatArrivesIsLate": aLostFrameThatArrivesIsLate,
 	"AnAbsentNodeDelaysOnlyItsOwnParts":      anAbsentNodeDelaysOnlyItsOwnParts,
 	"ALotCoversAllViewsOfItsParts":           aLotCoversAllViewsOfItsParts,
 	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,
@@ -273,6 +274,25 @@ func lateFramesAreRefusedUntilJudged(t *testing.T, p *plant) {
 	p.settle(c.ID)
 	p.wantListed(c.ID, inspection.Unjudged, "SHED", "NO-MODEL")
 	p.wantQueue("BAD", "SHED", "NO-MODEL")
+}
+
+func aLostFrameThatArrivesIsLate(t *testing.T, p *plant) {
+	var frame inspection.Entry
+	p.measure("BAD", defects(), nil, func(e *inspection.Entry) {
+		frame = *e
+		lost := inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "spool full", At: e.Received}
+		lost.Serial = e.Frame.Serial
+		lost.RunID = e.Frame.RunID
+		lost.Recipe = e.Frame.Recipe
+		*e = inspection.Entry{Key: e.Key, Drop: &lost}
+	})
+	c := p.apply(p.dryRun().ID, false)
+	p.must(p.store.Commit(t.Context(), []inspection.Entry{frame}))
+	p.decide(frame.Key.ID(), good)
+	p.wantRefused("S1", "BAD")
+	p.images[0].Draft = defects(0)
+	p.settle(c.ID)
+	p.wantListed(c.ID, inspection.Affected, "BAD")
 }
 
 func anAbsentNodeDelaysOnlyItsOwnParts(t *testing.T, p *plant) {

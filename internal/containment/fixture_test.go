@@ -21,7 +21,7 @@ import (
 // plant is a store with a record, and what a replay will say of each frame.
 type plant struct {
 	*Service
-	t       *testing.T
+	t       testing.TB
 	peer    *Service // another node; on SQLite the same one after a restart
 	start   time.Time
 	seq     uint64
@@ -30,7 +30,7 @@ type plant struct {
 	images  []inspection.ReplayImage
 }
 
-func newPlant(t *testing.T, own, peer *store.Store) *plant {
+func newPlant(t testing.TB, own, peer *store.Store) *plant {
 	log := slog.New(slog.DiscardHandler)
 	p := &plant{t: t, start: time.Now().Add(-time.Hour)}
 	p.Service = New(own, p, log)

@@ -163,8 +163,8 @@ func describeMissing(c inspection.Containment, groups []store.PendingGroup, away
 			all = append(all, fmt.Sprintf("containment %s refuses parts until it gets their images (%d) from node %s: "+
 				"start that node, or hold them with 'assay containments apply %[1]s --unjudged'", c.ID, n, node))
 		} else if away[node].Before(c.Created.At) {
-			all = append(all, fmt.Sprintf("containment %s may lack frames of node %s, which is away: start that node",
-				c.ID, node))
+			all = append(all, fmt.Sprintf("containment %s may lack frames of node %s, which is away: "+
+				"start that node, or if it is gone for good run 'assay cluster forget %[2]s'", c.ID, node))
 		}
 	}
 	return all

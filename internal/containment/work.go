@@ -92,6 +92,8 @@ func (s *Service) search(ctx context.Context, c inspection.Containment) (more bo
 			listed = append(listed, pending(r))
 		case page.Planning: // later, a frame of the replay comes again only because it has changed
 			listed = append(listed, classify(r, outcome))
+		case outcome.Draft == nil: // it had been reported as lost, and has arrived after all
+			listed = append(listed, pending(r))
 		}
 	}
 	if err := s.store.ListInScope(ctx, page, listed); err != nil {

@@ -13,12 +13,10 @@ import (
 // isOpenContainment is the condition of the index containments_open.
 const isOpenContainment = "state = 'applied' AND active = 1"
 
-// ofOpenContainments selects an aggregate over the containments that can refuse a part.
-func ofOpenContainments(aggregate string) string {
-	return "SELECT " + aggregate + " FROM containments WHERE " + isOpenContainment
-}
-
-var openContainmentsQuery = selectValues[int](ofOpenContainments("count(*)"))
+// openContainmentsQuery selects 1 if a containment can refuse a part, and else 0.
+var openContainmentsQuery = selectValues[int](
+	"SELECT coalesce((SELECT 1 FROM containments WHERE " + isOpenContainment + " LIMIT 1), 0)",
+)
 
 // refusingItems is the FROM clause for the items that refuse a frame, whose number is an SQL expression.
 func refusingItems(d dialect, frame string) string {
@@ -36,18 +34,27 @@ type frameOfRun struct{ frame, run int64 }
 func containmentCandidates(d dialect, p *partRow) query[frameOfRun] {
 	from, args := p.framesClause(d)
 	if p.Serial != "" && !p.Carrier && !p.Master && !p.SerialInDoubt {
-		from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
+		// With a bare parameter, SQLite would plan the prepared statement again for each value.
+		from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 || '' AND r.serial <> ''"
 		args = []any{p.Serial}
 	}
-	until := "(" + ofOpenContainments("max(range_to)") + ")"
-	unsearched := "r.revision > (" + ofOpenContainments("min(cursor)") + ") AND (r.received < " + until +
-		" OR (SELECT " + takenByWallClock(d) + " FROM parts p WHERE p.n = r.part) < " + until + ")"
-	listed := "(SELECT count(*) FROM " + refusingItems(d, "r.n") + ") > 0"
-	from += " AND r.received >= (" + ofOpenContainments("min(range_from)") + ") AND " +
-		rowByRow(unsearched+" OR "+listed)
+	const bounds = `(SELECT min(range_from) AS since, max(range_to) AS until, min(cursor) AS searched,
+		max(holds_unjudged) AS unjudged FROM containments WHERE ` + isOpenContainment + ") o"
+	unsearched := "r.revision > o.searched AND (r.received < o.until OR (SELECT " + takenByWallClock(d) +
+		" FROM parts p WHERE p.n = r.part) < o.until)"
+	listed := "(SELECT count(*) FROM " + refusingItems(d, "r.n") + " AND i.optional <= o.unjudged) > 0"
+	from = bounds + " CROSS JOIN " + from + " AND r.received >= o.since AND " + rowByRow(unsearched+" OR "+listed)
 	return selectRows(func(f *frameOfRun) []column {
 		return []column{{"r.n", &f.frame}, {"r.part", &f.run}}
 	}, from, args...)
+}
+
+// candidateQueries returns the text of containmentCandidates for each way in which a run is identified.
+func candidateQueries(d dialect) (texts []string) {
+	for _, p := range []inspection.Part{{Serial: "any"}, {Serial: "any", Carrier: true}, {RunID: "any"}} {
+		texts = append(texts, containmentCandidates(d, &partRow{Part: p}).text)
+	}
+	return texts
 }
 
 // containmentRefusal says why a containment refuses a run, or returns "". candidates are of containmentCandidates.
@@ -101,7 +108,7 @@ func frameRefusal(ctx context.Context, q querier, frame int64) (string, error) {
 		sel.addTerm("r.revision > %s", int64(c.cursor))
 		for _, replay := range c.Replays { // a clean frame stays so when it changes
 			sel.addTerm("(SELECT count(*) FROM "+d.indexed("replay_images m", "replay_images_result")+
-				" WHERE m.replay = %s AND m.result = r.id) = 0", replay)
+				" WHERE m.replay = %s AND m.result = r.id AND m.state IN ('same', 'changed')) = 0", replay)
 		}
 		text := "SELECT count(*) FROM results r WHERE r.n = " + sel.addArg(frame) + " AND " + rowByRow(sel.terms...)
 		if n, err := selectValues[int](text, sel.args...).one(ctx, q); n > 0 || err != nil {

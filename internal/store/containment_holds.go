@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -39,14 +40,32 @@ func (c *containmentRow) expired(now time.Time) bool {
 	return c.State == inspection.ContainmentUndone || now.Sub(c.Created.At) > inspection.LateFrameWindow
 }
 
-// mayRetire reports whether the containment has expired, and refuses no part that lacks its hold.
-func (c *containmentRow) mayRetire(ctx context.Context, q querier, now time.Time) (bool, error) {
+// mayRetire reports whether the containment has expired, refuses no part that lacks its hold, and awaits no journal.
+func (c *containmentRow) mayRetire(ctx context.Context, q querier, w *writer, now time.Time) (bool, error) {
 	if expired := c.expired(now); !expired || c.State != inspection.ContainmentApplied {
 		return expired, nil
 	}
 	text := "SELECT count(*) FROM containment_items WHERE containment = $1 AND (state = 'pending' OR " + c.dueTerm() + ")"
-	n, err := selectValues[int](text, c.ID).one(ctx, q)
-	return n == 0 && err == nil, err
+	var unsettled int
+	var nodes clusterState
+	reads := readBatch{selectValues[int](text, c.ID).oneInto(&unsettled)}
+	if w.shared {
+		reads = append(reads, nodes.reads(w.timeline, "WHERE false")...)
+	}
+	if err := reads.run(ctx, q); err != nil || unsettled > 0 {
+		return false, err
+	}
+	if slices.ContainsFunc(nodes.journals, func(j journalRow) bool {
+		return !nodes.isReplaced(j) && now.Add(j.renewed.Sub(nodes.now)).Before(c.Scope.To)
+	}) {
+		return false, nil
+	}
+	last, err := readRevision(ctx, q)
+	if err != nil || last > c.cursor+scopeWindow {
+		return false, err
+	}
+	unsearched, err := scopeQuery(q.dialect(), c, c.cursor, last).all(ctx, q)
+	return len(unsearched) == 0 && err == nil, err
 }
 
 // readDue reads a containment and the next frames that it must change.
@@ -79,7 +98,7 @@ func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, 
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		c, due, err := readDue(ctx, q, id)
 		if worked = len(due) > 0; !worked && err == nil {
-			worked, err = c.mayRetire(ctx, q, now)
+			worked, err = c.mayRetire(ctx, q, s.w, now)
 		}
 		return err
 	})
@@ -99,7 +118,7 @@ func (t *tx) workOnContainment(id string, now time.Time) error {
 		return err
 	}
 	if len(due) == 0 {
-		if ok, err := c.mayRetire(t.ctx, t, now); !ok {
+		if ok, err := c.mayRetire(t.ctx, t, t.w, now); !ok {
 			return err
 		}
 		return t.retireContainment(&c)

@@ -16,6 +16,8 @@ const nodeReaders = 3
 type readPool struct {
 	db     *sql.DB
 	exists *sql.Stmt // is there a result with this id, or a gap that holds it
+	// prepared has, by text, the queries that SQLite takes much longer to parse than to run. They are closed with db.
+	prepared map[string]*sql.Stmt
 }
 
 func openReader(ctx context.Context, path string, cfg Config, conns int) (*readPool, error) {
@@ -23,7 +25,17 @@ func openReader(ctx context.Context, path string, cfg Config, conns int) (*readP
 	if err != nil {
 		return nil, err
 	}
-	return newReader(ctx, db)
+	pool, err := newReader(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	pool.prepared = map[string]*sql.Stmt{}
+	for _, text := range candidateQueries(sqliteDialect{}) {
+		if pool.prepared[text], err = db.PrepareContext(ctx, text); err != nil { //nolint:sqlclosecheck // db closes it
+			return nil, errors.Join(fmt.Errorf("store: prepare to read the database: %w", err), db.Close())
+		}
+	}
+	return pool, nil
 }
 
 func newReader(ctx context.Context, db *sql.DB) (*readPool, error) {
@@ -39,6 +51,7 @@ func newReader(ctx context.Context, db *sql.DB) (*readPool, error) {
 // sqliteSnapshot is a read transaction on SQLite.
 type sqliteSnapshot struct {
 	tx    *sql.Tx
+	prepared map[string]*sql.Stmt // see readPool
 	stmts map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
 }
 
@@ -47,12 +60,15 @@ func (sqliteSnapshot) dialect() dialect { return sqliteDialect{} }
 // reusingStatements is for a query that runs for each row of a page. Only SQLite's readers do not keep theirs anyway.
 func reusingStatements(q querier) querier {
 	if s, ok := q.(sqliteSnapshot); ok {
-		return sqliteSnapshot{s.tx, map[string]*sql.Stmt{}}
+		return sqliteSnapshot{s.tx, s.prepared, map[string]*sql.Stmt{}}
 	}
 	return q
 }
 
 func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...any) (_ *sql.Rows, err error) {
+	if stmt := p.prepared[query]; stmt != nil {
+		return p.tx.StmtContext(ctx, stmt).QueryContext(ctx, args...) //nolint:sqlclosecheck // tx closes it
+	}
 	if p.stmts == nil {
 		return p.tx.QueryContext(ctx, query, args...)
 	}
@@ -87,7 +103,7 @@ func (s *Store) snapshot(ctx context.Context, from *readPool, fn func(q querier)
 			err = rerr
 		}
 	}()
-	return s.mapClosed(fn(sqliteSnapshot{tx: tx}))
+	return s.mapClosed(fn(sqliteSnapshot{tx: tx, prepared: from.prepared}))
 }
 
 // withQueryTimeout runs a client's query, and fails it with ErrDeadline after QueryTime.

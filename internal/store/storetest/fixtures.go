@@ -22,7 +22,7 @@ import (
 )
 
 // Open opens a store in dir that is closed with the test.
-func Open(t *testing.T, dir string) *store.Store {
+func Open(t testing.TB, dir string) *store.Store {
 	t.Helper()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
@@ -37,7 +37,7 @@ func Open(t *testing.T, dir string) *store.Store {
 }
 
 // TryOpenShared is OpenShared in a given directory, and returns its error.
-func TryOpenShared(t *testing.T, db postgres.Config, node, dir string) (*store.Store, error) {
+func TryOpenShared(t testing.TB, db postgres.Config, node, dir string) (*store.Store, error) {
 	cfg := store.Config{Dir: dir, Node: node, Shared: db}
 	s, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err == nil {
@@ -47,7 +47,7 @@ func TryOpenShared(t *testing.T, db postgres.Config, node, dir string) (*store.S
 }
 
 // OpenShared opens a node's store on a shared database. It is closed with the test.
-func OpenShared(t *testing.T, db postgres.Config, node string) *store.Store {
+func OpenShared(t testing.TB, db postgres.Config, node string) *store.Store {
 	t.Helper()
 	s, err := TryOpenShared(t, db, node, t.TempDir())
 	check(t, err)
@@ -218,7 +218,7 @@ func Repair(t *testing.T, s *store.Store, serials ...string) {
 	}
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,67 @@
+package containment
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// BenchmarkInterlock compares the median time of the interlock's read with ten open containments and with none. The
+// calls alternate, so that a busy machine slows both alike.
+func BenchmarkInterlock(b *testing.B) {
+	b.Run("sqlite", func(b *testing.B) {
+		compareInterlocks(b, storetest.Open(b, b.TempDir()), storetest.Open(b, b.TempDir()))
+	})
+	b.Run("postgres", func(b *testing.B) {
+		open := func() *store.Store { return storetest.OpenShared(b, pgtest.Database(b), "a") }
+		compareInterlocks(b, open(), open())
+	})
+}
+
+func compareInterlocks(b *testing.B, none, ten *store.Store) {
+	const (
+		parts = 50
+		calls = 1000
+		bar   = 1.2
+	)
+	plants := [...]*plant{newPlant(b, none, none), newPlant(b, ten, ten)}
+	for i, p := range plants {
+		for k := range parts {
+			p.measure(fmt.Sprint("clean", k), defects(), defects())
+			p.measure(fmt.Sprint("unjudged", k), defects(), nil)
+		}
+		for range 10 * i {
+			p.apply(p.dryRun().ID, false)
+		}
+		for k := range parts {
+			p.measure(fmt.Sprint("later", k), defects(), nil)
+		}
+	}
+	for _, kind := range []string{"later", "clean", "unjudged"} {
+		var times [len(plants)][]time.Duration
+		for k := range calls {
+			serial := fmt.Sprint(kind, k%parts)
+			for i, p := range plants {
+				start := time.Now()
+				_, err := p.store.LatestRun(b.Context(), "L1", "S1", serial)
+				times[i] = append(times[i], time.Since(start))
+				p.must(err)
+			}
+		}
+		slices.Sort(times[0])
+		slices.Sort(times[1])
+		without := times[0][calls/2]
+		with := times[1][calls/2]
+		ratio := float64(with) / float64(without)
+		b.Logf("%s parts: %v with none, %v with ten: %.2f times", kind, without, with, ratio)
+		b.Log("TMP", times[0][100], times[1][100])
+		if ratio > bar {
+			b.Errorf("%s parts miss the bar of %.1f times", kind, bar)
+		}
+	}
+}
