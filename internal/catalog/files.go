@@ -218,6 +218,9 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revision
 		defer close(a.done)
 		defer cancel()
 		a.err = c.checkUndecided(ctx, f, d.ID)
+		if a.err == nil && !status.Held { // another node may have seen the refusal
+			status.Held, a.err = c.store.WasRefused(ctx, d.ID)
+		}
 		if a.err == nil && status.Held {
 			a.err = c.holdAgain(ctx, r)
 		} else if a.err == nil {

@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -10,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
 // sharedDatabase is restored without the node's disk, as PostgreSQL is.
@@ -70,4 +73,33 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFileThatAnotherNodeRefusedStaysADraft(t *testing.T) {
+	edit := func(defects bool, restored []inspection.AuditEntry) []inspection.AuditEntry {
+		s := gated{&versionsFixture{fixture: newFixture(t, 0)}, &fakeGate{}}
+		st := storetest.Open(t, t.TempDir())
+		plant, err := revisions.Open(t.Context(), st, t.TempDir(), s.log)
+		s.must(err)
+		s.must(st.AppendAudit(t.Context(), restored...))
+		for _, budget := range []string{"1s", "20s"} {
+			s.write(budget)
+			s.Catalog = New(s.cfg, s.engine, nil, st, plant, s.log)
+			s.SetGate(s.gate)
+			before := s.history()
+			stop := s.start()
+			s.waitFor("the file is decided", func() bool {
+				return s.history() > before || strings.Contains(fmt.Sprint(s.warnings()), "kept as draft")
+			})
+			stop()
+			s.gate.defects = defects
+		}
+		if s.history() != 1 {
+			t.Fatalf("got %d revisions, want the edit to stay a draft", s.history())
+		}
+		refusals, err := st.AuditEntries(t.Context(), inspection.AuditQuery{Action: "draft.refuse"})
+		s.must(err)
+		return refusals
+	}
+	edit(false, edit(true, nil))
 }

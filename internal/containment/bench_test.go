@@ -59,7 +59,6 @@ func compareInterlocks(b *testing.B, none, ten *store.Store) {
 		with := times[1][calls/2]
 		ratio := float64(with) / float64(without)
 		b.Logf("%s parts: %v with none, %v with ten: %.2f times", kind, without, with, ratio)
-		b.Log("TMP", times[0][100], times[1][100])
 		if ratio > bar {
 			b.Errorf("%s parts miss the bar of %.1f times", kind, bar)
 		}

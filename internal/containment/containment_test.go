@@ -33,7 +33,7 @@ var suite = map[string]func(*testing.T, *plant){
 	"LateFramesAreListedAndHeld":             lateFramesAreListedAndHeld,
 	"RefusesBeforeAnyHoldIsRecorded":         refusesBeforeAnyHoldIsRecorded,
 	"LateFramesAreRefusedUntilJudged":        lateFramesAreRefusedUntilJudged,
-	"ALostFrameThatArrivesIsLate": aLostFrameThatArrivesIsLate,
+	"ALostFrameThatArrivesIsLate":            aLostFrameThatArrivesIsLate,
 	"AnAbsentNodeDelaysOnlyItsOwnParts":      anAbsentNodeDelaysOnlyItsOwnParts,
 	"ALotCoversAllViewsOfItsParts":           aLotCoversAllViewsOfItsParts,
 	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,

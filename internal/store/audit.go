@@ -122,6 +122,13 @@ func (t *tx) audit(entries ...inspection.AuditEntry) error {
 	return nil
 }
 
+// auditInJournal is audit for an entry that a restored database must have again before this node gets its lease.
+func (t *tx) auditInJournal(e inspection.AuditEntry) error {
+	e = t.completeAuditEntry(e)
+	t.checks.command.Audit = append(t.checks.command.Audit, e)
+	return t.audit(e)
+}
+
 func (t *tx) knownAuditIDs(entries []inspection.AuditEntry) ([]string, error) {
 	var ids []string
 	for _, e := range entries {

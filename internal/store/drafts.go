@@ -144,8 +144,37 @@ func (s *Store) HoldDraft(ctx context.Context, held *inspection.HeldError) error
 			return err
 		}
 		detail := strings.Join(held.Summaries, "; ")
-		return t.audit(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: detail})
+		return t.auditInJournal(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: detail})
 	})
+}
+
+// WasRefused reports whether a draft was ever refused or discarded, also if a restore has lost the draft.
+// ErrNotReady while a node that may know so has not been back since the shared database started.
+func (s *Store) WasRefused(ctx context.Context, id string) (bool, error) {
+	const query = "SELECT count(*) FROM audit_log WHERE subject = $1 AND action IN ('draft.refuse', 'draft.discard')"
+	var refusals int
+	var nodes clusterState
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+		reads := readBatch{selectValues[int](query, id).oneInto(&refusals)}
+		if s.cfg.shared() {
+			reads = append(reads, nodes.reads(s.w.timeline, "WHERE false")...)
+		}
+		return reads.run(ctx, q)
+	})
+	if err != nil || refusals > 0 || !s.cfg.shared() {
+		return refusals > 0, err
+	}
+	for _, j := range nodes.journals {
+		isNew := j.generation == "" && j.dataLoss == 0
+		if !isNew && !nodes.inCurrentGeneration(j) && !nodes.isReplaced(j) {
+			return false, fmt.Errorf("%w: node %s has not been back since the database started, and may have refused "+
+				"this text: start that node, or use 'assay recipes apply'", inspection.ErrNotReady, j.node)
+		}
+	}
+	if nodes.now < nodes.server.dataLoss.Add(DefaultLease) { // it may even have lost a node's row
+		return false, fmt.Errorf("%w: the database lost commits: wait for the nodes", inspection.ErrNotReady)
+	}
+	return false, nil
 }
 
 // DiscardDraft closes an open draft, and returns it. A discarded one stays as it is. Errors wrap ErrNotFound, or
@@ -178,6 +207,9 @@ func (t *tx) closeDraft(d inspection.Draft, state inspection.DraftState, by stri
 	}
 	e.Subject = d.ID
 	e.Actor.Name = by
+	if state == inspection.DraftDiscarded {
+		return t.auditInJournal(e)
+	}
 	return t.audit(e)
 }
 

@@ -295,7 +295,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
-	if r.Receipt != nil || r.Orders != nil || r.Modes != nil || r.Checks.Audit != nil { // the database has them already
+	if r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Checks.Audit) > 0 { // committed already
 		j.confirmed = position
 	}
 	signal(j.ship)

@@ -19,7 +19,7 @@ type checkRecord struct {
 	States   []inspection.ChallengeState `json:"states,omitempty"`
 	Suspects []inspection.SuspectRange   `json:"suspects,omitempty"`
 	Freed    []inspection.SuspectRange   `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
-	Audit    []inspection.AuditEntry     `json:"audit,omitempty"`
+	Audit    []inspection.AuditEntry     `json:"audit,omitempty"` // also of refused drafts; see auditInJournal
 }
 
 // maxRecentViews is how many frames of a station may lie between the views of a master.
@@ -37,9 +37,7 @@ type journalChecks struct {
 // auditOverride audits a waiver or a free. The journal gets the entry too, so that both come back together.
 func (t *tx) auditOverride(e inspection.AuditEntry) error {
 	e.Override = true
-	e = t.completeAuditEntry(e)
-	t.checks.command.Audit = append(t.checks.command.Audit, e)
-	return t.audit(e)
+	return t.auditInJournal(e)
 }
 
 // replayChecks adds what the database lacks of a record.

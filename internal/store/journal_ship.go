@@ -234,7 +234,13 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 		if row, err = j.attach(t, known); err != nil {
 			return err
 		}
-		if row.position == b.from && (b.generation == "" || b.generation == t.server.generation) {
+		applies := row.position == b.from && (b.generation == "" || b.generation == t.server.generation)
+		if applies {
+			if applies, err = t.restoreTerms(b); err != nil {
+				return err
+			}
+		}
+		if applies {
 			if err := t.applyFenced(j.file.id, b, items); err != nil {
 				return err
 			}

@@ -50,9 +50,9 @@ func newReader(ctx context.Context, db *sql.DB) (*readPool, error) {
 
 // sqliteSnapshot is a read transaction on SQLite.
 type sqliteSnapshot struct {
-	tx    *sql.Tx
+	tx       *sql.Tx
 	prepared map[string]*sql.Stmt // see readPool
-	stmts map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
+	stmts    map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
 }
 
 func (sqliteSnapshot) dialect() dialect { return sqliteDialect{} }

@@ -95,6 +95,9 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 	if b.to == b.from || b.trimmed || b.generation != "" || len(b.refused) > 0 {
 		return false
 	}
+	if slices.ContainsFunc(b.records, func(r journalRecord) bool { return len(r.Terms) > 0 }) {
+		return false // restoreTerms may need several transactions
+	}
 	if !j.tryRelay(ctx, func() relayRequest {
 		j.mu.Lock()
 		defer j.mu.Unlock()

@@ -103,15 +103,14 @@ func readRequestGaps(ctx context.Context, q querier, why, terms string, args ...
 		gap := r.Gap(why, r.received)
 		gap.Received = r.received
 		// Dated by the request, or it would outrank an inspection that was made since.
-		gap.At = inspection.CaptureTime{
-			Earliest: r.requested,
-			Latest:   r.requested,
-			Taken:    r.requested,
-			Received: r.requested,
-		}
+		gap.At = exactlyAt(r.requested)
 		gaps = append(gaps, gap)
 	}
 	return gaps, err
+}
+
+func exactlyAt(at inspection.Instant) inspection.CaptureTime {
+	return inspection.CaptureTime{Earliest: at, Latest: at, Taken: at, Received: at}
 }
 
 // closeOverdueRequests gives each request that has outlived its node an UNDETERMINED run, so that consumers hear of it.

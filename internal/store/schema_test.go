@@ -55,7 +55,7 @@ func TestIntegrationSchemasMatch(t *testing.T) {
 		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('schema_versions', `+onlyShared+`)
 			AND column_name NOT IN ('updates', 'band')
 		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
-		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
+		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$|^parts_armed$'
 			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`,
 	)
 	slices.Sort(lite)

@@ -89,6 +89,11 @@ func (s *stationLog) add(position int64, r journalRecord, now time.Time) {
 	for i := range r.Entries {
 		note(stationOf(&r.Entries[i]))
 	}
+	for _, term := range r.Terms {
+		if term.Own {
+			note([2]string{term.Line, term.Station})
+		}
+	}
 	for _, o := range r.Orders {
 		note([2]string{o.Line, o.Station})
 	}

@@ -28,9 +28,8 @@ type StationLeases struct {
 	read    renewal   // as of which terms were read
 	contact serverRow // as the last heartbeat read it; zero: that failed
 
-	terms     []inspection.StationTerm
-	journaled map[armedStation]inspection.Instant // the own terms that this process has written to the journal
-	silences  map[armedStation]silence
+	terms    []inspection.StationTerm // the journal has each of them
+	silences map[armedStation]silence
 }
 
 type armedStation struct{ line, station string }
@@ -54,7 +53,6 @@ type silence struct {
 
 func (l *StationLeases) init(j *Journal) {
 	l.journal = j
-	l.journaled = map[armedStation]inspection.Instant{}
 	l.silences = map[armedStation]silence{}
 }
 
@@ -151,16 +149,19 @@ func (l *StationLeases) readTerms(ctx context.Context, now renewal) error {
 	if !server.current || server.generation != now.generation {
 		return errDetached
 	}
-	// A database that loses an own term gets it again from the journal, ahead of that term's entries.
+	// A database that loses an own term gets it again from the journal, ahead of that term's entries. The terms of
+	// other nodes are kept too, because those may never come back.
+	var news []inspection.StationTerm
 	for _, t := range terms {
-		name := armedStation{t.Line, t.Station}
-		if t.Journal != l.journal.file.id || l.journaled[name] == t.Since {
-			continue
+		if !slices.Contains(l.terms, t) {
+			t.Own = t.Journal == l.journal.file.id
+			news = append(news, t)
 		}
-		if _, err := l.journal.append(ctx, journalRecord{Terms: []inspection.StationTerm{t}}); err != nil {
+	}
+	if len(news) > 0 {
+		if _, err := l.journal.append(ctx, journalRecord{Terms: news}); err != nil {
 			return err
 		}
-		l.journaled[name] = t.Since
 	}
 	l.terms = terms
 	l.mu.Lock()

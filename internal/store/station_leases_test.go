@@ -122,3 +122,64 @@ func TestIntegrationTermsSurviveARestore(t *testing.T) {
 	b.hasVerdict("SN", good)
 	a.seesHolder("b", false)
 }
+
+func TestIntegrationFormerHolderStaysFencedThroughARestore(t *testing.T) {
+	t.Parallel()
+	for _, order := range []string{"ab", "ba"} { // in which the nodes ship again
+		t.Run(order, func(t *testing.T) {
+			t.Parallel()
+			server, db := pgtest.Server(t)
+			a := startNode(t, db, "a")
+			b := startNode(t, db, "b")
+			a.seesHolder("a", true)
+			restore := backUp(t, server)
+			a.connect("A")
+			a.answerRequest("BEFORE", good)
+			a.link.Cut(true)
+			b.seesHolder("b", true)
+			last := map[*journalNode]inspection.ResultID{}
+			const stale = 25 // more than one transaction fences
+			for i := range stale {
+				last[a] = a.answerRequest(fmt.Sprint("STALE", i), good)
+			}
+			last[b] = b.answerRequest("OWN", good)
+			b.link.Cut(true)
+			restore()
+			for _, name := range order {
+				n := map[rune]*journalNode{'a': a, 'b': b}[name]
+				n.link.Cut(false)
+				n.eventually("the journal is shipped", func() error {
+					_, err := n.store.Get(t.Context(), last[n])
+					return err
+				})
+			}
+			a.hasVerdict("BEFORE", good)
+			a.hasVerdict("OWN", good)
+			for i := range stale {
+				a.hasVerdict(fmt.Sprint("STALE", i), inspection.Undetermined)
+			}
+		})
+	}
+}
+
+// No node runs through this restore, so the journal's times become intervals that reach into a's second term.
+func TestIntegrationFormerHolderFencesItselfAfterARestore(t *testing.T) {
+	t.Parallel()
+	server, db := pgtest.Server(t)
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	a.seesHolder("a", true)
+	restore := backUp(t, server)
+	a.connect("A")
+	a.link.Cut(true)
+	b.seesHolder("b", true)
+	a.answerRequest("STALE", good)
+	a.link.Cut(false)
+	a.seesHolder("b", false)
+	b.kill() // for good
+	a.seesHolder("a", true)
+	a.kill()
+	restore()
+	a.start()
+	a.hasVerdict("STALE", inspection.Undetermined)
+}

@@ -1,7 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
+	"math"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,6 +27,16 @@ var newestTermsQuery = selectTerms(`WHERE (line, station, since) IN
 
 func newestTermQuery(name armedStation) query[inspection.StationTerm] {
 	return selectTerms("WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1", name.line, name.station)
+}
+
+// foreignTermQuery selects the last term of another journal that overlaps an interval. A term lasts until the next
+// holder's here.
+func foreignTermQuery(name armedStation, journal string, from, to inspection.Instant) query[inspection.StationTerm] {
+	const held = "WHERE line = $1 AND station = $2 AND journal <> ''"
+	const overlapping = held + ` AND journal <> $3 AND since <= $5
+		AND since >= (SELECT coalesce(max(since), 0) FROM station_terms ` + held + ` AND since <= $4)
+		ORDER BY since DESC LIMIT 1`
+	return selectTerms(overlapping, name.line, name.station, journal, int64(from), int64(to))
 }
 
 // termScope is the scope of prefetched terms.
@@ -99,15 +112,10 @@ func (t *tx) prefetchTerms(items []preparedEntry) {
 	}
 }
 
-// applyFenced is applyShipment for the records of a journal, with their terms. What its node requested while another
+// applyFenced is applyShipment for the records of a journal, after restoreTerms. What its node requested while another
 // one held the station is UNDETERMINED. What it assigned then is recorded without serial and run: the image may answer
 // a request that was made at the other node.
 func (t *tx) applyFenced(journal string, b shipment, items []preparedEntry) error {
-	for _, r := range b.records {
-		if err := t.insertTerms(r.Terms...); err != nil {
-			return err
-		}
-	}
 	gaps, err := t.fence(journal, items)
 	if err != nil {
 		return err
@@ -141,21 +149,17 @@ func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 			it.Request = &r
 		}
 		// Within the clocks' error of a takeover, an entry counts as the later.
-		if at := it.At.Received.Add(leaseMargin); term.Since > at || term.Since != 0 && term.Journal == "" {
-			const then = "WHERE line = $1 AND station = $2 AND since <= $3 AND journal <> '' ORDER BY since DESC LIMIT 1"
-			if term, err = selectTerms(then, r.Line, r.Station, int64(at)).first(t.ctx, t); err != nil {
+		from := min(it.At.Taken, it.At.Received).Add(leaseMargin)
+		if term.Since > from || term.Since != 0 && term.Journal == "" {
+			foreign := foreignTermQuery(name, journal, from, it.At.Received.Add(leaseMargin))
+			if term, err = foreign.first(t.ctx, t); err != nil {
 				return nil, err
 			}
 		}
 		if term.Journal == "" || term.Journal == journal {
 			continue
 		}
-		why := fmt.Sprintf("node %s had taken the station over, so the image may show another part: "+
-			"inspect the part again", term.Node)
-		gap := r.Gap(why, it.Received)
-		gap.Received = it.Received
-		gap.At = it.At
-		gaps = append(gaps, gap)
+		gaps = append(gaps, fencingGap(term, r, it.Received, it.At))
 		if it.Frame != nil {
 			it.Frame = new(*it.Frame) // the journal's record may be applied again
 			it.Frame.RunID = ""
@@ -165,4 +169,80 @@ func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 		}
 	}
 	return gaps, nil
+}
+
+func fencingGap(
+	term inspection.StationTerm,
+	r inspection.OpenRequest,
+	received time.Time,
+	at inspection.CaptureTime,
+) inspection.Entry {
+	why := fmt.Sprintf("node %s had taken the station over, so the image may show another part: "+
+		"inspect the part again", term.Node)
+	gap := r.Gap(why, received)
+	gap.Received = received
+	gap.At = at
+	return gap
+}
+
+const (
+	// fenceBatch is how many recorded runs are fenced in one transaction, for which all nodes wait.
+	fenceBatch = 20
+	// lateViewWindow is how long after a run's deadline its views are still looked for.
+	lateViewWindow = 10 * time.Minute
+)
+
+// restoreTerms writes back the terms of a shipment that the database has lost. Until it reports that it is done, the
+// shipment must be tried again in another transaction.
+func (t *tx) restoreTerms(b shipment) (done bool, _ error) {
+	for _, r := range b.records {
+		for _, term := range r.Terms {
+			if done, err := t.restoreTerm(term); !done || err != nil {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}
+
+// restoreTerm first fences the runs that other nodes have shipped while the term was missing.
+func (t *tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
+	const fromThenOn = "WHERE line = $1 AND station = $2 AND since >= $3 AND journal <> '' ORDER BY since LIMIT 1"
+	next, err := selectTerms(fromThenOn, term.Line, term.Station, int64(term.Since)).first(t.ctx, t)
+	if err != nil || next.Since == term.Since {
+		return true, err
+	}
+	var runs []*partRow
+	if term.Journal != "" {
+		if runs, err = unfencedRunsQuery(term, cmp.Or(next.Since, math.MaxInt64)).all(t.ctx, t); err != nil {
+			return false, err
+		}
+	}
+	if len(runs) == 0 {
+		return true, t.insertTerms(term)
+	}
+	var gaps []inspection.Entry
+	for _, p := range runs {
+		r := inspection.OpenRequest{RunID: p.RunID}
+		r.Line = p.Line
+		r.Station = p.Station
+		r.Serial = p.Serial
+		r.Recipe = p.Recipe
+		gaps = append(gaps, fencingGap(term, r, p.First, exactlyAt(p.Order.Start)))
+	}
+	return false, t.applyRequestGaps(gaps)
+}
+
+// unfencedRunsQuery selects armed runs without a gap, of which another node received a frame between the beginning of a
+// term and until. A run's deadline and until are one moment, on the timeline and by its node's wall clock.
+func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) query[*partRow] {
+	const frames = "(SELECT count(*) FROM results r WHERE r.run_id = p.run_id AND r.run_id <> '' AND "
+	taken := postgresDialect{}.jsonInteger("p.run_order", "start")
+	from := "parts p WHERE p.line = $1 AND p.station = $2 AND p.run_id LIKE '" + inspection.ArmedRunPrefix + `%'
+		AND p.deadline >= $3 AND p.last + p.deadline - p.until >= $4 AND ` + taken + ` < $5
+		AND ` + frames + rowByRow("r.camera = $6") + ") = 0 AND " + frames + rowByRow("r.image_node <> $7") + `) > 0
+		LIMIT $8`
+	return selectParts(from, term.Line, term.Station, int64(term.Since.Add(-lateViewWindow)),
+		int64(term.Since.Add(-leaseMargin)), int64(until.Add(-leaseMargin)),
+		inspection.ArmingCamera, term.Node, fenceBatch)
 }

@@ -240,6 +240,7 @@ CREATE INDEX parts_recipe ON parts (recipe, product, began, n) WHERE run > 0;
 CREATE INDEX parts_station ON parts (line, station, began, n) WHERE run > 0;
 CREATE INDEX parts_waiting ON parts (deadline, n) WHERE complete = 0 AND closed = 0;
 CREATE INDEX parts_in_doubt ON parts (deadline) WHERE serial_in_doubt = 1;
+CREATE INDEX parts_armed ON parts (line, station, deadline) WHERE run_id LIKE 'arm-%'; -- see restoreTerm
 
 CREATE TABLE other_serials (
     serial TEXT COLLATE "C" NOT NULL,

@@ -1,0 +1,87 @@
+package store_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+func TestIntegrationRefusalsComeBackWithTheirNode(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	server, db := pgtest.Server(t)
+	a := startNode(t, db, "a")
+	a.stop()
+	restore := backUp(t, server)
+	a.start()
+	for _, id := range []string{"refused", "discarded", "open"} {
+		_, err := a.store.SaveDraft(ctx, inspection.Draft{ID: id, Author: "eva"})
+		noError(t, err)
+	}
+	noError(t, a.store.HoldDraft(ctx, &inspection.HeldError{Draft: "refused"}))
+	_, err := a.store.DiscardDraft(ctx, "discarded", "eva", "")
+	noError(t, err)
+	a.stop()
+	restore()
+
+	b := startNode(t, db, "b")
+	if _, err := b.store.WasRefused(ctx, "refused"); !errors.Is(err, inspection.ErrNotReady) {
+		t.Errorf("while a is away: got %v, want ErrNotReady", err)
+	}
+	a.start()
+	for id, want := range map[string]bool{"refused": true, "discarded": true, "open": false} {
+		b.eventually("all nodes are back", func() error {
+			got, err := b.store.WasRefused(ctx, id)
+			if err == nil && got != want {
+				t.Errorf("draft %s: got %v, want %v", id, got, want)
+			}
+			return err
+		})
+	}
+}
+
+func TestIntegrationContainmentOutlastsAnAbsentNode(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	db := pgtest.Database(t)
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	a.connect("A")
+	a.link.Cut(true)
+	a.measure("A", "LATE", good)
+	a.kill()
+
+	longAgo := inspection.ContainmentStep{
+		By:     "eva",
+		Reason: "cracks",
+		At:     time.Now().Add(-2 * inspection.LateFrameWindow),
+	}
+	c := inspection.Containment{ID: "c-1", HoldsUnjudged: true, Created: longAgo}
+	c.Scope.From = longAgo.At
+	c.Scope.To = time.Now()
+	noError(t, b.store.CreateContainment(ctx, c))
+	search := func() {
+		page, err := b.store.NextInScope(ctx, c.ID)
+		noError(t, errors.Join(err, b.store.ListInScope(ctx, page, nil)))
+	}
+	wantOpen := func(when string) {
+		if got, err := b.store.WorkOnContainment(ctx, c.ID); got || err != nil {
+			t.Fatalf("%s: retired is %v, %v", when, got, err)
+		}
+	}
+	search()
+	noError(t, b.store.ApplyContainment(ctx, c.ID, true, longAgo))
+	wantOpen("while a is away")
+	a.start()
+	wantOpen("before a's frames are searched")
+	search()
+	b.eventually("the containment retires", func() error {
+		if retired, err := b.store.WorkOnContainment(ctx, c.ID); !retired {
+			return errors.Join(err, inspection.ErrNotReady)
+		}
+		return nil
+	})
+}
