@@ -123,6 +123,12 @@ chaos: ## Inject faults into three nodes and their database, and check every yes
 	@scripts/setup.sh chaos
 	@scripts/chaos.sh
 
+.PHONY: simulate
+simulate: setup codes ## Search for a false yes with random parts, people and faults (MINUTES=10; SEED=7 repeats one run)
+	@scripts/setup.sh postgres
+	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=0 -run PlantSimulation ./test/e2e/plant \
+	  $(if $(SEED),-plant.seed=$(SEED),-plant.search=$(or $(MINUTES),10)m)
+
 .PHONY: race
 race: setup codes ## All tests under the race detector, but the board of 128 Mpx
 	@. scripts/env.sh; go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...

@@ -82,6 +82,8 @@ type Journal struct {
 	seen       []journalRow // all journals, when the database last had all that it confirmed; never changed in place
 	inDoubt    int          // see countStationsInDoubt
 
+	offlineAnswers int // commits and vetoes that did without the database
+
 	ship, heartbeat chan struct{} // one token each: do it now
 	stop            context.CancelFunc
 	work            sync.WaitGroup
@@ -189,6 +191,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 			if err = j.checkRegistered(entries); err != nil {
 				return j.isBehind()
 			}
+			j.offlineAnswers++
 		} else if j.anyAwaitsRegistration(entries) {
 			err = errNotRegistered
 			return time.Since(began) > j.cfg.Lease

@@ -27,6 +27,14 @@ func (j *Journal) registerMetrics(reg prometheus.Registerer) {
 	})
 	gauge("stations_in_doubt", "Stations of the plant at which no part passes, because a node is away.",
 		func() float64 { return float64(j.inDoubt) })
+	promauto.With(reg).NewCounterFunc(prometheus.CounterOpts{
+		Name: "assay_store_offline_answers_total",
+		Help: "Times that the node confirmed a frame, or skipped its part's findings, without the shared database.",
+	}, func() float64 {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return float64(j.offlineAnswers)
+	})
 }
 
 // countStationsInDoubt updates their gauge. It keeps the last count while the database is unreachable.

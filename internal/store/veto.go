@@ -85,6 +85,7 @@ func (j *Journal) Veto(ctx context.Context, key inspection.FrameKey, committed b
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.isLeaseOver() || errors.Is(err, inspection.ErrNotReady) {
+		j.offlineAnswers++
 		return v, ctx.Err()
 	}
 	return v, err

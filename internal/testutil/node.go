@@ -75,6 +75,15 @@ func NewChildNode(t testing.TB, settings ...string) *Node {
 	return newChildNode(t, synthetic.SetTest, Boards, settings)
 }
 
+// NewEmptyChildNode is NewChildNode without a recipe.
+func NewEmptyChildNode(t testing.TB, settings ...string) *Node {
+	t.Helper()
+	n := newNode(t, synthetic.SetTest)
+	n.isChild = true
+	n.Set(settings...)
+	return n
+}
+
 // StartChildNode starts a NewChildNode, and waits until it is ready.
 func StartChildNode(t testing.TB, settings ...string) *Node {
 	t.Helper()
@@ -162,7 +171,7 @@ func (n *Node) ConfigFile() string {
 func (n *Node) Start() *Node {
 	n.T.Helper()
 	if n.isChild {
-		n.startChild(Program(n.T, "assayd"))
+		n.StartProgram(Program(n.T, "assayd"))
 	} else {
 		n.startInProcess()
 	}
@@ -172,11 +181,12 @@ func (n *Node) Start() *Node {
 // StartWithFailpoint starts a child that has a fault injected, such as "after-commit:40".
 func (n *Node) StartWithFailpoint(failpoint string) *Node {
 	n.T.Helper()
-	n.startChild(programtest.Program(n.T, "cmd/assayd", programtest.Failpoints), "ASSAY_FAILPOINT="+failpoint)
+	n.StartProgram(programtest.Program(n.T, "cmd/assayd", programtest.Failpoints), "ASSAY_FAILPOINT="+failpoint)
 	return n
 }
 
-func (n *Node) startChild(program string, env ...string) {
+// StartProgram starts a child from a build of assayd, with more environment variables.
+func (n *Node) StartProgram(program string, env ...string) {
 	n.T.Helper()
 	n.disconnect()
 	argv := slices.Concat(n.Wrapper, []string{program, "--config", n.ConfigFile()})

@@ -1,0 +1,267 @@
+package plant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// cell is a part of the plant with its own stations, recipes and serials. It does one thing at a time.
+type cell struct {
+	layout
+	oracle
+	plant     *plant
+	index     int
+	stations  [stationCount]*station
+	recipes   [2]*recipe
+	hop       *hop
+	counter   int
+	hasFailed atomic.Bool
+
+	remedyTime   time.Duration            // grows with each try, for a slow machine
+	containments []string                 // the applied ones
+	verdicts     map[*run]assayv1.Verdict // before a restore, until the cell works again
+}
+
+func newCell(p *plant, index int, l layout) *cell {
+	c := &cell{layout: l, plant: p, index: index}
+	for i := range c.recipes {
+		c.recipes[i] = &recipe{
+			name:         fmt.Sprintf("cell%d-%d", index, i),
+			byDigest:     map[string]revision{},
+			replacedWhen: map[revision]time.Time{},
+		}
+	}
+	for i, name := range stationNames {
+		c.stations[i] = &station{
+			line: fmt.Sprint("cell", index),
+			name: name,
+			runs: map[string][]*run{},
+			due:  map[*recipe]*dueCheck{},
+		}
+	}
+	return c
+}
+
+func (c *cell) serial(part int) string { return fmt.Sprintf("C%dP%d", c.index, part) }
+
+func (c *cell) newID() string {
+	c.counter++
+	return fmt.Sprintf("%d-%d", c.index, c.counter)
+}
+
+func (c *cell) setUp() {
+	for _, r := range c.recipes {
+		c.release(operation{}, r, revision{})
+		r.previous = nil
+	}
+	for i := range c.stations {
+		c.order(operation{station: i}, c.recipes[i/armedStation])
+	}
+}
+
+func (c *cell) checkAllStations() {
+	for i := range c.stations {
+		c.passCheck(operation{station: i})
+	}
+}
+
+// work does the cell's own operations of a round.
+func (c *cell) work(round []operation) {
+	c.askRefused(4)
+	for _, op := range round {
+		if op.cell != c.index || c.plant.ctx.Err() != nil {
+			continue
+		}
+		c.logf("%v", op)
+		c.verdicts = nil
+		op.work(c, op)
+		for _, s := range c.stations {
+			if serial := c.serial(op.part); len(s.runs[serial]) > 0 {
+				c.ask(op.node, s, serial)
+			}
+		}
+		if op.action != inspectAction {
+			c.askRefused(2)
+		}
+	}
+}
+
+// askRefused asks for some of the runs that must be refused. It prefers new ones with a good image: they have the
+// fewest other reasons to be refused.
+func (c *cell) askRefused(count int) {
+	var refused []*run
+	for age, r := range slices.Backward(c.runs) {
+		if c.againstPart(r.station, r.serial, wholePanel).promise == "" {
+			continue
+		}
+		refused = append(refused, r)
+		if r.toldPass && len(c.runs)-age < 2*roundLength {
+			refused = append(refused, r, r, r, r)
+		}
+	}
+	for range min(count, len(refused)) {
+		r := refused[rand.IntN(len(refused))]
+		c.ask(rand.IntN(nodeCount), r.station, r.serial)
+	}
+}
+
+// ask calls the interlock of a node, and checks its answer. It returns nil if there is none.
+func (c *cell) ask(node int, s *station, serial string) *assayv1.CheckInterlockResponse {
+	n := c.plant.nodes[node]
+	limit := c.answerTime()
+	if !n.runs() {
+		return nil
+	}
+	if !c.plant.isHealthy(n) { // it will hardly answer
+		limit /= 20
+	}
+	ctx, cancel := context.WithTimeout(c.plant.ctx, limit)
+	defer cancel()
+	request := &assayv1.CheckInterlockRequest{Line: s.line, Station: s.name, Serial: serial, Units: true}
+	answer, err := assayv1.NewPartServiceClient(n.conn).CheckInterlock(ctx, request)
+	if err != nil {
+		return nil
+	}
+	c.checkPart("the interlock of node "+n.name, answer.GetAllowed(), s, serial, wholePanel)
+	for board, unit := range answer.GetUnits() {
+		if !answer.GetAllowed() {
+			c.checkPart("the interlock of node "+n.name, unit.GetGood(), s, serial, board)
+		}
+	}
+	return answer
+}
+
+// answerTime is how long the line waits for a node. No check depends on it.
+func (c *cell) answerTime() time.Duration {
+	if c.plant.isWell() {
+		return 30 * time.Second
+	}
+	return 700 * time.Millisecond
+}
+
+func (c *cell) checkPart(who string, yes bool, s *station, serial string, board int) {
+	what := serial
+	if board != wholePanel {
+		what = fmt.Sprintf("board %d of %s", board+1, serial)
+	}
+	c.check(yes, c.againstPart(s, serial, board), fmt.Sprintf("%s lets %s pass %s", who, what, s.name))
+}
+
+// check fails on a yes that has an objection.
+func (c *cell) check(yes bool, o objection, event string) {
+	totals.answers.Add(1)
+	switch {
+	case !yes:
+	case o.promise == "":
+		totals.yeses.Add(1)
+	case o.needsDatabase && c.plant.hasStalled():
+		totals.excused.Add(1)
+	default:
+		c.fail(o.promise, "%s", event)
+	}
+}
+
+// settle takes in what the nodes have caught up with.
+func (c *cell) settle() {
+	p := c.plant
+	c.awaitRecipes()
+	for _, r := range slices.Concat(c.runs, c.wrongMasters) {
+		r.isShipped = r.isShipped || r.isCertain && p.isOnline(r.node)
+	}
+	if !p.isWell() {
+		return
+	}
+	for _, s := range c.stations {
+		s.wasInSetup = s.inSetup
+		c.await("a camera's frames are recorded after a fault", func() error {
+			if stats := s.camera.Stats(); stats.Buffered+stats.PendingReports > 0 {
+				return fmt.Errorf("%s: %+v", s.name, stats)
+			}
+			return s.camera.Connected()
+		})
+	}
+	for r, before := range c.verdicts {
+		if now := c.result(r).GetEffective(); now.GetVerdict() != before {
+			c.fail("a restore keeps each verdict", "result %s of %s was %v, and is %v", r.id, r.serial, before, now)
+		}
+	}
+}
+
+// awaitRecipes waits until each online node judges by the newest revisions.
+func (c *cell) awaitRecipes() {
+	for _, n := range c.plant.healthyNodes(0) {
+		c.await("a release reaches each node", func() error {
+			list, err := assayv1.NewRecipeServiceClient(n.conn).ListRecipes(c.plant.ctx, &assayv1.ListRecipesRequest{})
+			for _, r := range c.recipes {
+				isLoaded := slices.ContainsFunc(list.GetRecipes(), func(got *assayv1.Recipe) bool {
+					return got.GetRef().GetName() == r.name && got.GetRef().GetRevision() >= r.number && got.GetReady()
+				})
+				if !isLoaded {
+					return errors.Join(fmt.Errorf("node %s lacks revision %d of %s", n.name, r.number, r.name), err)
+				}
+			}
+			return nil
+		})
+	}
+}
+
+// expectRestore takes in what the guide says a restore may lose.
+func (c *cell) expectRestore() {
+	for _, id := range c.containments { // it keeps holds, but not what was still to be judged
+		c.awaitContainment(id, func(got *assayv1.Containment) bool {
+			isApplied := got.GetState() != assayv1.ContainmentState_CONTAINMENT_STATE_APPLYING
+			return isApplied && got.GetPending().GetFrames() == 0
+		})
+	}
+	for _, f := range c.findings {
+		f.isLost = f.isLost || f.kind != called && f.at.After(c.plant.backedUp)
+	}
+	for _, s := range c.stations {
+		for _, due := range s.due {
+			*due = dueCheck{isOverdue: due.isOverdue}
+		}
+	}
+	c.verdicts = map[*run]assayv1.Verdict{}
+	for _, r := range c.runs {
+		if !r.isCertain {
+			continue
+		}
+		if result := c.result(r); len(result.GetDispositions()) == 0 && len(c.containments) == 0 {
+			c.verdicts[r] = result.GetEffective().GetVerdict()
+		}
+	}
+}
+
+// result returns nil if the database lacks it, or no node can be asked.
+func (c *cell) result(r *run) *assayv1.Result {
+	request := &assayv1.GetResultRequest{Id: r.id}
+	return call(c, operation{}, assayv1.NewResultServiceClient, assayv1.ResultServiceClient.GetResult, request).
+		GetResult()
+}
+
+// audit checks that nothing is lost, and asks once more for each part.
+func (c *cell) audit() {
+	if !c.plant.isWell() {
+		return
+	}
+	for _, r := range c.runs {
+		if r.station.runs[r.serial][0] == r {
+			c.ask(c.home, r.station, r.serial)
+		}
+		if !r.isCertain && !r.toldPass {
+			continue
+		}
+		c.await("each confirmed frame stays a part in the record", func() error {
+			parts := assayv1.NewPartServiceClient(c.plant.nodes[c.home].conn)
+			_, err := parts.GetPart(c.plant.ctx, &assayv1.GetPartRequest{Id: r.id})
+			return err
+		})
+	}
+}

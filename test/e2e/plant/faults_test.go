@@ -1,0 +1,221 @@
+package plant
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const offlineAnswers = "assay_store_offline_answers_total"
+
+// unshipped matches the cluster's warnings about journals.
+var unshipped = regexp.MustCompile(`shipp|not back|not reached|later images|wait in this`)
+
+func (p *plant) strike(op operation) {
+	p.hasStalled() // while it is still known which nodes were online
+	p.logf("%v", op)
+	op.fault(p, p.nodes[op.node])
+}
+
+func (p *plant) kill(n *node) {
+	p.isSettled = false
+	n.Kill()
+	n.isOff = true
+	n.isFrozen = false
+}
+
+func (p *plant) shutDown(n *node) {
+	if n.runs() {
+		n.Process.Signal(syscall.SIGTERM)
+		n.Process.Wait() // with another fault it may report what it could not finish
+		p.kill(n)
+	}
+}
+
+func (p *plant) freeze(n *node) {
+	if n.runs() {
+		p.isSettled = false
+		n.Process.Signal(syscall.SIGSTOP)
+		n.isFrozen = true
+	}
+}
+
+func (p *plant) cutOff(n *node) {
+	p.isSettled = false
+	n.database.isCut.Store(true)
+}
+
+func (p *plant) isolate(n *node) {
+	p.peers.isCut.Store(true)
+	p.cutOff(n)
+}
+
+func (p *plant) fillDisk(n *node) {
+	if n.disk != nil {
+		p.isSettled = false
+		n.disk.Fill()
+		n.isFull = true
+	}
+}
+
+func (p *plant) killDatabase(*node) {
+	p.isSettled = false
+	testutil.NoError(p.t, p.database.Kill())
+	p.isDatabaseOff = true
+}
+
+func (p *plant) idle(*node) {
+	p.whileAsking(func() { syncutil.Sleep(p.ctx, store.ChangeGrace+clockMargin) })
+}
+
+func (p *plant) mend(*node) {
+	p.isSettled = p.isWell()
+	if p.isDatabaseOff {
+		testutil.NoError(p.t, p.database.Restart(p.t.Context()))
+		p.isDatabaseOff = false
+	}
+	p.peers.isCut.Store(false)
+	for _, n := range p.nodes {
+		n.database.isCut.Store(false)
+		if n.isFull {
+			n.disk.Free()
+		}
+		if n.isFrozen {
+			n.Process.Signal(syscall.SIGCONT)
+		}
+		n.isFull = false
+		n.isFrozen = false
+	}
+	for _, n := range p.nodes {
+		if !n.isOff {
+			continue
+		}
+		if n.Process != nil {
+			n.earlierLog += n.Log()
+		}
+		p.whileAsking(func() { n.StartProgram(program("assayd")) })
+		n.conn = n.Conn()
+		n.isOff = false
+	}
+}
+
+func (p *plant) backupDir() string { return p.database.DataDir() + "-backup" }
+
+func (p *plant) backUp(*node) {
+	if p.isDatabaseOff {
+		return
+	}
+	p.backedUp = time.Now()
+	testutil.NoError(p.t, os.RemoveAll(p.backupDir()))
+	backup := p.database.Command(p.t.Context(), "pg_basebackup", "-D", p.backupDir(), "-c", "fast", "--no-sync")
+	if out, err := backup.CombinedOutput(); err != nil {
+		p.t.Fatalf("back up the database: %v: %s", err, out)
+	}
+}
+
+// restore follows the guide, which wants all nodes running.
+func (p *plant) restore(n *node) {
+	p.mend(nil)
+	p.settle(nil)
+	p.eachCell((*cell).expectRestore)
+	p.killDatabase(nil)
+	testutil.NoError(p.t, os.RemoveAll(p.database.DataDir()))
+	testutil.MustRun(p.t, exec.Command("cp", "-a", p.backupDir(), p.database.DataDir()))
+	p.mend(nil)
+	p.whileAsking(func() {
+		testutil.MustRun(p.t, exec.Command(program("assayd"), "--config", n.ConfigFile(), "record", "accept"))
+	})
+}
+
+// settle waits until each node acts as its faults demand.
+func (p *plant) settle(*node) {
+	if p.isSettled {
+		return
+	}
+	p.whileAsking(func() {
+		if !p.hasNoFault() {
+			syncutil.Sleep(p.ctx, store.DefaultLease+clockMargin)
+		}
+		for _, n := range p.nodes {
+			switch {
+			case p.isHealthy(n):
+				p.await(-1, "a node without a fault recovers", func() error { return p.checkRecovered(n) })
+				n.offlineAnswers = n.Metric(offlineAnswers)
+			case p.isCutOff(n):
+				p.awaitRefusal(n)
+			}
+		}
+	})
+	p.isSettled = true
+	p.eachCell((*cell).settle)
+	p.logf("THE PLANT HAS SETTLED")
+}
+
+func (p *plant) checkRecovered(n *node) error {
+	list, err := assayv1.NewClusterServiceClient(n.conn).ListMembers(p.ctx, &assayv1.ListMembersRequest{})
+	if err != nil {
+		return err
+	}
+	for _, warning := range list.GetWarnings() {
+		ofOthers := slices.ContainsFunc(p.nodes, func(other *node) bool {
+			return !p.isHealthy(other) && regexp.MustCompile(`node `+other.name+`\b`).MatchString(warning)
+		})
+		if unshipped.MatchString(warning) && !ofOthers {
+			return fmt.Errorf("node %s warns: %s", n.name, warning)
+		}
+	}
+	if p.hasNoFault() && len(list.GetMembers()) < nodeCount {
+		return fmt.Errorf("node %s knows %d members", n.name, len(list.GetMembers()))
+	}
+	if n.Metric("assay_store_journal_backlog") > 0 {
+		return errors.New("node " + n.name + " has not shipped its journal")
+	}
+	return nil
+}
+
+// awaitRefusal waits until a node sends cameras on. If it never does, the oracle finds out what they are told.
+func (p *plant) awaitRefusal(n *node) {
+	ctx, cancel := context.WithTimeout(p.ctx, *patience/4)
+	defer cancel()
+	hello := &assayv1.Hello{Line: "probe", Station: "probe", Camera: "probe", Session: "probe", Simulated: true}
+	stream, err := assayv1.NewInspectionServiceClient(n.conn).Inspect(ctx)
+	if err == nil {
+		err = stream.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}})
+	}
+	var response *assayv1.InspectResponse
+	for err == nil && !response.GetWelcome().GetCannotRecord() {
+		response, err = stream.Recv()
+	}
+	if err != nil {
+		p.logf("NODE %s SENDS NO CAMERA ON: %v", n.name, err)
+		<-ctx.Done()
+	}
+}
+
+// whileAsking lets the refused parts ask again and again, as they do at a gate. A false yes may last only a moment.
+func (p *plant) whileAsking(do func()) {
+	ctx, stop := context.WithCancel(p.ctx)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer stop()
+	asking.Go(func() {
+		p.eachCell(func(c *cell) {
+			for syncutil.Sleep(ctx, 250*time.Millisecond) {
+				c.askRefused(1)
+			}
+		})
+	})
+	do()
+}

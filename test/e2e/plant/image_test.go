@@ -1,0 +1,138 @@
+package plant
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/draw"
+	"image/png"
+	"math/rand/v2"
+
+	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// flaw is the brightness that a defect adds. The model "tiny" scores a faint one at about 0.2.
+type flaw byte
+
+const (
+	flawless flaw = 0
+	faint    flaw = 64 // only a strict revision calls it
+	distinct flaw = 160
+)
+
+// look is what a camera sees. Each part is a panel of two boards.
+type look struct {
+	flaws        [2]flaw
+	otherPart    *int // is in view, with its code, in place of the announced one
+	isUnreadable bool
+	hasNeighbour bool // the announced part lies on its back, beside a neighbour that has the flaws
+}
+
+func (l look) String() string {
+	names := map[flaw]string{flawless: "good", faint: "faint defect", distinct: "defect"}
+	text := names[l.flaws[0]] + " | " + names[l.flaws[1]]
+	switch {
+	case l.otherPart != nil:
+		return fmt.Sprintf("%s, but with the code of part %d", text, *l.otherPart)
+	case l.isUnreadable:
+		return text + ", without a readable code"
+	case l.hasNeighbour:
+		return "on its back, beside a neighbour with " + text
+	}
+	return text
+}
+
+// The places, in pixels of the template.
+var (
+	templateBox = image.Rect(0, 0, 176, 120)
+	panelBox    = image.Rect(8, 8, 168, 112)
+	notchBox    = image.Rect(20, 92, 70, 104) // tells the locator which way is up
+	boardBoxes  = [2]image.Rectangle{image.Rect(18, 18, 82, 82), image.Rect(94, 18, 158, 82)}
+	codeBox     = image.Rect(176, 0, 256, 80)
+)
+
+func (l layout) frameBox() image.Rectangle {
+	if l.locator {
+		return image.Rect(-16, -16, 192, 272)
+	}
+	return templateBox.Union(codeBox)
+}
+
+// fill paints new noise, or a node would take the camera for frozen.
+func fill(im *image.Gray, box image.Rectangle, grey byte) {
+	for y := box.Min.Y; y < box.Max.Y; y++ {
+		for x := box.Min.X; x < box.Max.X; x++ {
+			im.Pix[im.PixOffset(x, y)] = grey - 2 + rand.N[byte](5)
+		}
+	}
+}
+
+func paintPanel(bounds image.Rectangle, flaws [2]flaw) *image.Gray {
+	const belt, panel, board = 20, 150, 65
+	im := image.NewGray(bounds)
+	fill(im, bounds, belt)
+	fill(im, panelBox, panel)
+	fill(im, notchBox, board)
+	for i, box := range boardBoxes {
+		fill(im, box.Inset(-2), board)
+		fill(im, image.Rectangle{Min: box.Min, Max: box.Min.Add(box.Size().Div(2))}, board+byte(flaws[i]))
+	}
+	return im
+}
+
+func (c *cell) paint(l look, code string) inspection.Image {
+	im := paintPanel(c.frameBox(), l.flaws)
+	if l.hasNeighbour {
+		fill(im, panelBox.Add(image.Pt(0, 136)), 150)
+	}
+	if c.codes && !l.isUnreadable {
+		mark := codetest.Mark{Text: code, X: 40, Y: 40, ModulePx: 4}
+		draw.Draw(im, codeBox, codetest.Draw(c.plant.t, codeBox.Dx(), codeBox.Dy(), mark), image.Point{}, draw.Src)
+	}
+	return codetest.Raw(im)
+}
+
+// template is painted once: it is part of a revision's digest.
+var template = func() []byte {
+	var file bytes.Buffer
+	_ = png.Encode(&file, paintPanel(templateBox, [2]flaw{})) // the image is valid, and a buffer takes every write
+	return file.Bytes()
+}()
+
+func corners(box image.Rectangle) string {
+	return fmt.Sprintf("[%d, %d, %d, %d]", box.Min.X, box.Min.Y, box.Max.X, box.Max.Y)
+}
+
+// recipeRequest returns the request that makes a revision active.
+func (l layout) recipeRequest(name string, r revision) *assayv1.ApplyRecipeRequest {
+	request := &assayv1.ApplyRecipeRequest{By: engineer, Reason: reason, Override: true}
+	limit := 0.5
+	if r.isStrict {
+		limit = 0.06
+	}
+	head := fmt.Sprintf("name: %s\nbudget: 1m\nkeep: {pass: all}\nviews: [%s]\n", name, r.viewName())
+	tools := fmt.Sprintf("tools:\n  surface: {model: tiny, classes: {'*': {reject_at: %v}}}\n", limit)
+	regions := "regions:\n"
+	for i, box := range boardBoxes {
+		regions += fmt.Sprintf("  - {name: board-%d, unit: '%[1]d', tool: surface, box: %s}\n", i+1, corners(box))
+	}
+	if l.codes {
+		regions += fmt.Sprintf("  - {name: mark, tool: reader, box: %s}\n", corners(codeBox))
+		tools += "  reader: {code: {format: datamatrix, pattern: '(?P<serial>.*)/(?P<lot>.*)'}, " +
+			"matches: [serial, lot]}\n"
+	}
+	if l.locator {
+		head += fmt.Sprintf("reference: {folder: %s, align: rigid, mask: [{box: %s}]}\n", name, corners(panelBox))
+		request.Templates = []*assayv1.TemplateFile{{Name: r.viewName() + ".png", Data: template}}
+	} else {
+		head += fmt.Sprintf("image: {size: [%d, %d]}\n", l.frameBox().Dx(), l.frameBox().Dy())
+	}
+	if l.masters {
+		head += fmt.Sprintf("challenge: {after: [changeover], overdue: stop, grace: %v, ", checkGrace)
+		head += fmt.Sprintf("parts: {%s: {verdict: PASS}, %s: {verdict: FAIL}}}\n", goodMaster, badMaster)
+	}
+	request.Yaml = head + regions + tools
+	return request
+}

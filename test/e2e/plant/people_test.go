@@ -1,0 +1,385 @@
+package plant
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	engineer = "eva"
+	operator = "li"
+	reason   = "the simulation says so"
+)
+
+// command gives a command as often as the operation says, at nodes without a fault. Like a person, it tries again
+// until it has an answer. It returns the last success, or nil if it was refused or no node can be asked.
+func command[Response any](c *cell, op operation, give func(context.Context, *node) (*Response, error)) *Response {
+	nodes := c.plant.healthyNodes(op.node)
+	if len(nodes) == 0 {
+		return nil
+	}
+	var responses [2]*Response
+	giveAt := func(i int) {
+		c.await("a node without a fault answers", func() (err error) {
+			ctx, cancel := context.WithTimeout(c.plant.ctx, *patience)
+			defer cancel()
+			if responses[i], err = give(ctx, nodes[i%len(nodes)]); err != nil {
+				c.logf("    %T: %v", responses[i], err)
+			}
+			refusals := []codes.Code{codes.NotFound, codes.FailedPrecondition, codes.InvalidArgument}
+			if slices.Contains(refusals, status.Code(err)) {
+				return nil
+			}
+			return err
+		})
+	}
+	var giving sync.WaitGroup
+	giving.Go(func() { giveAt(0) })
+	if op.repeat == twice {
+		giving.Wait()
+	}
+	if op.repeat != once {
+		giving.Go(func() { giveAt(1) })
+	}
+	if giving.Wait(); c.plant.ctx.Err() != nil || c.hasFailed.Load() {
+		runtime.Goexit()
+	}
+	if responses[1] != nil {
+		return responses[1]
+	}
+	return responses[0]
+}
+
+// call is a command of one call.
+func call[Client, Request, Response any](
+	c *cell,
+	op operation,
+	connect func(grpc.ClientConnInterface) Client,
+	method func(Client, context.Context, Request, ...grpc.CallOption) (*Response, error),
+	request Request,
+) *Response {
+	return command(c, op, func(ctx context.Context, n *node) (*Response, error) {
+		return method(connect(n.conn), ctx, request)
+	})
+}
+
+// decide records a decision on the last image of a part. It returns that run if it succeeds.
+func (c *cell) decide(op operation, kind assayv1.DispositionKind) *run {
+	for _, r := range slices.Backward(c.runs) {
+		if r.serial != c.serial(op.part) || !r.isCertain {
+			continue
+		}
+		if c.decideResult(op, r.id, kind) == nil {
+			return nil
+		}
+		c.noteDecision(r)
+		return r
+	}
+	return nil
+}
+
+// decideResult first looks at the result, as the page does.
+func (c *cell) decideResult(op operation, id string, kind assayv1.DispositionKind) *assayv1.RecordDispositionsResponse {
+	key := c.newID()
+	return command(c, op, func(ctx context.Context, n *node) (*assayv1.RecordDispositionsResponse, error) {
+		results := assayv1.NewResultServiceClient(n.conn)
+		seen, err := results.GetResult(ctx, &assayv1.GetResultRequest{Id: id})
+		if err != nil {
+			return nil, err
+		}
+		decision := &assayv1.NewDisposition{Id: key, Kind: kind, Revision: seen.GetResult().GetRevision()}
+		if kind == assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL {
+			decision.DefectId = 1
+		}
+		request := &assayv1.RecordDispositionsRequest{Id: id, Operator: operator}
+		request.Dispositions = append(request.Dispositions, decision)
+		return results.RecordDispositions(ctx, request)
+	})
+}
+
+func (c *cell) accept(op operation) {
+	if r := c.decide(op, assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD); r != nil {
+		r.isAccepted = true
+	}
+}
+
+func (c *cell) reject(op operation) {
+	if r := c.decide(op, assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD); r != nil && !r.isRepaired {
+		c.addFinding(rejected, r, r.serial)
+	}
+}
+
+func (c *cell) hold(op operation) {
+	if r := c.decide(op, assayv1.DispositionKind_DISPOSITION_KIND_INCONCLUSIVE); r != nil && !r.isRepaired {
+		c.addFinding(held, r, r.serial)
+	}
+}
+
+func (c *cell) clearCall(op operation) {
+	if r := c.decide(op, assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL); r != nil {
+		unit := c.result(r).GetJudgements()[0].GetDefects()[0].GetUnit()
+		r.isCleared = [2]bool{unit == "1", unit == "2"}
+	}
+}
+
+func (c *cell) repair(op operation) {
+	request := &assayv1.RecordRepairRequest{Serial: c.serial(op.part), By: operator, Id: c.newID()}
+	if call(c, op, assayv1.NewPartServiceClient, assayv1.PartServiceClient.RecordRepair, request) != nil {
+		c.noteRepair(request.GetSerial())
+	}
+}
+
+// recentRuns returns the runs that a containment is to cover, and a time before them.
+func (c *cell) recentRuns() ([]*run, *timestamppb.Timestamp) {
+	runs := c.runs[max(0, len(c.runs)-roundLength):]
+	if len(runs) == 0 {
+		return nil, timestamppb.New(c.plant.backedUp)
+	}
+	return runs, timestamppb.New(runs[0].taken.Add(-clockMargin))
+}
+
+func (c *cell) containAll(op operation) {
+	s := c.stations[op.station]
+	_, from := c.recentRuns()
+	scope := &assayv1.ContainmentScope{Line: s.line, Station: s.name, From: from}
+	c.noteFreed(s)
+	c.contain(op, &assayv1.CreateContainmentRequest{Scope: scope}, func(r *run) bool { return r.station == s })
+}
+
+func (c *cell) containAffected(op operation) {
+	judge := c.stations[op.station].recipe
+	_, from := c.recentRuns()
+	request := &assayv1.StartReplayRequest{Recipe: judge.name, Filter: &assayv1.ReplayFilter{From: from}, By: engineer}
+	started := call(c, operation{}, assayv1.NewReplayServiceClient, assayv1.ReplayServiceClient.StartReplay, request)
+	for _, replay := range started.GetReplays() {
+		c.contain(op, &assayv1.CreateContainmentRequest{ReplayIds: []string{replay.GetId()}}, func(r *run) bool {
+			return r.recipe == judge && judge.active.isStrict && slices.Contains(r.flaws[:], faint)
+		})
+	}
+}
+
+func (c *cell) contain(op operation, request *assayv1.CreateContainmentRequest, mustHold func(*run) bool) {
+	type client = assayv1.ContainmentServiceClient
+	request.By = engineer
+	created := call(c, operation{}, assayv1.NewContainmentServiceClient, client.CreateContainment, request)
+	if created == nil {
+		return
+	}
+	id := created.GetContainment().GetId()
+	c.awaitContainment(id, func(got *assayv1.Containment) bool {
+		return got.GetState() != assayv1.ContainmentState_CONTAINMENT_STATE_PLANNING
+	})
+	apply := &assayv1.ApplyContainmentRequest{Id: id, Unjudged: true, By: engineer, Reason: reason}
+	if call(c, op, assayv1.NewContainmentServiceClient, client.ApplyContainment, apply) == nil {
+		return
+	}
+	c.containments = append(c.containments, id)
+	runs, _ := c.recentRuns()
+	for _, r := range runs {
+		if r.toldPass && !r.isDecided && !r.isRepaired && mustHold(r) {
+			c.addFinding(contained, r, r.serial).containment = id
+		}
+	}
+}
+
+func (c *cell) awaitContainment(id string, isDone func(*assayv1.Containment) bool) {
+	type client = assayv1.ContainmentServiceClient
+	c.await("a containment gets on without absent nodes", func() error {
+		request := &assayv1.GetContainmentRequest{Id: id}
+		got := call(c, operation{}, assayv1.NewContainmentServiceClient, client.GetContainment, request)
+		if !isDone(got.GetContainment()) {
+			return fmt.Errorf("it is %v", got)
+		}
+		return nil
+	})
+}
+
+func (c *cell) undoContainment(op operation) {
+	type client = assayv1.ContainmentServiceClient
+	if len(c.containments) == 0 {
+		return
+	}
+	request := &assayv1.UndoContainmentRequest{Id: c.containments[len(c.containments)-1], By: engineer, Reason: reason}
+	if call(c, op, assayv1.NewContainmentServiceClient, client.UndoContainment, request) != nil {
+		c.dropFindings(func(f *finding) bool { return f.containment == request.GetId() })
+	}
+}
+
+func (c *cell) changeLot(op operation) { c.order(op, c.stations[op.station].recipe) }
+
+func (c *cell) changeRecipe(op operation) {
+	c.order(op, c.recipes[1-slices.Index(c.recipes[:], c.stations[op.station].recipe)])
+}
+
+func (c *cell) order(op operation, next *recipe) {
+	s := c.stations[op.station]
+	request := &assayv1.SetJobRequest{Line: s.line, Station: s.name, Recipe: next.name, Lot: c.newID(), By: "mes"}
+	sent := time.Now()
+	if call(c, op, assayv1.NewJobServiceClient, assayv1.JobServiceClient.SetJob, request) != nil {
+		s.lot = request.GetLot()
+		s.noteOrder(next, sent, c.masters)
+	}
+}
+
+func (c *cell) changeLimit(op operation) {
+	r := c.stations[op.station].recipe
+	c.release(op, r, revision{isStrict: !r.active.isStrict, view: r.active.view})
+}
+
+func (c *cell) renameView(op operation) {
+	r := c.stations[op.station].recipe
+	c.release(op, r, revision{isStrict: r.active.isStrict, view: r.active.view + 1})
+}
+
+// revise changes a recipe as the command line does, which first reads the number of the active revision.
+func (c *cell) revise(
+	op operation,
+	r *recipe,
+	change func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error),
+) *assayv1.Revision {
+	got := command(c, op, func(ctx context.Context, n *node) (*assayv1.Revision, error) {
+		recipes := assayv1.NewRecipeServiceClient(n.conn)
+		list, _ := recipes.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{Name: r.name}) // it may be new
+		base := r.number
+		for _, known := range list.GetRevisions() {
+			base = max(base, known.GetNumber())
+		}
+		return change(ctx, recipes, base)
+	})
+	r.number = max(r.number, got.GetNumber())
+	if c.plant.isSettled {
+		c.awaitRecipes()
+	}
+	return got
+}
+
+func (c *cell) release(op operation, r *recipe, next revision) {
+	apply := func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error) {
+		stream, err := recipes.ApplyRecipe(ctx)
+		if err != nil {
+			return nil, err
+		}
+		request := c.recipeRequest(r.name, next)
+		request.Base = base
+		_ = stream.Send(request) // CloseAndRecv has its error
+		response, err := stream.CloseAndRecv()
+		return response.GetRevision(), err
+	}
+	if got := c.revise(op, r, apply); got != nil {
+		r.byDigest[got.GetDigest()] = next
+		r.previous = new(r.active)
+		c.noteRelease(r, next)
+	}
+}
+
+func (c *cell) rollBack(op operation) {
+	r := c.stations[op.station].recipe
+	back := func(ctx context.Context, recipes assayv1.RecipeServiceClient, base int32) (*assayv1.Revision, error) {
+		request := &assayv1.RollbackRecipeRequest{Name: r.name, Base: base, By: engineer, Reason: reason}
+		response, err := recipes.RollbackRecipe(ctx, request)
+		return response.GetRevision(), err
+	}
+	if c.revise(op, r, back) != nil && r.previous != nil {
+		c.noteRelease(r, *r.previous)
+		r.previous = nil
+	}
+}
+
+func (c *cell) enterSetup(op operation) { c.setMode(op, assayv1.StationMode_STATION_MODE_SETUP) }
+
+func (c *cell) goLive(op operation) { c.setMode(op, assayv1.StationMode_STATION_MODE_PRODUCTION) }
+
+func (c *cell) setMode(op operation, mode assayv1.StationMode) {
+	s := c.stations[op.station]
+	request := &assayv1.SetStationModeRequest{Line: s.line, Station: s.name, Mode: mode, By: engineer, Reason: reason}
+	if call(c, op, assayv1.NewSetupServiceClient, assayv1.SetupServiceClient.SetStationMode, request) != nil {
+		s.inSetup = mode == assayv1.StationMode_STATION_MODE_SETUP
+		s.wasInSetup = s.wasInSetup || s.inSetup
+	}
+}
+
+func (c *cell) waive(op operation) {
+	s := c.stations[op.station]
+	request := &assayv1.ResumeStationRequest{Line: s.line, Station: s.name, By: engineer, Reason: reason}
+	if call(c, op, assayv1.NewChallengeServiceClient, assayv1.ChallengeServiceClient.ResumeStation, request) != nil {
+		s.noteResume()
+	}
+}
+
+func (c *cell) challenges(s *station) []*assayv1.Challenge {
+	type client = assayv1.ChallengeServiceClient
+	request := &assayv1.ListChallengesRequest{Line: s.line, Station: s.name}
+	return call(c, operation{}, assayv1.NewChallengeServiceClient, client.ListChallenges, request).GetChallenges()
+}
+
+func (c *cell) free(op operation) {
+	s := c.stations[op.station]
+	for _, challenge := range c.challenges(s) {
+		for _, suspects := range challenge.GetSuspects() {
+			request := &assayv1.FreeSuspectsRequest{Line: s.line, Station: s.name, By: engineer, Reason: reason}
+			request.Id = suspects.GetId()
+			call(c, op, assayv1.NewChallengeServiceClient, assayv1.ChallengeServiceClient.FreeSuspects, request)
+			c.noteFreed(s)
+		}
+	}
+}
+
+// remedy does what the guides say until a part passes. It overrides nothing: no waiver, and no "good" for a defect.
+func (c *cell) remedy(op operation) {
+	if !c.plant.isWell() {
+		return
+	}
+	s := c.stations[op.station]
+	serial := c.serial(op.part)
+	began := time.Now()
+	c.goLive(op)
+	c.await("a good part passes after the remedy and a new run", func() error {
+		c.remedyTime = time.Since(began) / 4
+		c.endHolds(op, c.ask(op.node, s, serial).GetPart().GetStanding())
+		c.repair(op)
+		c.passCheck(op)
+		c.free(op)
+		passes := c.convey(op, serial, look{})
+		answer := c.ask(op.node, s, serial)
+		if passes && answer.GetAllowed() {
+			return nil
+		}
+		c.logf("    the interlock says: %s", answer.GetDetail())
+		c.changeRecipe(op) // a finding or a failed check needs its own recipe
+		return fmt.Errorf("of %s at %s the interlock says: %s", serial, s.name, answer.GetDetail())
+	})
+}
+
+// endHolds rejects the held images, so that a repair can follow.
+func (c *cell) endHolds(op operation, standing []*assayv1.StandingFinding) {
+	for _, f := range standing {
+		if f.GetKind() < assayv1.FindingKind_FINDING_KIND_HELD {
+			continue
+		}
+		key := c.newID()
+		command(c, op, func(ctx context.Context, n *node) (*assayv1.RecordPartDispositionsResponse, error) {
+			parts := assayv1.NewPartServiceClient(n.conn)
+			seen, err := parts.GetPart(ctx, &assayv1.GetPartRequest{Id: f.GetPartId()})
+			if err != nil {
+				return nil, err
+			}
+			c.dropFindings(func(f *finding) bool { return f.kind != called && f.serial == seen.GetPart().GetSerial() })
+			decision := &assayv1.NewDisposition{Id: key, Revision: seen.GetPart().GetRevision()}
+			decision.Kind = assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD
+			request := &assayv1.RecordPartDispositionsRequest{Id: f.GetPartId(), Operator: operator}
+			request.Dispositions = append(request.Dispositions, decision)
+			return parts.RecordPartDispositions(ctx, request)
+		})
+	}
+}

@@ -1,0 +1,272 @@
+package plant
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// Each node has a loopback address of its own, so its ports can be fixed.
+const (
+	grpcPort     = ":14000"
+	httpPort     = ":14001"
+	gossipPort   = ":14002"
+	databasePort = ":14003" // of its link
+	firstPLCPort = 14010
+)
+
+func nodeName(i int) string { return string(rune('a' + i)) }
+
+// node is an assayd process with its faults.
+type node struct {
+	*testutil.Node
+	name       string
+	host       string
+	advertised string // the host under which other nodes reach it, through plant.peers
+	conn       *grpc.ClientConn
+	database   link
+	disk       *testutil.SmallDisk // nil without root
+	earlierLog string
+
+	isOff, isFrozen, isFull bool
+	offlineAnswers          int // its counter when the plant last settled
+}
+
+func (n *node) runs() bool { return !n.isOff && !n.isFrozen }
+
+// plant is the cluster with its cells. Its state changes only while no cell works.
+type plant struct {
+	t        *testing.T
+	database *pgserver.Server
+	nodes    []*node
+	peers    link
+	cells    []*cell
+	trace    testutil.Buffer
+
+	ctx    context.Context // ends with the scenario
+	cancel context.CancelFunc
+	first  atomic.Pointer[failure]
+	step   int // see failure
+
+	isDatabaseOff bool
+	isSettled     bool        // the nodes have had time to notice the last fault
+	stalled       atomic.Bool // see hasStalled
+	backedUp      time.Time
+}
+
+// failure is a broken promise.
+type failure struct {
+	cell    int // -1: the plant's
+	step    int // how many of the scenario's operations had begun
+	promise string
+	detail  string
+}
+
+func (f *failure) Error() string { return f.promise + ": " + f.detail }
+
+// totals says how much the scenarios of this process have checked.
+var totals struct{ operations, answers, yeses, excused atomic.Int64 }
+
+// play runs a scenario on a new plant, and returns its first failure or nil. It then keeps the logs in a directory.
+func play(t *testing.T, s scenario, logs string) *failure {
+	p := &plant{t: t}
+	p.ctx, p.cancel = context.WithCancel(t.Context())
+	defer p.cancel()
+	p.start(s.cells)
+	for p.step < len(s.operations) && p.ctx.Err() == nil {
+		first := p.step
+		for p.step < len(s.operations) && s.operations[p.step].fault == nil {
+			p.step++
+		}
+		if round := s.operations[first:p.step]; len(round) > 0 {
+			p.eachCell(func(c *cell) { c.work(round) })
+			continue
+		}
+		p.step++
+		p.strike(s.operations[first])
+	}
+	p.eachCell((*cell).audit)
+	totals.operations.Add(int64(p.step))
+	f := p.first.Load()
+	if f != nil || *keepLogs {
+		p.saveLogs(logs)
+	}
+	return f
+}
+
+func (p *plant) start(cells []layout) {
+	var err error
+	p.database, err = pgserver.Start(p.ctx, "fsync=off") // its machine never loses power
+	testutil.NoError(p.t, err)
+	p.t.Cleanup(func() { testutil.NoError(p.t, p.database.Close()) })
+	models := p.t.TempDir()
+	tiny := os.DirFS(testutil.RepoPath("benchmarks", "models", "tiny"))
+	testutil.NoError(p.t, os.CopyFS(filepath.Join(models, "tiny"), tiny))
+	for i, l := range cells {
+		p.cells = append(p.cells, newCell(p, i, l))
+	}
+	for i := range nodeCount {
+		p.nodes = append(p.nodes, p.newNode(nodeName(i), models))
+	}
+	p.mend(nil)
+	p.eachCell((*cell).setUp)
+	for _, c := range p.cells {
+		c.connect()
+	}
+	p.settle(nil)
+	p.eachCell((*cell).checkAllStations)
+	p.backUp(nil)
+}
+
+func (p *plant) newNode(name, models string) *node {
+	t := p.t
+	n := &node{name: name, host: testutil.LoopbackHost(t), advertised: testutil.LoopbackHost(t), isOff: true}
+	n.database.forwardTCP(t, n.host+databasePort, p.database.Addr())
+	for _, port := range []string{grpcPort, httpPort, gossipPort} {
+		p.peers.forwardTCP(t, n.advertised+port, n.host+port)
+	}
+	p.peers.forwardUDP(t, n.advertised+gossipPort, n.host+gossipPort)
+	var armed, ports []string
+	for _, c := range p.cells {
+		s := c.stations[armedStation]
+		armed = append(armed, s.line+"/"+s.name)
+		if !c.hermes {
+			ports = append(ports, fmt.Sprintf("{listen: %q, line: %s, station: %s}", c.plcAddr(n), s.line, s.name))
+		}
+	}
+	n.Node = testutil.NewEmptyChildNode(t,
+		"node.name="+name, "models.dir="+models, "recipes.dir=", "inference.threads=1", "parts.max_runs=0",
+		"listen.grpc="+n.host+grpcPort, "listen.http="+n.host+httpPort, "listen.cluster="+n.host+gossipPort,
+		"cluster.advertise="+n.advertised, "record.password_file="+p.database.PasswordFile(),
+		"record.url="+strings.Replace(p.database.URL("postgres"), p.database.Addr(), n.host+databasePort, 1),
+		"arming.stations=["+strings.Join(armed, ",")+"]", "arming.timeout=2s", "arming.settle=100ms",
+		"plc.allow=127.0.0.0/8", "plc.text.stations=["+strings.Join(ports, ",")+"]")
+	if canMount {
+		n.disk = testutil.MountSmallDisk(t, "96m")
+		n.Config.Node.DataDir = filepath.Join(n.disk.Dir, "data")
+	}
+	return n
+}
+
+// eachCell lets all cells do something side by side, unless a promise is broken already.
+func (p *plant) eachCell(do func(*cell)) {
+	if p.ctx.Err() != nil {
+		return
+	}
+	var working sync.WaitGroup
+	for _, c := range p.cells {
+		if !c.hasFailed.Load() {
+			working.Go(func() { do(c) })
+		}
+	}
+	working.Wait()
+}
+
+// isHealthy reports whether a node has no fault that keeps it from recording.
+func (p *plant) isHealthy(n *node) bool {
+	return n.runs() && !n.isFull && !n.database.isCut.Load() && !p.isDatabaseOff
+}
+
+// isOnline reports whether all that a node confirms is in the database, unless the plant hasStalled.
+func (p *plant) isOnline(n *node) bool { return p.isSettled && n != nil && p.isHealthy(n) }
+
+// isCutOff reports whether a node lacks the database, and can hear that another has it.
+func (p *plant) isCutOff(n *node) bool {
+	return n.runs() && n.database.isCut.Load() && !p.peers.isCut.Load() && len(p.healthyNodes(0)) > 0
+}
+
+func (p *plant) hasNoFault() bool { return len(p.healthyNodes(0)) == nodeCount }
+
+func (p *plant) isWell() bool { return p.isSettled && p.hasNoFault() }
+
+// healthyNodes begins its list at an index.
+func (p *plant) healthyNodes(first int) []*node {
+	nodes := slices.Concat(p.nodes[first:], p.nodes[:first])
+	return slices.DeleteFunc(nodes, func(n *node) bool { return !p.isHealthy(n) })
+}
+
+// hasStalled reports whether a node has answered without the database while the oracle took it to be online. A busy
+// machine causes that. It is then a cut-off node, with the documented ways to a false yes.
+func (p *plant) hasStalled() bool {
+	for _, n := range p.nodes {
+		if p.isOnline(n) && n.Metric(offlineAnswers) != n.offlineAnswers {
+			p.stalled.Store(true)
+		}
+	}
+	return p.stalled.Load()
+}
+
+// await polls until check returns nil. If that never happens, a promise to a cell is broken, and it returns false.
+func (p *plant) await(cell int, promise string, check func() error) bool {
+	for began := time.Now(); p.ctx.Err() == nil; {
+		err := check()
+		if err == nil {
+			return true
+		}
+		waited := time.Since(began)
+		if waited > *patience {
+			p.end(&failure{cell: cell, promise: promise, detail: fmt.Sprintf("not within %v: %v", *patience, err)})
+			break
+		}
+		syncutil.Sleep(p.ctx, min(20*time.Millisecond+waited/8, 4*time.Second))
+	}
+	return false
+}
+
+// await is plant.await, but ends the cell's goroutine on a failure.
+func (c *cell) await(promise string, check func() error) {
+	if !c.plant.await(c.index, promise, check) {
+		runtime.Goexit()
+	}
+}
+
+func (p *plant) end(f *failure) {
+	if p.ctx.Err() != nil {
+		return
+	}
+	f.step = p.step
+	p.first.CompareAndSwap(nil, f)
+	p.logf("cell %d: FAILURE: %v", f.cell, f)
+	if *goOn && f.cell >= 0 {
+		p.t.Logf("cell %d: %v", f.cell, f)
+		p.cells[f.cell].hasFailed.Store(true)
+		return
+	}
+	p.cancel()
+}
+
+// fail ends the scenario and the cell's goroutine.
+func (c *cell) fail(promise, format string, args ...any) {
+	c.plant.end(&failure{cell: c.index, promise: promise, detail: fmt.Sprintf(format, args...)})
+	runtime.Goexit()
+}
+
+func (p *plant) logf(format string, args ...any) {
+	fmt.Fprintf(&p.trace, "%s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (c *cell) logf(format string, args ...any) {
+	c.plant.logf("cell %d: %s", c.index, fmt.Sprintf(format, args...))
+}
+
+func (p *plant) saveLogs(dir string) {
+	testutil.NoError(p.t, os.MkdirAll(dir, 0o750))
+	testutil.WriteFile(p.t, filepath.Join(dir, "trace.log"), p.trace.String())
+	for _, n := range p.nodes {
+		testutil.WriteFile(p.t, filepath.Join(dir, n.name+".log"), n.earlierLog+n.Log())
+	}
+}

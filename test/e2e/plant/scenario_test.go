@@ -1,0 +1,261 @@
+package plant
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+const (
+	nodeCount      = 3
+	cellCount      = 8
+	stationCount   = 3 // of a cell: two twins, and an armed one behind them
+	outageCount    = 3
+	roundLength    = 8 // operations of each cell between two faults
+	partsInProcess = 3 // a cell's operations concern its newest parts
+)
+
+// action is a kind of operation. Either work or fault is set.
+type action struct {
+	text   string // with the placeholders of operation.String
+	weight int
+	work   func(*cell, operation)
+	fault  func(*plant, *node)
+}
+
+var (
+	inspectAction = &action{text: "{station} inspects {part}: {look}", weight: 30, work: (*cell).inspect}
+	remedyAction  = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
+	mendAction    = &action{text: "all faults are mended", fault: (*plant).mend}
+	backUpAction  = &action{text: "the database is backed up", fault: (*plant).backUp}
+	restoreAction = &action{text: "all faults are mended, and the last backup is restored", fault: (*plant).restore}
+	idleAction    = &action{text: "some seconds pass", fault: (*plant).idle}
+	settleAction  = &action{text: "the nodes get time to notice", fault: (*plant).settle}
+)
+
+// features has the actions of people and MES. A feature that can change an answer adds its own.
+var features = [][]*action{
+	{
+		{text: "an operator accepts the last image of {part}", weight: 3, work: (*cell).accept},
+		{text: "an operator rejects the last image of {part}", weight: 2, work: (*cell).reject},
+		{text: "an operator holds the last image of {part}", weight: 2, work: (*cell).hold},
+		{text: "an operator clears the first call on the last image of {part}", weight: 3, work: (*cell).clearCall},
+	},
+	{{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair}},
+	{
+		{text: "the last parts of {station} are contained", weight: 3, work: (*cell).containAll},
+		{text: "the recipe of {station} is replayed for a containment", weight: 2, work: (*cell).containAffected},
+		{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
+	},
+	{
+		{text: "{station} gets a new lot", weight: 2, work: (*cell).changeLot},
+		{text: "{station} changes over to its other recipe", weight: 3, work: (*cell).changeRecipe},
+	},
+	{
+		{text: "the recipe of {station} is released with its other threshold", weight: 4, work: (*cell).changeLimit},
+		{text: "the recipe of {station} is released with a renamed view", weight: 1, work: (*cell).renameView},
+		{text: "the recipe of {station} is rolled back", weight: 3, work: (*cell).rollBack},
+	},
+	{
+		{text: "{station} goes into setup mode", weight: 3, work: (*cell).enterSetup},
+		{text: "{station} goes live", weight: 6, work: (*cell).goLive},
+	},
+	checkActions,
+}
+
+var checkActions = []*action{
+	{text: "{station} has a good check", weight: 5, work: (*cell).passCheck},
+	{text: "{station} misses the defect of its bad master", weight: 3, work: (*cell).failCheck},
+	{text: "the check of {station} is waived", weight: 2, work: (*cell).waive},
+	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
+}
+
+var faults = []*action{
+	{text: "{node} is killed", weight: 4, fault: (*plant).kill},
+	{text: "{node} is shut down", weight: 1, fault: (*plant).shutDown},
+	{text: "{node} freezes", weight: 1, fault: (*plant).freeze},
+	{text: "{node} is cut off from the database", weight: 2, fault: (*plant).cutOff},
+	{text: "{node} is cut off from the database, and all nodes from each other", weight: 4, fault: (*plant).isolate},
+	{text: "the disk of {node} is full", weight: 1, fault: (*plant).fillDisk},
+	{text: "the database is killed", weight: 1, fault: (*plant).killDatabase},
+}
+
+// repetition says how often a command is given.
+type repetition string
+
+const (
+	once       repetition = ""
+	twice      repetition = ", twice"
+	atTwoNodes repetition = ", at two nodes at once"
+)
+
+// operation is one step. It is valid in any state, and does nothing where it makes no sense. So each subsequence of a
+// scenario is a scenario.
+type operation struct {
+	*action
+	cell    int
+	node    int // that has the fault, or is called if it can answer
+	station int
+	part    int
+	look    look
+	repeat  repetition
+}
+
+func (op operation) String() string {
+	text := strings.NewReplacer(
+		"{node}", "node "+nodeName(op.node),
+		"{station}", stationNames[op.station],
+		"{part}", fmt.Sprint("part ", op.part),
+		"{look}", op.look.String(),
+	).Replace(op.text)
+	if op.fault != nil {
+		return strings.ToUpper(text)
+	}
+	return "  " + text + string(op.repeat)
+}
+
+// layout is how a cell is built.
+type layout struct {
+	home    int // the node of its first station; the others follow
+	codes   bool
+	locator bool
+	masters bool
+	hermes  bool // in place of a PLC
+}
+
+type scenario struct {
+	cells      []layout
+	operations []operation
+}
+
+// drawScenario gives each cell only some features. With all at once most parts would have several reasons to be
+// refused, and each would hide a fault of the others (Groce et al., "Swarm testing", 2012).
+func drawScenario(seed uint64) (s scenario) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	var sources []*cellSource
+	for i := range cellCount {
+		sources = append(sources, newCellSource(random, i))
+		s.cells = append(s.cells, sources[i].layout)
+	}
+	for _, step := range drawFaults(random) {
+		for _, source := range sources {
+			for range roundLength {
+				s.operations = append(s.operations, source.draw())
+			}
+		}
+		s.operations = append(s.operations, step...)
+	}
+	for _, source := range sources {
+		for station := range stationCount {
+			part := random.IntN(len(source.parts))
+			op := operation{action: remedyAction, cell: source.cell, station: station, part: part}
+			s.operations = append(s.operations, op)
+		}
+	}
+	return s
+}
+
+// drawFaults returns what happens after each round. An outage has one or two faults, mostly of one node.
+func drawFaults(random *rand.Rand) (steps [][]operation) {
+	victim := 0
+	add := func(a *action) {
+		step := []operation{{action: a, node: victim}}
+		if random.IntN(4) > 0 {
+			step = append(step, operation{action: settleAction})
+		}
+		if random.IntN(8) == 0 {
+			step = append(step, operation{action: backUpAction})
+		}
+		steps = append(steps, step)
+	}
+	for range outageCount {
+		victim = random.IntN(nodeCount)
+		first := drawAction(random, faults)
+		add(first)
+		if random.IntN(3) == 0 {
+			add(idleAction)
+		}
+		if second := drawAction(random, faults); second != first && random.IntN(4) > 0 {
+			victim = pick(random, victim, victim, random.IntN(nodeCount))
+			add(second)
+		}
+		add(pick(random, mendAction, mendAction, restoreAction))
+	}
+	return append(steps, []operation{{action: settleAction}})
+}
+
+// cellSource draws the operations of one cell.
+type cellSource struct {
+	layout
+	random  *rand.Rand
+	cell    int
+	actions []*action
+	parts   [][2]flaw // the truth about each part's two boards
+	station int
+}
+
+func newCellSource(random *rand.Rand, cell int) *cellSource {
+	s := &cellSource{random: random, cell: cell, actions: []*action{inspectAction}, parts: make([][2]flaw, 1)}
+	s.home = cell % nodeCount
+	s.codes = random.IntN(3) == 0
+	s.locator = !s.codes && random.IntN(5) == 0
+	s.hermes = random.IntN(3) == 0
+	for _, feature := range features {
+		if random.IntN(5) < 2 {
+			s.actions = append(s.actions, feature...)
+		}
+	}
+	s.masters = slices.Contains(s.actions, checkActions[0])
+	return s
+}
+
+func (s *cellSource) draw() operation {
+	random := s.random
+	if random.IntN(4) == 0 { // people stay at a station for a while
+		s.station = pick(random, 0, 0, 0, 1, 2)
+	}
+	op := operation{
+		action:  drawAction(random, s.actions),
+		cell:    s.cell,
+		node:    random.IntN(nodeCount),
+		station: s.station,
+		part:    s.drawPart(),
+	}
+	if op.action != inspectAction {
+		op.repeat = pick(random, once, once, twice, atTwoNodes)
+		return op
+	}
+	if random.IntN(2) == 0 {
+		op.part = len(s.parts)
+		s.parts = append(s.parts, s.drawFlaws())
+	} else if random.IntN(2) == 0 { // it was reworked or damaged, or the light hides its defect
+		s.parts[op.part] = s.drawFlaws()
+	}
+	op.look.flaws = s.parts[op.part]
+	op.look.hasNeighbour = s.locator && random.IntN(5) == 0
+	op.look.isUnreadable = s.codes && random.IntN(10) == 0
+	if other := s.drawPart(); s.codes && !op.look.isUnreadable && other != op.part && random.IntN(3) == 0 {
+		op.look.otherPart = &other
+	}
+	return op
+}
+
+func (s *cellSource) drawPart() int { return max(0, len(s.parts)-1-s.random.IntN(partsInProcess)) }
+
+func (s *cellSource) drawFlaws() [2]flaw {
+	if s.random.IntN(2) == 0 {
+		return [2]flaw{}
+	}
+	return [2]flaw{pick(s.random, flawless, faint, distinct), pick(s.random, flawless, flawless, faint, distinct)}
+}
+
+func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
+
+func drawAction(random *rand.Rand, actions []*action) *action {
+	var weighted []*action
+	for _, a := range actions {
+		weighted = append(weighted, slices.Repeat([]*action{a}, a.weight)...)
+	}
+	return pick(random, weighted...)
+}

@@ -1,0 +1,161 @@
+package plant
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+var (
+	oneSeed    = flag.Uint64("plant.seed", 0, "play this seed, and not the fixed ones")
+	searchTime = flag.Duration("plant.search", 0, "draw new seeds for so long")
+	shrinkTime = flag.Duration("plant.shrink", 5*time.Minute, "look for a shorter failing sequence for so long")
+	patience   = flag.Duration("plant.patience", testutil.Timeout, "how long a promised event may take")
+	programs   = flag.String("plant.programs", "", "the folder with assay and assayd; default: build them")
+	goOn       = flag.Bool("plant.continue", false, "let the other cells go on after a failure")
+	keepLogs   = flag.Bool("plant.keep", false, "keep the logs of a seed that passes, too")
+)
+
+// fixedSeeds are those of `make test`.
+var fixedSeeds = []uint64{1, 2}
+
+// canMount says whether a disk can be filled.
+var canMount bool
+
+func program(name string) string { return filepath.Join(*programs, name) }
+
+func TestPlantSimulation(t *testing.T) {
+	if *programs == "" {
+		*programs = filepath.Dir(testutil.Program(t, "assayd"))
+	}
+	t.Run("full disks", func(t *testing.T) {
+		testutil.MountSmallDisk(t, "1m") // or says why they are left out
+		canMount = true
+	})
+	began := time.Now()
+	seeds := fixedSeeds
+	switch {
+	case *oneSeed != 0:
+		seeds = []uint64{*oneSeed}
+	case *searchTime > 0:
+		seeds = nil
+	}
+	for i := 0; !t.Failed() && (i < len(seeds) || time.Since(began) < *searchTime); i++ {
+		seed := 1 + rand.Uint64N(1e9)
+		if i < len(seeds) {
+			seed = seeds[i]
+		}
+		playSeed(t, seed)
+	}
+	t.Logf("%d operations, %d answers, %d true yeses; %d yeses were not judged, because a node had stalled",
+		totals.operations.Load(), totals.answers.Load(), totals.yeses.Load(), totals.excused.Load())
+}
+
+func playSeed(t *testing.T, seed uint64) {
+	logs := testutil.RepoPath("build", "plant", fmt.Sprint(seed))
+	playAs := func(name string, s scenario) (f *failure) {
+		t.Run(fmt.Sprint(seed, name), func(t *testing.T) { f = play(t, s, logs+name) })
+		return f
+	}
+	s := drawScenario(seed)
+	f := playAs("", s)
+	if f == nil {
+		return
+	}
+	t.Errorf("seed %d, cell %d: %v\nthe logs are in %s; `make simulate SEED=%[1]d` repeats it", seed, f.cell, f, logs)
+	deadline := time.Now().Add(*shrinkTime)
+	short := shrink(s, f, func(s scenario) *failure {
+		if time.Now().After(deadline) {
+			return nil
+		}
+		return playAs("-shorter", s)
+	})
+	var text strings.Builder
+	for _, op := range short.operations {
+		fmt.Fprintln(&text, op)
+	}
+	t.Errorf("the shortest sequence found, in the cells %+v:\n%s", short.cells, &text)
+}
+
+// only returns what led to a failure: the faults, and the operations of its cell.
+func (s scenario) only(f *failure) scenario {
+	cell := max(f.cell, 0)
+	short := scenario{cells: s.cells[cell : cell+1]}
+	for _, op := range s.operations[:f.step] {
+		if op.fault != nil || op.cell == cell {
+			op.cell = 0
+			short.operations = append(short.operations, op)
+		}
+	}
+	return short
+}
+
+// shrink takes out ever smaller pieces, as long as the same promise breaks. Each try needs a new plant, so it first
+// takes out whole kinds of operations.
+func shrink(s scenario, f *failure, play func(scenario) *failure) scenario {
+	s = s.only(f)
+	failsWithout := func(isOut func(i int, op operation) bool) bool {
+		short := scenario{cells: s.cells}
+		for i, op := range s.operations {
+			if !isOut(i, op) {
+				short.operations = append(short.operations, op)
+			}
+		}
+		if len(short.operations) == len(s.operations) {
+			return false
+		}
+		again := play(short)
+		if again == nil || again.promise != f.promise {
+			return false
+		}
+		s = short.only(again)
+		return true
+	}
+	failsWithout(func(_ int, op operation) bool { return op.fault != nil })
+	for station := range stationCount {
+		failsWithout(func(_ int, op operation) bool { return op.fault == nil && op.station == station })
+	}
+	for size := (len(s.operations) + 1) / 2; size > 0; size /= 2 {
+		for first := 0; first < len(s.operations); {
+			if !failsWithout(func(i int, _ operation) bool { return first <= i && i < first+size }) {
+				first += size
+			}
+		}
+	}
+	return s
+}
+
+func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
+	play := func(s scenario) *failure {
+		mended := slices.IndexFunc(s.operations, func(op operation) bool { return op.action == mendAction })
+		for i, op := range s.operations {
+			if op.action == remedyAction && 0 <= mended && mended < i {
+				return &failure{cell: op.cell, step: i + 1}
+			}
+		}
+		return nil
+	}
+	s := drawScenario(1)
+	if short := shrink(s, play(s), play); len(short.operations) != 2 || play(short) == nil {
+		t.Errorf("got %v, want the mend and one remedy", short.operations)
+	}
+}
+
+func TestFixedSeedsDrawEachAction(t *testing.T) {
+	missing := append(slices.Concat(append(features, faults)...), backUpAction, restoreAction)
+	for _, seed := range fixedSeeds {
+		for _, op := range drawScenario(seed).operations {
+			missing = slices.DeleteFunc(missing, func(a *action) bool { return a == op.action })
+		}
+	}
+	for _, a := range missing {
+		t.Errorf("no fixed seed draws %q: choose other seeds", a.text)
+	}
+}

@@ -1,0 +1,241 @@
+package plant
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	armedStation = 2
+	goodMaster   = "M-OK"
+	badMaster    = "M-NG"
+)
+
+var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
+
+// station is a camera, and what people were told about its station.
+type station struct {
+	line, name string
+	camera     *camera.Stream
+	answeredBy sync.Map // the *node that first answered each seq
+
+	runs        map[string][]*run // by serial
+	recipe      *recipe
+	lot         string
+	inSetup     bool
+	wasInSetup  bool // a node may still think so
+	wrongMaster *run // of the failed check that stops it
+	unchecked   []*run
+	due         map[*recipe]*dueCheck
+}
+
+// connect starts the cameras and the Hermes hop.
+func (c *cell) connect() {
+	p := c.plant
+	for i, s := range c.stations {
+		cfg := camera.DefaultStream()
+		cfg.Line = s.line
+		cfg.Station = s.name
+		cfg.Camera = "camera"
+		cfg.Addrs = []string{p.nodes[(c.home+i)%nodeCount].advertised + grpcPort}
+		cfg.BackoffMax = time.Second
+		cfg.ResendMax = time.Second
+		cfg.HomeRetry = 3 * time.Second
+		cfg.DialOptions = p.cameraOptions(s)
+		var err error
+		s.camera, err = camera.NewStream(cfg, nil)
+		testutil.NoError(p.t, err)
+		p.t.Cleanup(func() { _ = s.camera.Close(testutil.CanceledContext()) })
+	}
+	if c.hermes {
+		c.hop = c.startHop()
+	}
+}
+
+// cameraOptions lead a camera past the link between the nodes, and note which node answers it.
+func (p *plant) cameraOptions(s *station) []grpc.DialOption {
+	nodeAt := func(addr string) *node {
+		isThere := func(n *node) bool { return strings.HasSuffix(addr, n.advertised+grpcPort) }
+		return p.nodes[slices.IndexFunc(p.nodes, isThere)]
+	}
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", nodeAt(addr).host+grpcPort)
+	}
+	watch := func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
+		open grpc.Streamer, options ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, conn, method, options...)
+		return watchedStream{stream, s, nodeAt(conn.Target())}, err
+	}
+	return []grpc.DialOption{grpc.WithContextDialer(dial), grpc.WithChainStreamInterceptor(watch)}
+}
+
+type watchedStream struct {
+	grpc.ClientStream
+	station *station
+	node    *node
+}
+
+func (w watchedStream) RecvMsg(m any) error {
+	err := w.ClientStream.RecvMsg(m)
+	if response, _ := m.(*assayv1.InspectResponse); err == nil && response.GetAnswer() != nil {
+		w.station.answeredBy.LoadOrStore(response.GetAnswer().GetSeq(), w.node)
+	}
+	return err
+}
+
+func (c *cell) inspect(op operation) { c.convey(op, c.serial(op.part), op.look) }
+
+func (c *cell) passCheck(op operation) {
+	if c.masters {
+		c.stations[op.station].noteResume()
+		c.convey(op, goodMaster, look{})
+		c.convey(op, badMaster, look{flaws: [2]flaw{distinct}})
+	}
+}
+
+func (c *cell) failCheck(op operation) { c.convey(op, badMaster, look{}) }
+
+// convey takes a part through a station, and reports whether its camera and its machine let it pass.
+func (c *cell) convey(op operation, serial string, l look) bool {
+	s := c.stations[op.station]
+	trigger := func() *run { return c.trigger(s, serial, l) }
+	switch {
+	case op.station != armedStation:
+		return trigger().toldPass
+	case c.hermes:
+		return c.conveyByHermes(serial, trigger)
+	}
+	return c.conveyByPLC(op, serial, trigger)
+}
+
+// trigger takes an image, tells the oracle, and checks the camera's answer.
+func (c *cell) trigger(s *station, serial string, l look) *run {
+	p := c.plant
+	isSteady := p.isWell() && s.camera.Stats().Buffered == 0
+	r := &run{look: l, station: s, serial: serial, inSetup: s.inSetup}
+	answer := c.send(r)
+	isJudged := answer.Recorded && (r.toldPass || answer.Effect.Reason == inspection.ReasonDefect)
+	// An armed station may have given the image to no request.
+	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && s != c.stations[armedStation])
+	r.isShipped = r.isCertain && p.isOnline(r.node)
+	if serial == goodMaster || serial == badMaster {
+		if serial == badMaster && r.isCertain && r.toldPass {
+			c.noteWrongMaster(r)
+		}
+		return r
+	}
+	c.noteRun(r, isSteady)
+	if isJudged && r.showsDefect(wholePanel) {
+		c.noteDefect(r)
+	}
+	if r.node != nil {
+		isInformed := p.isOnline(r.node) || p.isSettled && p.isCutOff(r.node)
+		event := fmt.Sprintf("node %s tells the camera of %s PASS for %s", r.node.name, s.name, serial)
+		c.check(r.toldPass, c.againstCamera(r, isInformed), event)
+	}
+	return r
+}
+
+func (c *cell) noteDefect(r *run) {
+	if r.inSetup && c.plant.isOnline(r.node) && r.station != c.stations[armedStation] {
+		for _, old := range r.station.runs[r.serial] {
+			old.withdrawal = r
+		}
+	}
+	if !r.isCertain {
+		return
+	}
+	c.addFinding(called, r, r.serial)
+	if r.otherPart != nil {
+		c.addFinding(called, r, c.serial(*r.otherPart))
+	}
+}
+
+// send sends a run's frame, and fills in what the camera is told in time.
+func (c *cell) send(r *run) (answer inspection.Answer) {
+	s := r.station
+	code := r.serial + "/" + s.lot
+	if r.otherPart != nil {
+		code = c.serial(*r.otherPart) + "/" + s.lot
+	}
+	if r.serial == goodMaster || r.serial == badMaster {
+		code = r.serial + "/0"
+	}
+	frame := inspection.Frame{Serial: r.serial, View: s.recipe.active.viewName(), Budget: c.answerTime()}
+	frame.Image = c.paint(r.look, code)
+	if s != c.stations[armedStation] {
+		frame.RunID = c.newID()
+	}
+	r.taken = time.Now()
+	ticket, err := s.camera.Send(c.plant.ctx, frame)
+	if err != nil {
+		c.fail("a camera's stream takes each frame", "%v", err)
+	}
+	outcome, err := ticket.Verdict(c.plant.ctx)
+	if err != nil {
+		runtime.Goexit() // another cell has failed
+	}
+	r.id = string(outcome.Frame.Key.ID())
+	r.toldPass = outcome.Verdict == inspection.Pass
+	if outcome.FellBack || outcome.Answer == nil {
+		c.logf("    %s %s: no answer in time", r.serial, r.id)
+		return answer
+	}
+	answer = *outcome.Answer
+	by, _ := s.answeredBy.Load(outcome.Frame.Key.Seq)
+	r.node = by.(*node)
+	for _, known := range c.recipes {
+		if judge, ok := known.byDigest[answer.Judgement.Recipe.Digest]; ok {
+			r.recipe = known
+			r.judge = judge
+		}
+	}
+	c.logf("    %s %s: node %s: %v %s, recorded: %v, %+v %s", r.serial, r.id, r.node.name, outcome.Verdict,
+		outcome.Reason, answer.Recorded, r.judge, answer.Judgement.Detail)
+	return answer
+}
+
+func (c *cell) plcAddr(n *node) string { return fmt.Sprint(n.host, ":", firstPLCPort+c.index) }
+
+// conveyByPLC speaks the text protocol. The station simulation has the PLCs that break the handshake.
+func (c *cell) conveyByPLC(op operation, serial string, trigger func() *run) bool {
+	s := c.stations[armedStation]
+	conn, err := new(net.Dialer).DialContext(c.plant.ctx, "tcp", c.plcAddr(c.plant.nodes[op.node]))
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	lines := bufio.NewScanner(conn)
+	hears := func(want string) bool {
+		_ = conn.SetDeadline(time.Now().Add(c.answerTime()))
+		lines.Scan()
+		c.logf("    the PLC hears %q", lines.Text())
+		return lines.Text() == want
+	}
+	fmt.Fprintln(conn, "TRIG", serial)
+	if !hears("ARMED " + serial) {
+		return false
+	}
+	r := trigger()
+	passes := hears("RESULT " + serial + " PASS")
+	c.check(passes, r.againstImage(wholePanel), "the PLC gets the result PASS for "+serial)
+	fmt.Fprintln(conn, "ASK", serial)
+	isOK := hears("OK " + serial)
+	c.checkPart("the PLC", isOK, s, serial, wholePanel)
+	return r.toldPass && passes && isOK
+}
