@@ -27,6 +27,21 @@ func (c *Catalog) Recipes() []inspection.RecipeStatus {
 	return list
 }
 
+// ReadsSerials reports whether any recipe takes a serial from a code.
+func (c *Catalog) ReadsSerials() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, name := range c.names() {
+		r := c.bindingOf(name).recipe
+		for _, region := range r.Regions {
+			if r.ReadsSerial(region.View) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // StatusForFrames says what a frame that names a recipe would meet now. It is the zero value for an unknown recipe, and
 // has no Revision.
 func (c *Catalog) StatusForFrames(name string) (s inspection.RecipeStatus) {

@@ -12,7 +12,10 @@ import (
 // followChallenges keeps the node's stops and their alarms those of the database until ctx ends. While a shared
 // database is unreachable, the known stops apply and the journal warns.
 func (n *Node) followChallenges(ctx context.Context) {
-	changed := n.store.NextChallengeChange()
+	var changed <-chan struct{}
+	if n.journal == nil { // in a cluster the monitor looks by itself, and each refresh here would cause the next
+		changed = n.store.NextChallengeChange()
+	}
 	n.alarms.Refresh(ctx) // a frame may have come before this goroutine
 	for known := ""; ; {
 		pulse := n.store.NextPulse()
@@ -25,9 +28,7 @@ func (n *Node) followChallenges(ctx context.Context) {
 		case <-pulse:
 		case <-changed:
 			changed = n.store.NextChallengeChange()
-			if n.journal == nil { // in a cluster the monitor looks by itself
-				n.alarms.Refresh(ctx)
-			}
+			n.alarms.Refresh(ctx)
 		case <-ctx.Done():
 			return
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -71,9 +70,5 @@ func (n *Node) peersMayReadSerials(line, station string) bool {
 	if holder, _ := n.stations.Holder(line, station); n.peers == nil || holder.Confirmed {
 		return false
 	}
-	return slices.ContainsFunc(n.catalog.Recipes(), func(r inspection.RecipeStatus) bool {
-		return slices.ContainsFunc(r.Recipe.Regions, func(g inspection.Region) bool {
-			return r.Recipe.ReadsSerial(g.View)
-		})
-	})
+	return n.catalog.ReadsSerials()
 }

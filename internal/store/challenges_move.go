@@ -10,7 +10,8 @@ import (
 
 // markMoved records that a camera has come here from a node without a lease. That ends the interlock's wait for the
 // node, so a station with master parts is stopped in the same commit.
-func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration, at inspection.Instant) error {
+func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration, c inspection.CameraConn) error {
+	at := j.connectedAt(c)
 	const mark = "UPDATE registrations SET moved = $4 WHERE journal = $1 AND conn = $2 AND since = $3 AND moved = 0"
 	args := []any{r.journal, int64(r.conn.ID), int64(r.since), int64(at)}
 	s := j.store
@@ -34,16 +35,30 @@ func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration
 	if awaited && !p.inCurrentGeneration(holder) && !p.isReplaced(holder) {
 		return nil
 	}
-	err := j.writer.transactFirst(ctx, nil, func(t *tx) error {
+	j.commitMove(ctx, c.ID, func(t *tx) error {
 		if n, err := t.execCounting(mark, args...); n == 0 || err != nil {
 			return err
 		}
 		return t.stopAfterMove(r, holder, at)
 	})
-	if err == nil {
-		s.followOwnChange(ctx)
+	return nil
+}
+
+// commitMove works in the background, because the lease must not wait for the write lock. Only the frames of that
+// connection wait meanwhile. After a failure the next heartbeat tries again.
+func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*tx) error) {
+	if _, isUnderWay := j.moving.LoadOrStore(conn, true); isUnderWay {
+		return
 	}
-	return err
+	j.work.Go(func() {
+		if err := j.writer.transactFirst(ctx, nil, move); err != nil {
+			j.store.log.Warn("a camera's move is not recorded yet, so its station waits", "error", err)
+		} else {
+			j.store.followOwnChange(ctx)
+			defer signal(j.heartbeat)
+		}
+		j.moving.Delete(conn)
+	})
 }
 
 // stopAfterMove stops the station of a camera that leaves a node, whose journal may hold a failed check.

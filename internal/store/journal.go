@@ -58,6 +58,7 @@ type Journal struct {
 	batch     shipmentSize                  // only the shipper uses it
 
 	holders StationLeases
+	moving  sync.Map // the IDs of connections; see commitMove
 	checks  journalChecks
 
 	relayFailed atomic.Bool // the last attempt did, and that is logged

@@ -152,7 +152,8 @@ func (j *Journal) noteRenewal(l lease) {
 	j.renewed = l.renewed
 	j.registered = map[uint64]bool{}
 	for _, c := range l.conns {
-		j.registered[c.ID] = true
+		_, isMoving := j.moving.Load(c.ID)
+		j.registered[c.ID] = !isMoving
 	}
 	j.notify()
 }
@@ -267,7 +268,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 			}
 			continue
 		}
-		if err := j.markMoved(ctx, &p, r, j.connectedAt(conns[i])); err != nil {
+		if err := j.markMoved(ctx, &p, r, conns[i]); err != nil {
 			return fmt.Errorf("mark a camera as moved: %w", err)
 		}
 	}

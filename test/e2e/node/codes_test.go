@@ -154,7 +154,9 @@ func TestEveryInterlockWaitsForACode(t *testing.T) {
 		})
 		givenUp := time.Now().Add(pipeline.IdentifyTimeout) // a busy machine may not read the code by then
 		measure(serial, time.Millisecond)
-		if checkInterlock(b, serial, http.StatusOK, "") == nil && time.Now().Before(givenUp) {
+		unheard := time.Now().Add(time.Second) // or node a may seem to be silent
+		passes := checkInterlock(b, serial, http.StatusOK, "") == nil
+		if now := time.Now(); passes && now.Before(givenUp) && now.Before(unheard) {
 			t.Errorf("node b passes %s by its first run, after the camera has had a fallback for its second", serial)
 		}
 	}

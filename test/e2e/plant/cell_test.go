@@ -40,10 +40,11 @@ func newCell(p *plant, index int, l layout) *cell {
 	}
 	for i, name := range stationNames {
 		c.stations[i] = &station{
-			line: fmt.Sprint("cell", index),
-			name: name,
-			runs: map[string][]*run{},
-			due:  map[*recipe]*dueCheck{},
+			line:    fmt.Sprint("cell", index),
+			name:    name,
+			isArmed: i == lastStation && (l.plc || l.hermes),
+			runs:    map[string][]*run{},
+			due:     map[*recipe]*dueCheck{},
 		}
 	}
 	return c
@@ -62,7 +63,7 @@ func (c *cell) setUp() {
 		r.previous = nil
 	}
 	for i := range c.stations {
-		c.order(operation{station: i}, c.recipes[i/armedStation])
+		c.order(operation{station: i}, c.recipes[i/lastStation])
 	}
 }
 
@@ -102,7 +103,7 @@ func (c *cell) askRefused(count int) {
 			continue
 		}
 		refused = append(refused, r)
-		if r.toldPass && len(c.runs)-age < 2*roundLength {
+		if r.toldPass && len(c.runs)-age < roundLength {
 			refused = append(refused, r, r, r, r)
 		}
 	}
@@ -143,7 +144,7 @@ func (c *cell) answerTime() time.Duration {
 	if c.plant.isWell() {
 		return 30 * time.Second
 	}
-	return 700 * time.Millisecond
+	return 500 * time.Millisecond
 }
 
 func (c *cell) checkPart(who string, yes bool, s *station, serial string, board int) {

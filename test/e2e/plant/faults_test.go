@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -185,22 +186,12 @@ func (p *plant) checkRecovered(n *node) error {
 	return nil
 }
 
-// awaitRefusal waits until a node sends cameras on. If it never does, the oracle finds out what they are told.
+// awaitRefusal waits until a node knows that it is cut off. If it never does, the oracle finds out what follows.
 func (p *plant) awaitRefusal(n *node) {
-	ctx, cancel := context.WithTimeout(p.ctx, *patience/4)
-	defer cancel()
-	hello := &assayv1.Hello{Line: "probe", Station: "probe", Camera: "probe", Session: "probe", Simulated: true}
-	stream, err := assayv1.NewInspectionServiceClient(n.conn).Inspect(ctx)
-	if err == nil {
-		err = stream.Send(&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}})
-	}
-	var response *assayv1.InspectResponse
-	for err == nil && !response.GetWelcome().GetCannotRecord() {
-		response, err = stream.Recv()
-	}
-	if err != nil {
-		p.logf("NODE %s SENDS NO CAMERA ON: %v", n.name, err)
-		<-ctx.Done()
+	for began := time.Now(); time.Since(began) < *patience/4 && syncutil.Sleep(p.ctx, 100*time.Millisecond); {
+		if _, body := n.Get("/readyz"); strings.Contains(body, "while another node has it") {
+			return
+		}
 	}
 }
 

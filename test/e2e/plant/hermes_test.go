@@ -28,7 +28,7 @@ func say(to net.Conn, m hermes.Message) error {
 
 func (c *cell) startHop() *hop {
 	t := c.plant.t
-	s := c.stations[armedStation]
+	s := c.stations[lastStation]
 	h := &hop{triggers: make(chan struct{}), offers: make(chan hermes.Message, 1024)}
 	agent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		select {
@@ -77,7 +77,7 @@ func (c *cell) conveyByHermes(serial string, trigger func() *run) bool {
 		c.fail("the hop keeps its connections", "%v", err)
 	}
 	defer func() { _ = say(c.hop.upstream, hermes.New(hermes.RevokeBoardAvailable)) }() // the next board notices
-	s := c.stations[armedStation]
+	s := c.stations[lastStation]
 	// Many boards rightly get no offer, so only the remedy waits long.
 	ctx, cancel := context.WithTimeout(c.plant.ctx, time.Second+c.remedyTime)
 	defer cancel()

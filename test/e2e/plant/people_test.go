@@ -142,7 +142,7 @@ func (c *cell) repair(op operation) {
 
 // recentRuns returns the runs that a containment is to cover, and a time before them.
 func (c *cell) recentRuns() ([]*run, *timestamppb.Timestamp) {
-	runs := c.runs[max(0, len(c.runs)-roundLength):]
+	runs := c.runs[max(0, len(c.runs)-roundLength/2):]
 	if len(runs) == 0 {
 		return nil, timestamppb.New(c.plant.backedUp)
 	}

@@ -142,9 +142,11 @@ func (p *plant) newNode(name, models string) *node {
 	p.peers.forwardUDP(t, n.advertised+gossipPort, n.host+gossipPort)
 	var armed, ports []string
 	for _, c := range p.cells {
-		s := c.stations[armedStation]
-		armed = append(armed, s.line+"/"+s.name)
-		if !c.hermes {
+		s := c.stations[lastStation]
+		if s.isArmed {
+			armed = append(armed, s.line+"/"+s.name)
+		}
+		if c.plc {
 			ports = append(ports, fmt.Sprintf("{listen: %q, line: %s, station: %s}", c.plcAddr(n), s.line, s.name))
 		}
 	}

@@ -10,22 +10,23 @@ import (
 const (
 	nodeCount      = 3
 	cellCount      = 8
-	stationCount   = 3 // of a cell: two twins, and an armed one behind them
+	stationCount   = 3 // of a cell: two twins, and one behind them
 	outageCount    = 3
-	roundLength    = 8 // operations of each cell between two faults
-	partsInProcess = 3 // a cell's operations concern its newest parts
+	roundLength    = 16 // of the work between two faults, in inspections
+	partsInProcess = 3  // a cell's operations concern its newest parts
 )
 
 // action is a kind of operation. Either work or fault is set.
 type action struct {
 	text   string // with the placeholders of operation.String
 	weight int
+	slow   int // how many further inspections would fit into its time
 	work   func(*cell, operation)
 	fault  func(*plant, *node)
 }
 
 var (
-	inspectAction = &action{text: "{station} inspects {part}: {look}", weight: 30, work: (*cell).inspect}
+	inspectAction = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
 	remedyAction  = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
 	mendAction    = &action{text: "all faults are mended", fault: (*plant).mend}
 	backUpAction  = &action{text: "the database is backed up", fault: (*plant).backUp}
@@ -41,11 +42,11 @@ var features = [][]*action{
 		{text: "an operator rejects the last image of {part}", weight: 2, work: (*cell).reject},
 		{text: "an operator holds the last image of {part}", weight: 2, work: (*cell).hold},
 		{text: "an operator clears the first call on the last image of {part}", weight: 3, work: (*cell).clearCall},
+		{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair},
 	},
-	{{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair}},
 	{
-		{text: "the last parts of {station} are contained", weight: 3, work: (*cell).containAll},
-		{text: "the recipe of {station} is replayed for a containment", weight: 2, work: (*cell).containAffected},
+		{text: "the last parts of {station} are contained", weight: 4, slow: 4, work: (*cell).containAll},
+		{text: "the recipe of {station} is replayed for a containment", weight: 1, slow: roundLength, work: (*cell).containAffected},
 		{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
 	},
 	{
@@ -53,9 +54,9 @@ var features = [][]*action{
 		{text: "{station} changes over to its other recipe", weight: 3, work: (*cell).changeRecipe},
 	},
 	{
-		{text: "the recipe of {station} is released with its other threshold", weight: 4, work: (*cell).changeLimit},
-		{text: "the recipe of {station} is released with a renamed view", weight: 1, work: (*cell).renameView},
-		{text: "the recipe of {station} is rolled back", weight: 3, work: (*cell).rollBack},
+		{text: "the recipe of {station} is released with its other threshold", weight: 4, slow: 4, work: (*cell).changeLimit},
+		{text: "the recipe of {station} is released with a renamed view", weight: 1, slow: 4, work: (*cell).renameView},
+		{text: "the recipe of {station} is rolled back", weight: 3, slow: 4, work: (*cell).rollBack},
 	},
 	{
 		{text: "{station} goes into setup mode", weight: 3, work: (*cell).enterSetup},
@@ -65,7 +66,7 @@ var features = [][]*action{
 }
 
 var checkActions = []*action{
-	{text: "{station} has a good check", weight: 5, work: (*cell).passCheck},
+	{text: "{station} has a good check", weight: 3, slow: 1, work: (*cell).passCheck},
 	{text: "{station} misses the defect of its bad master", weight: 3, work: (*cell).failCheck},
 	{text: "the check of {station} is waived", weight: 2, work: (*cell).waive},
 	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
@@ -121,7 +122,8 @@ type layout struct {
 	codes   bool
 	locator bool
 	masters bool
-	hermes  bool // in place of a PLC
+	plc     bool // at its last station
+	hermes  bool
 }
 
 type scenario struct {
@@ -134,15 +136,14 @@ type scenario struct {
 func drawScenario(seed uint64) (s scenario) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var sources []*cellSource
+	shift := random.IntN(cellCount)
 	for i := range cellCount {
-		sources = append(sources, newCellSource(random, i))
+		sources = append(sources, newCellSource(random, i, shift))
 		s.cells = append(s.cells, sources[i].layout)
 	}
 	for _, step := range drawFaults(random) {
 		for _, source := range sources {
-			for range roundLength {
-				s.operations = append(s.operations, source.draw())
-			}
+			s.operations = append(s.operations, source.drawRound()...)
 		}
 		s.operations = append(s.operations, step...)
 	}
@@ -195,14 +196,18 @@ type cellSource struct {
 	station int
 }
 
-func newCellSource(random *rand.Rand, cell int) *cellSource {
-	s := &cellSource{random: random, cell: cell, actions: []*action{inspectAction}, parts: make([][2]flaw, 1)}
+// newCellSource deals equipment and main features out, so that each scenario has them all.
+func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
+	s := &cellSource{random: random, cell: cell, parts: make([][2]flaw, 1)}
+	equipment := (cell + shift) % cellCount
 	s.home = cell % nodeCount
-	s.codes = random.IntN(3) == 0
-	s.locator = !s.codes && random.IntN(5) == 0
-	s.hermes = random.IntN(3) == 0
-	for _, feature := range features {
-		if random.IntN(5) < 2 {
+	s.codes = equipment%3 == 0
+	s.locator = equipment == 1
+	s.plc = equipment%4 == 0
+	s.hermes = equipment%4 == 2
+	for i, feature := range features {
+		isMain := i == min(cell, len(features)-1) // the last one gets the spare cells
+		if isMain || random.IntN(4) == 0 {
 			s.actions = append(s.actions, feature...)
 		}
 	}
@@ -210,19 +215,33 @@ func newCellSource(random *rand.Rand, cell int) *cellSource {
 	return s
 }
 
+// drawRound gives each cell about the same time, because the next fault waits for the slowest.
+func (s *cellSource) drawRound() (round []operation) {
+	for left := roundLength; left > 0; left-- {
+		op := s.draw()
+		round = append(round, op)
+		left -= op.slow
+		if op.station == lastStation && (s.plc || s.hermes) {
+			left -= 2
+		}
+	}
+	return round
+}
+
 func (s *cellSource) draw() operation {
 	random := s.random
-	if random.IntN(4) == 0 { // people stay at a station for a while
+	if random.IntN(5) == 0 { // people stay at a station for a while
 		s.station = pick(random, 0, 0, 0, 1, 2)
 	}
 	op := operation{
-		action:  drawAction(random, s.actions),
+		action:  inspectAction,
 		cell:    s.cell,
 		node:    random.IntN(nodeCount),
 		station: s.station,
 		part:    s.drawPart(),
 	}
-	if op.action != inspectAction {
+	if random.IntN(5) < 2 {
+		op.action = drawAction(random, s.actions)
 		op.repeat = pick(random, once, once, twice, atTwoNodes)
 		return op
 	}

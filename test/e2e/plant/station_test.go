@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	armedStation = 2
-	goodMaster   = "M-OK"
-	badMaster    = "M-NG"
+	lastStation = 2
+	goodMaster  = "M-OK"
+	badMaster   = "M-NG"
 )
 
 var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
@@ -30,6 +30,7 @@ var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
 // station is a camera, and what people were told about its station.
 type station struct {
 	line, name string
+	isArmed    bool
 	camera     *camera.Stream
 	answeredBy sync.Map // the *node that first answered each seq
 
@@ -115,7 +116,7 @@ func (c *cell) convey(op operation, serial string, l look) bool {
 	s := c.stations[op.station]
 	trigger := func() *run { return c.trigger(s, serial, l) }
 	switch {
-	case op.station != armedStation:
+	case !s.isArmed:
 		return trigger().toldPass
 	case c.hermes:
 		return c.conveyByHermes(serial, trigger)
@@ -131,7 +132,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	answer := c.send(r)
 	isJudged := answer.Recorded && (r.toldPass || answer.Effect.Reason == inspection.ReasonDefect)
 	// An armed station may have given the image to no request.
-	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && s != c.stations[armedStation])
+	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && !s.isArmed)
 	r.isShipped = r.isCertain && p.isOnline(r.node)
 	if serial == goodMaster || serial == badMaster {
 		if serial == badMaster && r.isCertain && r.toldPass {
@@ -152,7 +153,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 }
 
 func (c *cell) noteDefect(r *run) {
-	if r.inSetup && c.plant.isOnline(r.node) && r.station != c.stations[armedStation] {
+	if r.inSetup && c.plant.isOnline(r.node) && !r.station.isArmed {
 		for _, old := range r.station.runs[r.serial] {
 			old.withdrawal = r
 		}
@@ -178,7 +179,7 @@ func (c *cell) send(r *run) (answer inspection.Answer) {
 	}
 	frame := inspection.Frame{Serial: r.serial, View: s.recipe.active.viewName(), Budget: c.answerTime()}
 	frame.Image = c.paint(r.look, code)
-	if s != c.stations[armedStation] {
+	if !s.isArmed {
 		frame.RunID = c.newID()
 	}
 	r.taken = time.Now()
@@ -214,7 +215,7 @@ func (c *cell) plcAddr(n *node) string { return fmt.Sprint(n.host, ":", firstPLC
 
 // conveyByPLC speaks the text protocol. The station simulation has the PLCs that break the handshake.
 func (c *cell) conveyByPLC(op operation, serial string, trigger func() *run) bool {
-	s := c.stations[armedStation]
+	s := c.stations[lastStation]
 	conn, err := new(net.Dialer).DialContext(c.plant.ctx, "tcp", c.plcAddr(c.plant.nodes[op.node]))
 	if err != nil {
 		return false
