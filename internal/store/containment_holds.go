@@ -93,6 +93,9 @@ func readDue(ctx context.Context, q querier, id string) (c containmentRow, due [
 // frames, withdraws a few holds, or cleans up after expiry. A frame and its row in the list change together, so any
 // nodes may call it at any time.
 func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, err error) {
+	if s.w.shared && s.w.diskFull.Load() { // a node whose journal takes the receipts does it
+		return false, nil
+	}
 	now := s.cfg.Now()
 	// Usually nothing is due, so the write lock is not taken.
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {

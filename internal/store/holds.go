@@ -114,13 +114,27 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 		return err
 	}
 	if _, err := j.append(t.ctx, r); err != nil { // the write itself has happened
-		j.store.log.Error(
-			"a change is in the database and not in the journal: a restore of the database would lose it",
-			"serials",
-			t.stopped,
-			"error",
-			err,
-		)
+		const text = "a change is in the database and not yet in the journal: a restore of the database would lose it"
+		j.store.log.Error(text, "serials", t.stopped, "error", err)
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.unwritten = append(j.unwritten, r)
+	}
+	return nil
+}
+
+// appendUnwritten writes the records that the disk has refused to commitWithReceipt. Only the heartbeat calls it.
+func (j *Journal) appendUnwritten(ctx context.Context) error {
+	j.mu.Lock()
+	records := j.unwritten
+	j.mu.Unlock()
+	for _, r := range records {
+		if _, err := j.append(ctx, r); err != nil {
+			return err
+		}
+		j.mu.Lock()
+		j.unwritten = j.unwritten[1:]
+		j.mu.Unlock()
 	}
 	return nil
 }

@@ -80,8 +80,9 @@ type Journal struct {
 	failure    error              // of the last attempt to ship
 	server     postgres.Position  // that the shipper last wrote to
 	stations   stationLog
-	seen       []journalRow // all journals, when the database last had all that it confirmed; never changed in place
-	inDoubt    int          // see countStationsInDoubt
+	unwritten  []journalRecord // see appendUnwritten
+	seen       []journalRow    // all journals, when the database last had all that it confirmed; never changed in place
+	inDoubt    int             // see countStationsInDoubt
 
 	offlineAnswers int // commits and vetoes that did without the database
 

@@ -181,6 +181,7 @@ func (c *cell) settle() {
 	}
 	for _, s := range c.stations {
 		s.wasInSetup = s.inSetup
+		s.hasLateMaster = false
 		c.await("a camera's frames are recorded after a fault", func() error {
 			if stats := s.camera.Stats(); stats.Buffered+stats.PendingReports > 0 {
 				return fmt.Errorf("%s: %+v", s.name, stats)
@@ -213,6 +214,18 @@ func (c *cell) awaitRecipes() {
 	}
 }
 
+// expectKill notes the stations that must leave a node. One that is not at its home node may be leaving anyway.
+func (c *cell) expectKill(n *node) {
+	for i, s := range c.stations {
+		isThere := n == c.homeOf(i) && n == s.lastHeard.Load() && n == s.lastAnswer.Load()
+		if isThere && c.masters && !s.isArmed && !s.wasInSetup {
+			s.deadNode = n
+		}
+	}
+}
+
+func (c *cell) homeOf(station int) *node { return c.plant.nodes[(c.home+station)%nodeCount] }
+
 // expectRestore takes in what the guide says a restore may lose.
 func (c *cell) expectRestore() {
 	for _, id := range c.containments { // it keeps holds, but not what was still to be judged
@@ -224,9 +237,13 @@ func (c *cell) expectRestore() {
 	for _, f := range c.findings {
 		f.isLost = f.isLost || f.kind != called && f.at.After(c.plant.backedUp)
 	}
+	losesRuns := slices.ContainsFunc(c.runs, func(r *run) bool { return r.isShipped && r.taken.After(c.plant.backedUp) })
 	for _, s := range c.stations {
 		for _, due := range s.due {
 			*due = dueCheck{isOverdue: due.isOverdue}
+		}
+		if losesRuns && c.masters && s.due[s.recipe] == nil {
+			s.due[s.recipe] = &dueCheck{}
 		}
 	}
 	c.verdicts = map[*run]assayv1.Verdict{}

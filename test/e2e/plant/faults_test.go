@@ -31,6 +31,9 @@ func (p *plant) strike(op operation) {
 }
 
 func (p *plant) kill(n *node) {
+	if p.isOnline(n) {
+		p.eachCell(func(c *cell) { c.expectKill(n) })
+	}
 	p.isSettled = false
 	n.Kill()
 	n.isOff = true
@@ -39,6 +42,7 @@ func (p *plant) kill(n *node) {
 
 func (p *plant) shutDown(n *node) {
 	if n.runs() {
+		p.isSettled = false
 		n.Process.Signal(syscall.SIGTERM)
 		n.Process.Wait() // with another fault it may report what it could not finish
 		p.kill(n)
@@ -83,6 +87,11 @@ func (p *plant) idle(*node) {
 
 func (p *plant) mend(*node) {
 	p.isSettled = p.isWell()
+	for _, c := range p.cells {
+		for _, s := range c.stations {
+			s.deadNode = nil
+		}
+	}
 	if p.isDatabaseOff {
 		testutil.NoError(p.t, p.database.Restart(p.t.Context()))
 		p.isDatabaseOff = false

@@ -51,6 +51,7 @@ type run struct {
 	inSetup    bool
 	isOutdated bool
 	isOverdue  bool
+	hasMoved   bool // its station has left a dead node, and has had no check since
 	stoppedBy  *run // the wrong master before it
 	suspectBy  *run // the wrong master after it
 	withdrawal *run // a later defect in setup mode
@@ -146,6 +147,8 @@ func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 		return objection{"a replaced revision passes nothing", forCamera}
 	case r.stoppedBy != nil:
 		return objection{"nothing passes after a failed check", forCamera}
+	case r.hasMoved:
+		return objection{"a station that has left a node in doubt needs a check", true}
 	case r.isOverdue:
 		return objection{"nothing passes while a check is overdue", true}
 	case r.withdrawal != nil:
@@ -204,15 +207,15 @@ func (o *oracle) dropFindings(ended func(*finding) bool) {
 	o.findings = slices.DeleteFunc(o.findings, ended)
 }
 
-// noteRun takes in a product's run. isSteady says that all earlier frames of its station are in the database.
-func (o *oracle) noteRun(r *run, isSteady bool) {
+// noteRun takes in a product's run.
+func (o *oracle) noteRun(r *run) {
 	s := r.station
 	r.stoppedBy = s.wrongMaster
 	if r.recipe != nil && r.judge != r.recipe.active {
 		r.isOutdated = r.taken.Sub(r.recipe.replacedWhen[r.judge]) > store.ChangeGrace+clockMargin
 	}
 	if due := s.due[s.recipe]; due != nil && r.recipe == s.recipe {
-		if isSteady && r.isShipped {
+		if !s.hasLateMaster && r.isShipped {
 			due.noteProduct(r.taken)
 		}
 		r.isOverdue = due.isOverdue
@@ -275,6 +278,7 @@ func (s *station) noteOrder(next *recipe, sent time.Time, hasMasters bool) {
 // noteResume takes in what may be a good check or a waiver.
 func (s *station) noteResume() {
 	s.wrongMaster = nil
+	s.deadNode = nil
 	s.unchecked = nil
 	clear(s.due)
 }

@@ -50,10 +50,6 @@ var features = [][]*action{
 		{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
 	},
 	{
-		{text: "{station} gets a new lot", weight: 2, work: (*cell).changeLot},
-		{text: "{station} changes over to its other recipe", weight: 3, work: (*cell).changeRecipe},
-	},
-	{
 		{text: "the recipe of {station} is released with its other threshold", weight: 4, slow: 4, work: (*cell).changeLimit},
 		{text: "the recipe of {station} is released with a renamed view", weight: 1, slow: 4, work: (*cell).renameView},
 		{text: "the recipe of {station} is rolled back", weight: 3, slow: 4, work: (*cell).rollBack},
@@ -61,6 +57,10 @@ var features = [][]*action{
 	{
 		{text: "{station} goes into setup mode", weight: 3, work: (*cell).enterSetup},
 		{text: "{station} goes live", weight: 6, work: (*cell).goLive},
+	},
+	{
+		{text: "{station} gets a new lot", weight: 2, work: (*cell).changeLot},
+		{text: "{station} changes over to its other recipe", weight: 7, work: (*cell).changeRecipe},
 	},
 	checkActions,
 }
@@ -206,12 +206,14 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	s.plc = equipment%4 == 0
 	s.hermes = equipment%4 == 2
 	for i, feature := range features {
-		isMain := i == min(cell, len(features)-1) // the last one gets the spare cells
+		isMain := i == cell || cell >= len(features) && i >= len(features)-2 // the last two share the spare cells
 		if isMain || random.IntN(4) == 0 {
 			s.actions = append(s.actions, feature...)
 		}
 	}
 	s.masters = slices.Contains(s.actions, checkActions[0])
+	random.Shuffle(len(s.actions), func(i, j int) { s.actions[i], s.actions[j] = s.actions[j], s.actions[i] })
+	s.actions = s.actions[len(s.actions)/4:]
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,19 +30,22 @@ var stationNames = [stationCount]string{"aoi-1", "aoi-2", "final"}
 
 // station is a camera, and what people were told about its station.
 type station struct {
-	line, name string
-	isArmed    bool
-	camera     *camera.Stream
-	answeredBy sync.Map // the *node that first answered each seq
+	line, name            string
+	isArmed               bool
+	camera                *camera.Stream
+	answeredBy            sync.Map // the *node that first answered each seq
+	lastHeard, lastAnswer atomic.Pointer[node]
 
-	runs        map[string][]*run // by serial
-	recipe      *recipe
-	lot         string
-	inSetup     bool
-	wasInSetup  bool // a node may still think so
-	wrongMaster *run // of the failed check that stops it
-	unchecked   []*run
-	due         map[*recipe]*dueCheck
+	runs          map[string][]*run // by serial
+	recipe        *recipe
+	lot           string
+	inSetup       bool
+	wasInSetup    bool  // a node may still think so
+	wrongMaster   *run  // of the failed check that stops it
+	hasLateMaster bool  // one may not have reached the database yet
+	deadNode      *node // that had the camera; nil after a check, and once it is back
+	unchecked     []*run
+	due           map[*recipe]*dueCheck
 }
 
 // connect starts the cameras and the Hermes hop.
@@ -52,7 +56,7 @@ func (c *cell) connect() {
 		cfg.Line = s.line
 		cfg.Station = s.name
 		cfg.Camera = "camera"
-		cfg.Addrs = []string{p.nodes[(c.home+i)%nodeCount].advertised + grpcPort}
+		cfg.Addrs = []string{c.homeOf(i).advertised + grpcPort}
 		cfg.BackoffMax = time.Second
 		cfg.ResendMax = time.Second
 		cfg.HomeRetry = 3 * time.Second
@@ -93,7 +97,12 @@ type watchedStream struct {
 
 func (w watchedStream) RecvMsg(m any) error {
 	err := w.ClientStream.RecvMsg(m)
-	if response, _ := m.(*assayv1.InspectResponse); err == nil && response.GetAnswer() != nil {
+	response, _ := m.(*assayv1.InspectResponse)
+	if err == nil && response.GetWelcome() == nil { // a node that is only probed sends nothing else
+		w.station.lastHeard.Store(w.node)
+	}
+	if err == nil && response.GetAnswer() != nil {
+		w.station.lastAnswer.Store(w.node)
 		w.station.answeredBy.LoadOrStore(response.GetAnswer().GetSeq(), w.node)
 	}
 	return err
@@ -127,7 +136,6 @@ func (c *cell) convey(op operation, serial string, l look) bool {
 // trigger takes an image, tells the oracle, and checks the camera's answer.
 func (c *cell) trigger(s *station, serial string, l look) *run {
 	p := c.plant
-	isSteady := p.isWell() && s.camera.Stats().Buffered == 0
 	r := &run{look: l, station: s, serial: serial, inSetup: s.inSetup}
 	answer := c.send(r)
 	isJudged := answer.Recorded && (r.toldPass || answer.Effect.Reason == inspection.ReasonDefect)
@@ -135,12 +143,14 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && !s.isArmed)
 	r.isShipped = r.isCertain && p.isOnline(r.node)
 	if serial == goodMaster || serial == badMaster {
+		s.hasLateMaster = s.hasLateMaster || !r.isShipped
 		if serial == badMaster && r.isCertain && r.toldPass {
 			c.noteWrongMaster(r)
 		}
 		return r
 	}
-	c.noteRun(r, isSteady)
+	r.hasMoved = s.deadNode != nil && p.isOnline(r.node)
+	c.noteRun(r)
 	if isJudged && r.showsDefect(wholePanel) {
 		c.noteDefect(r)
 	}
