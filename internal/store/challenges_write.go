@@ -183,6 +183,7 @@ func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 	if err != nil {
 		return err
 	}
+	t.corrections = append(t.corrections, inspection.Entry{Key: f.Key, Judgement: &stopped.Judgement})
 	return t.appendJudgement(r, stopped)
 }
 

@@ -159,6 +159,33 @@ func TestIntegrationInterlockRefusesAtAllNodesWhileAJournalDiskIsFull(t *testing
 	b.answers("A", "SN1", yes)
 }
 
+func TestIntegrationARejectionOnAFullDiskSurvivesARestore(t *testing.T) {
+	t.Parallel()
+	disk := smallDisk(t, "8m")
+	server, db := pgtest.Server(t)
+	a := startNodeIn(t, db, "a", filepath.Join(disk, "data"))
+	a.connect("A")
+	escape := a.measure("A", "ESCAPE", good)
+	restore := backUp(t, server)
+	a.passesWhenMeasured("A", "GOOD")
+	filler := fill(t, disk)
+	for range 20 { // small records use up the journal's last page
+		a.eventually("a job order", func() error {
+			_, err := a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Lot: "L"})
+			return err
+		})
+	}
+	rejection := inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "op"}
+	a.eventually("the rejection", func() error {
+		_, err := a.store.Dispose(t.Context(), escape, rejection)
+		return err
+	})
+	noError(t, os.Remove(filler))
+	restore()
+	a.answers("A", "GOOD", yes)
+	a.answers("A", "ESCAPE", "lost a disposition")
+}
+
 // TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and evicting
 // images works on a disk without a single free byte.
 func TestImagesOnAFullDisk(t *testing.T) {

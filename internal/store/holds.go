@@ -123,16 +123,19 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 	return nil
 }
 
-// appendUnwritten writes the records that the disk has refused to commitWithReceipt. Only the heartbeat calls it.
+// appendUnwritten writes what the database has and the journal lacks: corrections, and records that a full disk has
+// refused. Only the heartbeat calls it.
 func (j *Journal) appendUnwritten(ctx context.Context) error {
 	j.mu.Lock()
 	records := j.unwritten
 	j.mu.Unlock()
 	for _, r := range records {
-		if _, err := j.append(ctx, r); err != nil {
+		position, err := j.append(ctx, r)
+		if err != nil {
 			return err
 		}
 		j.mu.Lock()
+		j.confirmed = max(j.confirmed, position)
 		j.unwritten = j.unwritten[1:]
 		j.mu.Unlock()
 	}

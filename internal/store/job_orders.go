@@ -189,6 +189,7 @@ func (t *tx) checkOrders(items []preparedEntry) (err error) {
 			},
 		})
 		if err == nil {
+			t.corrections = append(t.corrections, *rule.Entry)
 			err = t.apply(&rule, it.Received)
 		}
 		if err != nil {

@@ -227,6 +227,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	j.mu.Unlock()
 	var row journalRow
 	var server postgres.Position
+	var committed *tx
 	err = j.writer.transactFirst(ctx, func(t *tx) {
 		t.prefetch(transactionScope{}, selectJournal(j.file.id).statement)
 		t.prefetchShipment(b, items)
@@ -248,6 +249,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 		}
 		row.generation = t.server.generation
 		server = t.serverPosition()
+		committed = t
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
 		return t.updateHot("journals", []column{
 			{"position", row.position},
@@ -263,6 +265,9 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	j.store.changes.Notify()
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if len(committed.corrections) > 0 {
+		j.unwritten = append(j.unwritten, j.newRecord(committed.corrections))
+	}
 	if !j.attached {
 		signal(j.heartbeat)
 	}

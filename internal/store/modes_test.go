@@ -225,3 +225,38 @@ func TestIntegrationCutOffNodeMissesASwitch(t *testing.T) {
 	noError(t, b.store.ChangeMode(ctx, modeChange("A", inspection.ModeProduction)))
 	b.answers("A", "TOLD-PASS", "UNDETERMINED")
 }
+
+func TestIntegrationAMissedCommandSurvivesARestoreWhicheverNodeShipsFirst(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	server, db := pgtest.Server(t)
+	a, b := twoNodes(t, db)
+	restore := backUp(t, server)
+	var order inspection.JobOrder
+	b.eventually("the changeover", func() (err error) {
+		order, err = b.store.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "A", Recipe: "another"})
+		return err
+	})
+	a.eventually("the order applies", func() error {
+		if a.store.Now() <= order.Since.Add(time.Second) {
+			return inspection.ErrNotReady
+		}
+		return nil
+	})
+	missed := entryAt("A", "MISSED", good)
+	missed.Frame.Capture.Order = 1 // an earlier one
+	a.commit(missed)
+	a.passesWhenMeasured("A", "LATER")
+	a.answers("A", "MISSED", "UNDETERMINED")
+
+	b.kill()
+	restore()
+	a.answers("A", "LATER", "until node b has shipped")
+	a.eventually("node a has shipped first", func() error {
+		_, err := a.store.Get(ctx, missed.Key.ID())
+		return err
+	})
+	b.start()
+	a.answers("A", "LATER", yes)
+	a.answers("A", "MISSED", "UNDETERMINED")
+}

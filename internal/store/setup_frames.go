@@ -55,6 +55,9 @@ func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 				j := inspection.SetupJudgement(*it.Judgement, taken)
 				judgements = append(judgements, inspection.Entry{Key: it.Key, Judgement: &j})
 			}
+			if taken == inspection.TakenAtSwitch {
+				t.corrections = append(t.corrections, judgements[len(judgements)-1])
+			}
 		case it.Drop != nil && it.Drop.Setup != 0 && since > it.Drop.Setup:
 			entry := *it.Entry
 			entry.Drop = new(*it.Drop)

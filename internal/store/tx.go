@@ -36,6 +36,10 @@ type tx struct {
 	// On a shared database.
 	arrival arrival // only from transact
 	server  serverRow
+	// corrections are the late judgements of frames whose node had missed a job order, a switch or a stop. Its journal
+	// keeps them, because after a restore it may ship before the journal that has their cause.
+	corrections []inspection.Entry
+
 	stopped []string              // serials, see receipt
 	orders  []inspection.JobOrder // that were written
 }

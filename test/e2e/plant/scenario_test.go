@@ -46,11 +46,21 @@ var features = [][]*action{
 	},
 	{
 		{text: "the last parts of {station} are contained", weight: 4, slow: 4, work: (*cell).containAll},
-		{text: "the recipe of {station} is replayed for a containment", weight: 1, slow: roundLength, work: (*cell).containAffected},
+		{
+			text:   "the recipe of {station} is replayed for a containment",
+			weight: 1,
+			slow:   roundLength,
+			work:   (*cell).containAffected,
+		},
 		{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
 	},
 	{
-		{text: "the recipe of {station} is released with its other threshold", weight: 4, slow: 4, work: (*cell).changeLimit},
+		{
+			text:   "the recipe of {station} is released with its other threshold",
+			weight: 4,
+			slow:   4,
+			work:   (*cell).changeLimit,
+		},
 		{text: "the recipe of {station} is released with a renamed view", weight: 1, slow: 4, work: (*cell).renameView},
 		{text: "the recipe of {station} is rolled back", weight: 3, slow: 4, work: (*cell).rollBack},
 	},
