@@ -124,8 +124,11 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 }
 
 // appendUnwritten writes what the database has and the journal lacks: corrections, and records that a full disk has
-// refused. Only the heartbeat calls it.
+// refused. It fails while the node cannot record. Only the heartbeat calls it.
 func (j *Journal) appendUnwritten(ctx context.Context) error {
+	if err := j.store.checkRecording(ctx); err != nil {
+		return err
+	}
 	j.mu.Lock()
 	records := j.unwritten
 	j.mu.Unlock()

@@ -100,7 +100,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if j.store.checkRecording(ctx) != nil || j.appendUnwritten(ctx) != nil {
+	if j.appendUnwritten(ctx) != nil {
 		return nil //nolint:nilerr // the lease runs out, so that no node says yes for the cameras of this one
 	}
 	j.mu.Lock()
