@@ -144,7 +144,8 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	r.isShipped = r.isCertain && p.isOnline(r.node)
 	if serial == goodMaster || serial == badMaster {
 		s.hasLateMaster = s.hasLateMaster || !r.isShipped
-		if serial == badMaster && r.isCertain && r.toldPass {
+		isComplete := r.judge.view == s.recipe.active.view // or the defect may be in the view that its node expects
+		if serial == badMaster && r.isCertain && r.toldPass && isComplete {
 			c.noteWrongMaster(r)
 		}
 		return r
