@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -80,7 +81,13 @@ func (f *factory) take(station, serial string, v inspection.Verdict, options ...
 	for _, option := range options {
 		option(&e)
 	}
-	return sortedBy(f.s, storetest.TakenNow(e, f.s))
+	for { // on a busy machine the clock's error reaches back across a switch, which would make a setup frame a part
+		entries := sortedBy(f.s, storetest.TakenNow(e, f.s))
+		if entries[0].Frame.Capture.Taken != inspection.TakenAtSwitch {
+			return entries
+		}
+		e.Frame.Capture.Received = time.Now()
+	}
 }
 
 func (f *factory) inspect(station, serial string, v inspection.Verdict, options ...entryOption) inspection.FrameKey {
