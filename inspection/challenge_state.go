@@ -159,6 +159,9 @@ func (s *ChallengeState) Doubted() Instant {
 	return max(s.Marks.Last(ChallengeWrong).Latest, s.Marks.Last(ChallengeMoved).Latest)
 }
 
+// ETag differs between a station's states, and changes with Doubted.
+func (s *ChallengeState) ETag() string { return fmt.Sprintf("%s@%d", s.Recipe, s.Doubted()) }
+
 // Due returns the latest cause that has made a check due by an instant, and since when. The cause is empty if no check
 // is due.
 func (s *ChallengeState) Due(r *ChallengeRule, at Instant) (cause DueCause, since Instant) {
@@ -400,6 +403,7 @@ type ChallengeStatus struct {
 	LastGood              time.Time      // zero: none
 	Failure               string         // describes the last failed check; it outlasts the stop
 	Suspects              []SuspectRange // those that are neither held nor freed, the oldest first
+	ETag                  string         // for a ChallengeWaiver
 }
 
 // Status describes the state at an instant, without Suspects.
@@ -412,6 +416,7 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 		Stopped:  s.Stopped(),
 		LastGood: s.Marks.Last(ChallengeGood).Start.Received,
 		Failure:  s.Marks.Last(ChallengeWrong).Detail,
+		ETag:     s.ETag(),
 	}
 	_, status.Awaited = s.nextCheck(r, now)
 	status.Cause, _ = s.Due(r, now)
@@ -433,6 +438,7 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 type ChallengeWaiver struct {
 	Line, Station string
 	By, Reason    string
+	ETags         []string // of the states that may be waived; empty: any
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that w breaks, or nil.

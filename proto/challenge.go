@@ -21,6 +21,7 @@ func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
 			LastGood:  FromTime(s.LastGood),
 			Failure:   s.Failure,
 			Suspects:  mapSlice(s.Suspects, fromSuspectRange),
+			Etag:      s.ETag,
 		}
 	})
 }

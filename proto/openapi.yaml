@@ -7399,6 +7399,9 @@ components:
           items:
             $ref: '#/components/schemas/SuspectRange'
           description: The ranges that are neither held nor freed, the oldest first. They outlast the stop.
+        etag:
+          type: string
+          description: Changes with each failed check and each move. For ResumeStationRequest.
       description: The state of one station's checks with one recipe.
       required:
         - line
@@ -7413,6 +7416,7 @@ components:
         - lastGood
         - failure
         - suspects
+        - etag
     ChallengeEvent:
       type: object
       properties:
@@ -12274,6 +12278,11 @@ components:
         by:
           type: string
           description: Who decides. A credential's name replaces it.
+        etags:
+          type: array
+          items:
+            type: string
+          description: 'Of the station''s challenges, as the person saw them. If a check has failed since, the call is refused. Give them if the call may be repeated: without any, it waives whatever has failed by now.'
     ResumeStationResponse:
       type: object
       properties:

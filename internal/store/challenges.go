@@ -381,7 +381,8 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 // WaiveChallenges ends a station's failed and overdue checks without a good one, and audits that as an override. What
 // the station inspected while it was stopped stays refused, and so do the suspect parts.
 //
-// Errors: ErrInvalid, ErrRefused if no check has failed or is overdue, and ErrStale if one failed after the call began.
+// Errors: ErrInvalid, ErrRefused if no check has failed or is overdue, and ErrStale if one failed after the call began
+// or after w.ETags were read.
 func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error {
 	if err := w.Validate(); err != nil {
 		return err
@@ -398,8 +399,9 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 			return fmt.Errorf("%w: no check has failed or is overdue: see 'assay challenges'", inspection.ErrRefused)
 		}
 		for _, c := range waived {
-			if t.arrivedBefore(c.Doubted()) {
-				return fmt.Errorf("%w: a check failed while the command waited: look at it first", inspection.ErrStale)
+			isUnseen := len(w.ETags) > 0 && !slices.Contains(w.ETags, c.ETag())
+			if isUnseen || t.arrivedBefore(c.Doubted()) {
+				return fmt.Errorf("%w: a check has failed in the meantime: look at it first", inspection.ErrStale)
 			}
 			if err := t.waive(c, w); err != nil {
 				return err

@@ -451,3 +451,16 @@ func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
 		c.wantAlarms()
 	}
 }
+
+func TestARepeatedWaiverLeavesANewFailureAlone(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h")
+	key := c.inspect("BAD", inspection.Pass).Frame.Key
+	w := inspection.ChallengeWaiver{Line: key.Line, Station: key.Station, By: "ana", Reason: "lost"}
+	w.ETags = []string{c.want(inspection.PhaseFailed, true).ETag}
+	noError(t, c.s.WaiveChallenges(t.Context(), w))
+	c.inspect("OK", inspection.Fail)
+	if err := c.s.WaiveChallenges(t.Context(), w); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("got %v, want ErrStale", err)
+	}
+	c.want(inspection.PhaseFailed, true)
+}

@@ -2977,6 +2977,8 @@ export interface components {
             failure: string;
             /** @description The ranges that are neither held nor freed, the oldest first. They outlast the stop. */
             suspects: components["schemas"]["SuspectRange"][];
+            /** @description Changes with each failed check and each move. For ResumeStationRequest. */
+            etag: string;
         };
         /** @description One entry in the history of a station's checks. */
         ChallengeEvent: {
@@ -5498,6 +5500,8 @@ export interface components {
             reason?: string;
             /** @description Who decides. A credential's name replaces it. */
             by?: string;
+            /** @description Of the station's challenges, as the person saw them. If a check has failed since, the call is refused. Give them if the call may be repeated: without any, it waives whatever has failed by now. */
+            etags?: string[];
         };
         ResumeStationResponse: {
             /** @description The station's states afterwards. */

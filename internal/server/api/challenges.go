@@ -149,7 +149,10 @@ func (s *ChallengeService) resume(
 	ctx context.Context,
 	r *assayv1.ResumeStationRequest,
 ) (*assayv1.ResumeStationResponse, error) {
-	after, err := s.waive(ctx, r, s.Challenges.WaiveChallenges)
+	after, err := s.waive(ctx, r, func(ctx context.Context, w inspection.ChallengeWaiver) error {
+		w.ETags = r.GetEtags()
+		return s.Challenges.WaiveChallenges(ctx, w)
+	})
 	return &assayv1.ResumeStationResponse{Challenges: after}, err
 }
 

@@ -46,7 +46,9 @@ type Challenge struct {
 	// The wrong run of the last failed check. It outlasts the stop.
 	Failure string `protobuf:"bytes,11,opt,name=failure,proto3" json:"failure,omitempty"`
 	// The ranges that are neither held nor freed, the oldest first. They outlast the stop.
-	Suspects      []*SuspectRange `protobuf:"bytes,12,rep,name=suspects,proto3" json:"suspects,omitempty"`
+	Suspects []*SuspectRange `protobuf:"bytes,12,rep,name=suspects,proto3" json:"suspects,omitempty"`
+	// Changes with each failed check and each move. For ResumeStationRequest.
+	Etag          string `protobuf:"bytes,13,opt,name=etag,proto3" json:"etag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -163,6 +165,13 @@ func (x *Challenge) GetSuspects() []*SuspectRange {
 		return x.Suspects
 	}
 	return nil
+}
+
+func (x *Challenge) GetEtag() string {
+	if x != nil {
+		return x.Etag
+	}
+	return ""
 }
 
 // The parts that a station received between a good check and a failed one. They are refused until they are freed, or
@@ -590,7 +599,10 @@ type ResumeStationRequest struct {
 	// Why the station may go on without a good check. Required.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Who decides. A credential's name replaces it.
-	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	// Of the station's challenges, as the person saw them. If a check has failed since, the call is refused. Give them if
+	// the call may be repeated: without any, it waives whatever has failed by now.
+	Etags         []string `protobuf:"bytes,5,rep,name=etags,proto3" json:"etags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -651,6 +663,13 @@ func (x *ResumeStationRequest) GetBy() string {
 		return x.By
 	}
 	return ""
+}
+
+func (x *ResumeStationRequest) GetEtags() []string {
+	if x != nil {
+		return x.Etags
+	}
+	return nil
 }
 
 type ResumeStationResponse struct {
@@ -826,7 +845,7 @@ var File_assay_v1_challenges_proto protoreflect.FileDescriptor
 
 const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa4\x03\n" +
+	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x03\n" +
 	"\tChallenge\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -841,7 +860,8 @@ const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\tlast_good\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\blastGood\x12\x18\n" +
 	"\afailure\x18\v \x01(\tR\afailure\x122\n" +
-	"\bsuspects\x18\f \x03(\v2\x16.assay.v1.SuspectRangeR\bsuspects\"\x94\x01\n" +
+	"\bsuspects\x18\f \x03(\v2\x16.assay.v1.SuspectRangeR\bsuspects\x12\x12\n" +
+	"\x04etag\x18\r \x01(\tR\x04etag\"\x94\x01\n" +
 	"\fSuspectRange\x12.\n" +
 	"\x04from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x0e\n" +
@@ -874,12 +894,13 @@ const file_assay_v1_challenges_proto_rawDesc = "" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\"w\n" +
 	"\x1bListChallengeEventsResponse\x120\n" +
 	"\x06events\x18\x01 \x03(\v2\x18.assay.v1.ChallengeEventR\x06events\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"l\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x82\x01\n" +
 	"\x14ResumeStationRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x04 \x01(\tR\x02by\"L\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x14\n" +
+	"\x05etags\x18\x05 \x03(\tR\x05etags\"L\n" +
 	"\x15ResumeStationResponse\x123\n" +
 	"\n" +
 	"challenges\x18\x01 \x03(\v2\x13.assay.v1.ChallengeR\n" +

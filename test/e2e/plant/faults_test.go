@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -128,6 +129,7 @@ func (p *plant) backUp(*node) {
 		return
 	}
 	p.backedUp = time.Now()
+	p.hasReplica = true
 	testutil.NoError(p.t, os.RemoveAll(p.backupDir()))
 	backup := p.database.Command(p.t.Context(), "pg_basebackup", "-D", p.backupDir(), "-c", "fast", "--no-sync")
 	if out, err := backup.CombinedOutput(); err != nil {
@@ -135,18 +137,35 @@ func (p *plant) backUp(*node) {
 	}
 }
 
-// restore follows the guide, which wants all nodes running.
-func (p *plant) restore(n *node) {
+// loseCommits leaves the database off, with the data of the last backup. The guide wants all nodes running for that.
+func (p *plant) loseCommits() {
 	p.mend(nil)
 	p.settle(nil)
 	p.eachCell((*cell).expectRestore)
 	p.killDatabase(nil)
+	p.hasReplica = false
 	testutil.NoError(p.t, os.RemoveAll(p.database.DataDir()))
 	testutil.MustRun(p.t, exec.Command("cp", "-a", p.backupDir(), p.database.DataDir()))
+}
+
+func (p *plant) restore(n *node) {
+	p.loseCommits()
 	p.mend(nil)
 	p.whileAsking(func() {
 		testutil.MustRun(p.t, exec.Command(program("assayd"), "--config", n.ConfigFile(), "record", "accept"))
 	})
+}
+
+// failOver differs from restore in that nobody tells the nodes. Only the present primary's backup is a replica of it.
+func (p *plant) failOver(n *node) {
+	if !p.hasReplica {
+		p.restore(n)
+		return
+	}
+	p.loseCommits()
+	testutil.NoError(p.t, os.WriteFile(filepath.Join(p.database.DataDir(), "standby.signal"), nil, 0o600))
+	p.mend(nil)
+	p.whileAsking(func() { testutil.NoError(p.t, p.database.Promote(p.t.Context())) })
 }
 
 // settle waits until each node acts as its faults demand.

@@ -112,6 +112,7 @@ func (l layout) recipeRequest(name string, r revision) *assayv1.ApplyRecipeReque
 	if r.isStrict {
 		limit = 0.06
 	}
+	limit += float64(r.edit) / 1e5
 	head := fmt.Sprintf("name: %s\nbudget: 1m\nkeep: {pass: all}\nviews: [%s]\n", name, r.viewName())
 	tools := fmt.Sprintf("tools:\n  surface: {model: tiny, classes: {'*': {reject_at: %v}}}\n", limit)
 	regions := "regions:\n"

@@ -21,6 +21,7 @@ const (
 type revision struct {
 	isStrict bool
 	view     int
+	edit     int // engineers seldom write the very same text again
 }
 
 func (r revision) viewName() string { return fmt.Sprint("side", r.view) }

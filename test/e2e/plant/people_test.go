@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -22,6 +23,11 @@ const (
 	reason   = "the simulation says so"
 )
 
+func isRefusal(err error) bool {
+	refusals := []codes.Code{codes.NotFound, codes.FailedPrecondition, codes.InvalidArgument}
+	return slices.Contains(refusals, status.Code(err))
+}
+
 // command gives a command as often as the operation says, at nodes without a fault. Like a person, it tries again
 // until it has an answer. It returns the last success, or nil if it was refused or no node can be asked.
 func command[Response any](c *cell, op operation, give func(context.Context, *node) (*Response, error)) *Response {
@@ -37,8 +43,7 @@ func command[Response any](c *cell, op operation, give func(context.Context, *no
 			if responses[i], err = give(ctx, nodes[i%len(nodes)]); err != nil {
 				c.logf("    %T: %v", responses[i], err)
 			}
-			refusals := []codes.Code{codes.NotFound, codes.FailedPrecondition, codes.InvalidArgument}
-			if slices.Contains(refusals, status.Code(err)) {
+			if isRefusal(err) {
 				return nil
 			}
 			return err
@@ -140,9 +145,9 @@ func (c *cell) repair(op operation) {
 	}
 }
 
-// recentRuns returns the runs that a containment is to cover, and a time before them.
-func (c *cell) recentRuns() ([]*run, *timestamppb.Timestamp) {
-	runs := c.runs[max(0, len(c.runs)-roundLength/2):]
+// recentRuns returns at most count of the last runs, and a time before them.
+func (c *cell) recentRuns(count int) ([]*run, *timestamppb.Timestamp) {
+	runs := c.runs[max(0, len(c.runs)-count):]
 	if len(runs) == 0 {
 		return nil, timestamppb.New(c.plant.backedUp)
 	}
@@ -151,25 +156,25 @@ func (c *cell) recentRuns() ([]*run, *timestamppb.Timestamp) {
 
 func (c *cell) containAll(op operation) {
 	s := c.stations[op.station]
-	_, from := c.recentRuns()
+	runs, from := c.recentRuns(roundLength / 2)
 	scope := &assayv1.ContainmentScope{Line: s.line, Station: s.name, From: from}
 	c.noteFreed(s)
-	c.contain(op, &assayv1.CreateContainmentRequest{Scope: scope}, func(r *run) bool { return r.station == s })
+	c.contain(op, &assayv1.CreateContainmentRequest{Scope: scope}, runs, func(r *run) bool { return r.station == s })
 }
 
 func (c *cell) containAffected(op operation) {
 	judge := c.stations[op.station].recipe
-	_, from := c.recentRuns()
+	runs, from := c.recentRuns(2 * roundLength)
 	request := &assayv1.StartReplayRequest{Recipe: judge.name, Filter: &assayv1.ReplayFilter{From: from}, By: engineer}
 	started := call(c, operation{}, assayv1.NewReplayServiceClient, assayv1.ReplayServiceClient.StartReplay, request)
 	for _, replay := range started.GetReplays() {
-		c.contain(op, &assayv1.CreateContainmentRequest{ReplayIds: []string{replay.GetId()}}, func(r *run) bool {
+		c.contain(op, &assayv1.CreateContainmentRequest{ReplayIds: []string{replay.GetId()}}, runs, func(r *run) bool {
 			return r.recipe == judge && judge.active.isStrict && slices.Contains(r.flaws[:], faint)
 		})
 	}
 }
 
-func (c *cell) contain(op operation, request *assayv1.CreateContainmentRequest, mustHold func(*run) bool) {
+func (c *cell) contain(op operation, request *assayv1.CreateContainmentRequest, runs []*run, mustHold func(*run) bool) {
 	type client = assayv1.ContainmentServiceClient
 	request.By = engineer
 	created := call(c, operation{}, assayv1.NewContainmentServiceClient, client.CreateContainment, request)
@@ -185,7 +190,6 @@ func (c *cell) contain(op operation, request *assayv1.CreateContainmentRequest, 
 		return
 	}
 	c.containments = append(c.containments, id)
-	runs, _ := c.recentRuns()
 	for _, r := range runs {
 		if r.toldPass && !r.isDecided && !r.isRepaired && mustHold(r) {
 			c.addFinding(contained, r, r.serial).containment = id
@@ -234,7 +238,7 @@ func (c *cell) order(op operation, next *recipe) {
 
 func (c *cell) changeLimit(op operation) {
 	r := c.stations[op.station].recipe
-	c.release(op, r, revision{isStrict: !r.active.isStrict, view: r.active.view})
+	c.release(op, r, revision{isStrict: !r.active.isStrict, view: r.active.view, edit: int(r.number)})
 }
 
 func (c *cell) renameView(op operation) {
@@ -312,7 +316,13 @@ func (c *cell) setMode(op operation, mode assayv1.StationMode) {
 func (c *cell) waive(op operation) {
 	s := c.stations[op.station]
 	request := &assayv1.ResumeStationRequest{Line: s.line, Station: s.name, By: engineer, Reason: reason}
-	if call(c, op, assayv1.NewChallengeServiceClient, assayv1.ChallengeServiceClient.ResumeStation, request) != nil {
+	var mayBeWaived atomic.Bool // a try without an answer may be why the next one is refused
+	command(c, op, func(ctx context.Context, n *node) (*assayv1.ResumeStationResponse, error) {
+		response, err := assayv1.NewChallengeServiceClient(n.conn).ResumeStation(ctx, request)
+		mayBeWaived.CompareAndSwap(false, !isRefusal(err))
+		return response, err
+	})
+	if mayBeWaived.Load() {
 		s.noteResume()
 	}
 }

@@ -66,6 +66,7 @@ type plant struct {
 	isSettled     bool        // the nodes have had time to notice the last fault
 	stalled       atomic.Bool // see hasStalled
 	backedUp      time.Time
+	hasReplica    bool // see failOver
 }
 
 // failure is a broken promise.

@@ -26,13 +26,14 @@ type action struct {
 }
 
 var (
-	inspectAction = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
-	remedyAction  = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
-	mendAction    = &action{text: "all faults are mended", fault: (*plant).mend}
-	backUpAction  = &action{text: "the database is backed up", fault: (*plant).backUp}
-	restoreAction = &action{text: "all faults are mended, and the last backup is restored", fault: (*plant).restore}
-	idleAction    = &action{text: "some seconds pass", fault: (*plant).idle}
-	settleAction  = &action{text: "the nodes get time to notice", fault: (*plant).settle}
+	inspectAction  = &action{text: "{station} inspects {part}: {look}", work: (*cell).inspect}
+	remedyAction   = &action{text: "{part} gets the documented remedy, and must pass {station}", work: (*cell).remedy}
+	mendAction     = &action{text: "all faults are mended", fault: (*plant).mend}
+	backUpAction   = &action{text: "the database is backed up", fault: (*plant).backUp}
+	restoreAction  = &action{text: "all faults are mended, and the last backup is restored", fault: (*plant).restore}
+	failOverAction = &action{text: "a replica that lags since the last backup takes over", fault: (*plant).failOver}
+	idleAction     = &action{text: "some seconds pass", fault: (*plant).idle}
+	settleAction   = &action{text: "the nodes get time to notice", fault: (*plant).settle}
 )
 
 // features has the actions of people and MES. A feature that can change an answer adds its own.
@@ -48,7 +49,7 @@ var features = [][]*action{
 		{text: "the last parts of {station} are contained", weight: 4, slow: 4, work: (*cell).containAll},
 		{
 			text:   "the recipe of {station} is replayed for a containment",
-			weight: 1,
+			weight: 3,
 			slow:   roundLength,
 			work:   (*cell).containAffected,
 		},
@@ -61,7 +62,7 @@ var features = [][]*action{
 			slow:   4,
 			work:   (*cell).changeLimit,
 		},
-		{text: "the recipe of {station} is released with a renamed view", weight: 1, slow: 4, work: (*cell).renameView},
+		{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 4, work: (*cell).renameView},
 		{text: "the recipe of {station} is rolled back", weight: 3, slow: 4, work: (*cell).rollBack},
 	},
 	{
@@ -191,7 +192,7 @@ func drawFaults(random *rand.Rand) (steps [][]operation) {
 			victim = pick(random, victim, victim, random.IntN(nodeCount))
 			add(second)
 		}
-		add(pick(random, mendAction, mendAction, restoreAction))
+		add(pick(random, mendAction, mendAction, mendAction, restoreAction, failOverAction))
 	}
 	return append(steps, []operation{{action: settleAction}})
 }

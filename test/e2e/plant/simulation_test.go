@@ -149,7 +149,7 @@ func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 }
 
 func TestFixedSeedsDrawEachAction(t *testing.T) {
-	missing := append(slices.Concat(append(features, faults)...), backUpAction, restoreAction)
+	missing := append(slices.Concat(append(features, faults)...), backUpAction, restoreAction, failOverAction)
 	for _, seed := range fixedSeeds {
 		for _, op := range drawScenario(seed).operations {
 			missing = slices.DeleteFunc(missing, func(a *action) bool { return a == op.action })

@@ -87,7 +87,8 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
   const { isEngineer, language, operator } = useApp()
   const { checks: text, job } = useTexts(texts)
   const list = useResource<ListChallengesResponse>(urlOf('/v1/challenges', station), 3000)
-  const [resuming, setResuming] = useState(false)
+  // The checks when the dialog opened: one that fails behind it must not be waived too.
+  const [resuming, setResuming] = useState<Challenge[]>()
   const checks = list.value?.challenges ?? []
   if (checks.length === 0) return null
 
@@ -96,7 +97,8 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
   const suspects = checks.flatMap((check) => check.suspects)
   const canResume = isEngineer && checks.some(({ phase }) => tones[phase] === 'bad')
   const resume = async (reason: string) => {
-    const request: ResumeStationRequest = { ...nameOf(station), reason, by: operator }
+    const etags = resuming?.map(({ etag }) => etag)
+    const request: ResumeStationRequest = { ...nameOf(station), reason, etags, by: operator }
     await send('POST', '/v1/challenges/resume', request)
     list.reload()
     onChanged()
@@ -105,7 +107,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
     <Status tone={tones[phase]}>{text.phases[phase]}</Status>
   )
   const button = canResume && (
-    <button className="button-secondary" onClick={() => setResuming(true)}>
+    <button className="button-secondary" onClick={() => setResuming(checks)}>
       {text.resume}
     </button>
   )
@@ -146,7 +148,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
           submit={text.resumeVerb}
           withReason
           onSubmit={resume}
-          onClose={() => setResuming(false)}
+          onClose={() => setResuming(undefined)}
         >
           <Note tone="warning">{text.override}</Note>
         </FormDialog>

@@ -1,0 +1,223 @@
+package store
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
+
+	"github.com/google/uuid"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func selectMarks(where string, args ...any) query[inspection.CheckMark] {
+	return selectRows(func(m *inspection.CheckMark) []column {
+		return []column{
+			{"kind", &m.Kind},
+			{"serial", &m.Serial},
+			{"taken", &m.Start.Taken},
+			{"earliest", &m.Earliest},
+			{"latest", &m.Latest},
+			{"since", &m.Stop.From},
+			{"until", &m.Stop.Until},
+			{"received", timeColumn{&m.Start.Received}},
+			{"detail", &m.Detail},
+		}
+	}, "check_marks WHERE line = $1 AND station = $2 AND "+where, args...)
+}
+
+// loadMarks gives a state the history on which a mark from an instant on may bear. saveCheck must follow.
+func (t *tx) loadMarks(c *checkState, from inspection.Instant) error {
+	const sinceCleared = `recipe = $3 AND latest >= coalesce((SELECT earliest FROM check_marks
+		WHERE line = $1 AND station = $2 AND recipe = $3 AND latest < $4 AND kind IN ('good', 'resumed')
+		ORDER BY latest DESC LIMIT 1), 0)`
+	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).all(t.ctx, t)
+	c.Marks = inspection.CheckMarks(history).With(c.Marks...)
+	c.stored.Marks = c.Marks
+	return err
+}
+
+// saveCheck writes a state if it has changed, with the marks, alarms and audit entries that follow from the change.
+// Products change a state only when its grace starts to run and when it ends.
+func (t *tx) saveCheck(c *checkState) error {
+	was := c.stored
+	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {
+		return nil
+	}
+	for _, m := range c.Marks {
+		if err := t.saveMark(c, was.Marks.Find(m), m); err != nil {
+			return fmt.Errorf("write the history of a challenge: %w", err)
+		}
+	}
+	c.Marks = c.Marks.Newest()
+	c.stored = c.ChallengeState
+	t.checks.changed = true
+	state, err := json.Marshal(&c.ChallengeState)
+	if err != nil {
+		return err
+	}
+	if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
+		return err
+	}
+	key := []column{{"line", c.Line}, {"station", c.Station}, {"recipe", c.Recipe}}
+	const wrong, moved = inspection.ChallengeWrong, inspection.ChallengeMoved
+	err = cmp.Or(
+		t.upsert("challenge_states", key, []column{{"state", string(state)}}),
+		t.saveChallengeAlarm(c, inspection.AlarmChallengeFailed, was.StoppedAt(wrong), c.StoppedAt(wrong)),
+		t.saveChallengeAlarm(c, inspection.AlarmChallengeOverdue,
+			cmp.Or(was.Overdue, was.StoppedAt(moved)), cmp.Or(c.Overdue, c.StoppedAt(moved))),
+	)
+	if err == nil && c.Overdue != 0 && was.Overdue == 0 {
+		err = t.addChallengeEvent(c.event(inspection.ChallengeOverdue, "products were inspected beyond the grace"))
+	}
+	if err != nil {
+		return fmt.Errorf("write the state of a challenge: %w", err)
+	}
+	return nil
+}
+
+// saveMark writes a mark that is new, or whose stop has changed. was is the zero value for a new one.
+func (t *tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
+	isNew := was.Kind == ""
+	if !isNew && was.Stop == m.Stop {
+		return nil
+	}
+	errs := []error{t.upsert("check_marks", []column{
+		{"line", c.Line},
+		{"station", c.Station},
+		{"recipe", c.Recipe},
+		{"kind", string(m.Kind)},
+		{"serial", m.Serial},
+		{"taken", int64(m.Start.Taken)},
+	}, []column{
+		{"earliest", int64(m.Earliest)},
+		{"latest", int64(m.Latest)},
+		{"since", int64(m.Stop.From)},
+		{"until", int64(m.Stop.Until)},
+		{"received", micros(m.Start.Received)},
+		{"detail", m.Detail},
+	})}
+	if m.Clears() {
+		errs = append(errs, t.narrowSuspects(c, m))
+	}
+	if m.Clears() || isNew && m.Kind == inspection.ChallengeMoved {
+		errs = append(errs, t.addChallengeEvent(c.event(m.Kind, m.Detail)))
+	}
+	if isNew && m.BeginsStop() {
+		errs = append(errs, t.reportStop(c, m))
+	}
+	if m.Stop.Until != 0 && !m.Stop.Open() && (isNew || was.Stop.Open()) {
+		errs = append(errs, t.reportResume(c, m))
+	}
+	return cmp.Or(errs...)
+}
+
+// idOf identifies an alarm or an audit entry by its cause, so that a replay after a restore adds no second one.
+func (c *checkState) idOf(what string, at inspection.Instant) string {
+	return uuid.NewSHA1(uuid.Nil, fmt.Appendf(nil, "%q %q %q %s %d", c.Line, c.Station, c.Recipe, what, at)).String()
+}
+
+// auditStop audits the beginning or the end of a mark's stop, which was at an instant.
+func (t *tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Instant, action, what string) error {
+	entry := inspection.AuditEntry{
+		ID:      c.idOf(action+" "+string(m.Kind), m.Stop.From),
+		Action:  action,
+		Subject: c.subject(),
+		Detail:  fmt.Sprintf("the check of recipe %q %s", c.Recipe, what),
+	}
+	if at < c.Restored { // it takes the place of the lost entry
+		entry.At = t.w.wall().Add(at.Sub(t.w.timeline.now()))
+	}
+	return t.audit(entry)
+}
+
+// reportStop audits a new stop. One that is over when it arrives gets its alarm here, because it changes no state.
+func (t *tx) reportStop(c *checkState, m inspection.CheckMark) error {
+	what := "is overdue"
+	kind := inspection.AlarmChallengeOverdue
+	if m.Kind == inspection.ChallengeWrong {
+		what = "has failed"
+		kind = inspection.AlarmChallengeFailed
+	}
+	if m.Detail != "" {
+		what += ": " + m.Detail
+	}
+	if err := t.auditStop(c, m, m.Stop.From, "station.stop", what); err != nil || m.Stop.Open() {
+		return err
+	}
+	raised := t.challengeAlarm(c, kind, m.Stop.From)
+	return t.recordAlarms([]inspection.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
+}
+
+// reportResume audits the end of a mark's stop, unless a later mark prolongs it. A waiver has its own entry.
+func (t *tx) reportResume(c *checkState, m inspection.CheckMark) error {
+	end := c.Marks.EndOf(m)
+	cleared := end.Clears() && end.Latest <= m.Stop.Until
+	last := c.Marks.Last(m.Kind).Stop
+	switch {
+	case last.Open() && last.From == m.Stop.From:
+	case cleared && end.Kind == inspection.ChallengeGood:
+		return t.auditStop(c, m, m.Stop.Until, "station.resume", "is good")
+	case !cleared && m.Kind == inspection.ChallengeOverdue:
+		return t.auditStop(c, m, m.Stop.Until, "station.resume", "no longer stops the station")
+	}
+	return nil
+}
+
+// saveChallengeAlarm raises or clears an alarm. was and is say since when its condition holds, or are 0.
+func (t *tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is inspection.Instant) (err error) {
+	if (is == 0) == (was == 0) {
+		return nil
+	}
+	a := t.challengeAlarm(c, kind, is)
+	if is == 0 {
+		const active = "SELECT id FROM alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
+		a.ID, err = selectValues[string](active, string(kind), c.Line, c.Station, c.Recipe).first(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		a.ClearedAt = a.RaisedAt
+	}
+	return t.recordAlarms([]inspection.Alarm{a})
+}
+
+func (t *tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since inspection.Instant) inspection.Alarm {
+	a := inspection.Alarm{
+		ID:       c.idOf(string(kind), since),
+		AlarmKey: inspection.AlarmKey{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},
+		RaisedAt: t.w.wall(),
+	}
+	switch {
+	case kind == inspection.AlarmChallengeFailed:
+		a.Message = "a master part got a wrong verdict, so the station is stopped: check lens, light and recipe, " +
+			"run all masters again, and see 'assay challenges' for the suspect parts"
+	case c.StoppedAt(inspection.ChallengeMoved) != 0:
+		a.Message = "the station has left a node that may know of a failed check, so it is stopped: run all masters"
+	case c.Stopped():
+		a.Message = "the check with master parts is overdue, so the station is stopped: run all masters"
+	default:
+		a.Message = "the check with master parts is overdue: run all masters"
+	}
+	return a
+}
+
+func (t *tx) addChallengeEvent(e inspection.ChallengeEvent) error {
+	n, err := t.nextRevision()
+	if err != nil {
+		return err
+	}
+	return t.insert("challenge_events", []column{
+		{"n", int64(n)},
+		{"line", e.Line},
+		{"station", e.Station},
+		{"recipe", e.Recipe},
+		{"kind", string(e.Kind)},
+		{"serial", e.Serial},
+		{"part", string(e.Part)},
+		{"detail", e.Detail},
+		{"at", t.w.wall().UnixMicro()},
+		{"suspect_from", micros(e.Suspect.From)},
+		{"suspect_to", micros(e.Suspect.To)},
+	})
+}
