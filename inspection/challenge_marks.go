@@ -10,6 +10,7 @@ import (
 type CheckMark struct {
 	Kind   ChallengeEventKind `json:"kind"`
 	Serial string             `json:"serial,omitempty"` // only for ChallengeRight
+	Run    ResultID           `json:"run,omitempty"`    // only for ChallengeWrong
 	Detail string             `json:"detail,omitempty"`
 	Start  RunStart           `json:"start"` // of a good check: that of its oldest run
 	// Earliest and Latest bound when it happened. For ChallengeOverdue, they are when the check became due.

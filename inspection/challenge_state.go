@@ -33,7 +33,7 @@ func (r *ChallengeRule) IsCurrent(j Judgement) bool {
 func (r *ChallengeRule) JudgeRun(by *Recipe, run *Part, frames []Result) (outcome ChallengeEventKind, why string) {
 	outcome, why = by.JudgeMaster(run, frames)
 	replaced := slices.ContainsFunc(frames, func(f Result) bool { return !r.IsCurrent(f.Primary()) })
-	if outcome == ChallengeRight && r.Challenge.AfterRelease && replaced {
+	if outcome == ChallengeRight && r.Challenge.AfterRelease && replaced && run.Order.Latest >= r.Released {
 		return ChallengeUnproven, "a recipe revision or model version judged it that was replaced"
 	}
 	return outcome, why
@@ -277,12 +277,12 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) {
 	}
 }
 
-// NoteWrong notes a run in which a master was wrong, and returns its mark. The station is stopped from that run until
-// the first good check or waiver after it.
-func (s *ChallengeState) NoteWrong(run *Part, why string) CheckMark {
+// NoteWrong notes a run in which a master was wrong. The station is stopped from that run until the first good check
+// or waiver after it.
+func (s *ChallengeState) NoteWrong(run *Part, why string) {
 	wrong := stopMark(ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
+	wrong.Run = run.ID
 	s.add(wrong)
-	return s.Marks.Find(wrong)
 }
 
 // NoteMove stops a station that has left a node whose journal may hold a wrong run.

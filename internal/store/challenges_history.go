@@ -23,6 +23,7 @@ func selectMarks(where string, args ...any) query[inspection.CheckMark] {
 			{"until", &m.Stop.Until},
 			{"received", timeColumn{&m.Start.Received}},
 			{"detail", &m.Detail},
+			{"run", &m.Run},
 		}
 	}, "check_marks WHERE line = $1 AND station = $2 AND "+where, args...)
 }
@@ -97,6 +98,7 @@ func (t *tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
 		{"until", int64(m.Stop.Until)},
 		{"received", micros(m.Start.Received)},
 		{"detail", m.Detail},
+		{"run", string(m.Run)},
 	})}
 	if m.Clears() {
 		errs = append(errs, t.narrowSuspects(c, m))
@@ -104,10 +106,11 @@ func (t *tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
 	if m.Clears() || isNew && m.Kind == inspection.ChallengeMoved {
 		errs = append(errs, t.addChallengeEvent(c.event(m.Kind, m.Detail)))
 	}
-	if isNew && m.BeginsStop() {
-		errs = append(errs, t.reportStop(c, m))
+	isNewStop := m.BeginsStop() && !was.BeginsStop() // a late good check can split a stop in two
+	if isNewStop {
+		errs = append(errs, t.reportStop(c, m), t.addSuspects(c, m))
 	}
-	if m.Stop.Until != 0 && !m.Stop.Open() && (isNew || was.Stop.Open()) {
+	if m.Stop.Until != 0 && !m.Stop.Open() && (isNew || isNewStop || was.Stop.Open()) {
 		errs = append(errs, t.reportResume(c, m))
 	}
 	return cmp.Or(errs...)

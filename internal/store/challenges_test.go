@@ -464,3 +464,31 @@ func TestARepeatedWaiverLeavesANewFailureAlone(t *testing.T) {
 	}
 	c.want(inspection.PhaseFailed, true)
 }
+
+func TestALateGoodCheckSplitsAStop(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h")
+	past := c.s.Now().Add(-time.Hour)
+	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
+	c.inspect("BAD", good, minute(0))
+	c.inspect("BAD", good, minute(4))
+	c.inspect("OK", good, minute(1))
+	c.inspect("BAD", bad, minute(2))
+	c.inspect("between", good, minute(3))
+	c.goodCheck()
+	c.wantRefusal("between", inspection.RefusalSuspect)
+}
+
+func TestAGoodCheckCountsIfItWasTakenBeforeARelease(t *testing.T) {
+	c := newCheckedStation(t, "after: [release]")
+	past := c.s.Now().Add(-time.Hour)
+	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
+	judge := c.recipe
+	c.release("after: [release], grace: 1h")
+	c.recipe = judge
+	c.inspect("BAD", good, minute(0))
+	c.inspect("OK", good, minute(1))
+	c.inspect("BAD", bad, minute(2))
+	c.inspect("after", good, minute(3))
+	c.wantRefusal("after", "")
+	c.want(inspection.PhaseDue, false)
+}

@@ -14,8 +14,9 @@ import (
 // evidence is written. So a failed check and its stop are one commit.
 type checkTracker struct {
 	notes   []checkNote
-	changed bool        // the rules, a state or a suspect range were written
-	command checkRecord // a waiver or a free, for the journal
+	failed  []inspection.ChallengeState // see checkRecord.Failed
+	changed bool                        // the rules, a state or a suspect range were written
+	command checkRecord                 // a waiver or a free, for the journal
 }
 
 // checkNote is a changed run of a master, or a new frame of a product whose recipe has a challenge.
@@ -118,9 +119,14 @@ func (s *checkSet) at(at challengeStation) (states []inspection.ChallengeState) 
 	return states
 }
 
-// flushChecks applies the notes in their order.
 func (t *tx) flushChecks() error {
-	notes := t.checks.notes
+	if err := t.applyCheckNotes(t.checks.notes); err != nil {
+		return err
+	}
+	return t.mergeFailures(t.checks.failed)
+}
+
+func (t *tx) applyCheckNotes(notes []checkNote) error {
 	if len(notes) == 0 {
 		return nil
 	}
@@ -207,7 +213,11 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 		c.NoteRight(rule, &p.Part, t.w.timeline.now())
 	}
 	if e.Kind == inspection.ChallengeWrong {
-		if e.Suspect, err = t.addSuspects(set, c, p.ID, c.NoteWrong(&p.Part, e.Detail)); err != nil {
+		c.NoteWrong(&p.Part, e.Detail)
+		if err := t.saveCheck(c); err != nil {
+			return err
+		}
+		if e.Suspect, err = selectSuspects("id = $1", string(p.ID)).first(t.ctx, t); err != nil {
 			return err
 		}
 	}

@@ -98,7 +98,7 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO challenge_states VALUES ('L9', 'S1', 'board', '{}')",
 		"INSERT INTO station_modes VALUES ('L9', 'S1', 1, 'setup', 1, 2, 'Li', '')",
 		"INSERT INTO setup_frames VALUES (1000000, 'L9', 'S1', 'top', 2, 0)",
-		"INSERT INTO check_marks VALUES ('L9', 'S1', 'board', 'wrong', '', 2, 2, 2, 2, 3, 2, 'detail')",
+		"INSERT INTO check_marks VALUES ('L9', 'S1', 'board', 'wrong', '', 2, 2, 2, 2, 3, 2, 'detail', 'run')",
 		"INSERT INTO suspect_ranges VALUES ('id', 'L9', 'S1', 'board', 'failure', 1, 2, 3, 4, '', 1)",
 		"INSERT INTO challenge_events VALUES (1, 'L9', 'S1', 'board', 'good', '', '', 'detail', 2, NULL, NULL)",
 		"INSERT INTO serial_segments VALUES (1, 'L1', 0, 'BEFORE')",

@@ -184,7 +184,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		return err
 	}
 	j.store.w.diskFull.Store(false)
-	right := j.noteWrongMasters(position, record.Entries)
+	masters := j.noteWrongMasters(position, record.Entries)
 	aborted := j.await(ctx, func() bool {
 		if err = nil; j.shipped < position {
 			if !j.isLeaseOver() {
@@ -201,8 +201,7 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 		j.confirmed = max(j.confirmed, position)
 		return true
 	})
-	j.noteRightMasters(position, right)
-	return cmp.Or(aborted, err)
+	return cmp.Or(aborted, err, j.adoptMasterRuns(ctx, position, masters))
 }
 
 // newRecord fixes the capture times now: this process's monotonic clock means nothing to the one that may ship them.
@@ -300,7 +299,8 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	}
 	j.stations.add(position, r, time.Now())
 	j.last = position
-	if r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Checks.Audit) > 0 { // committed already
+	isCommitted := r.Receipt != nil || len(r.Orders)+len(r.Modes)+len(r.Terms)+len(r.Checks.Audit) > 0
+	if isCommitted || len(r.Checks.Failed) > 0 {
 		j.confirmed = position
 	}
 	signal(j.ship)

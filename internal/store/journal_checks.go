@@ -20,6 +20,9 @@ type checkRecord struct {
 	Suspects []inspection.SuspectRange   `json:"suspects,omitempty"`
 	Freed    []inspection.SuspectRange   `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
 	Audit    []inspection.AuditEntry     `json:"audit,omitempty"` // also of refused drafts; see auditInJournal
+	// Failed has a state with one mark for each wrong run that the node saw without the database. The database may
+	// not find it wrong: its master may have been replaced since, or a restore may have lost its revision.
+	Failed []inspection.ChallengeState `json:"failed,omitempty"`
 }
 
 // maxRecentViews is how many frames of a station may lie between the views of a master.
@@ -42,6 +45,7 @@ func (t *tx) auditOverride(e inspection.AuditEntry) error {
 
 // replayChecks adds what the database lacks of a record.
 func (t *tx) replayChecks(r checkRecord) error {
+	t.checks.failed = append(t.checks.failed, r.Failed...)
 	var errs []error
 	for _, suspects := range slices.Concat(r.Suspects, r.Freed) {
 		errs = append(errs, t.insertSuspects(suspects))
@@ -51,6 +55,22 @@ func (t *tx) replayChecks(r checkRecord) error {
 		errs = append(errs, err)
 	}
 	return cmp.Or(cmp.Or(errs...), t.mergeChecks(r.States), t.audit(r.Audit...))
+}
+
+// mergeFailures adds those of checkRecord.Failed that the database has not found itself.
+func (t *tx) mergeFailures(failed []inspection.ChallengeState) error {
+	var missing []inspection.ChallengeState
+	for _, s := range failed {
+		run := s.Marks.Last(inspection.ChallengeWrong).Run
+		found, err := selectMarks("run = $3", s.Line, s.Station, string(run)).all(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		if len(found) == 0 {
+			missing = append(missing, s)
+		}
+	}
+	return t.mergeChecks(missing)
 }
 
 func (t *tx) mergeChecks(states []inspection.ChallengeState) error {
@@ -120,8 +140,14 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 	return err
 }
 
-// noteWrongMasters stops this node's stations for the wrong runs that a record completes. It returns the right ones.
-func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (right []*inspection.Part) {
+// masterRuns are those that a record completes, as the node judges them.
+type masterRuns struct {
+	right  []*inspection.Part
+	failed []inspection.ChallengeState
+}
+
+// noteWrongMasters stops this node's stations for the wrong runs that a record completes.
+func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (runs masterRuns) {
 	rules := j.store.w.challenges.Load().byRecipe
 	for i := range entries {
 		e := &entries[i]
@@ -135,26 +161,41 @@ func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (
 		}
 		outcome, why := rule.JudgeRun(rule.Recipe, run, frames)
 		if outcome == inspection.ChallengeRight {
-			right = append(right, run)
+			runs.right = append(runs.right, run)
 		}
 		if outcome == inspection.ChallengeWrong {
 			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteWrong(run, why) })
+			failed := inspection.ChallengeState{Line: run.Line, Station: run.Station, Recipe: run.Recipe}
+			failed.Began = run.Start()
+			failed.NoteWrong(run, why)
+			runs.failed = append(runs.failed, failed)
 		}
 	}
-	return right
+	return runs
 }
 
-// noteRightMasters lets a good check end a stop while the database is away. Otherwise the database judges the runs,
+// adoptMasterRuns lets the node's judgement count if the database is away. Otherwise the database judges the runs,
 // because it also knows the images that are copies of old ones.
-func (j *Journal) noteRightMasters(position int64, runs []*inspection.Part) {
-	for _, run := range runs {
-		j.mu.Lock()
-		shipped := j.shipped >= position
-		j.mu.Unlock()
-		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil && !shipped {
+func (j *Journal) adoptMasterRuns(ctx context.Context, position int64, runs masterRuns) error {
+	j.mu.Lock()
+	shipped := j.shipped >= position
+	j.mu.Unlock()
+	if shipped {
+		return nil
+	}
+	for _, run := range runs.right {
+		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil {
 			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
 		}
 	}
+	if len(runs.failed) == 0 {
+		return nil
+	}
+	position, err := j.append(context.WithoutCancel(ctx), journalRecord{Checks: checkRecord{Failed: runs.failed}})
+	j.checks.mu.Lock()
+	defer j.checks.mu.Unlock()
+	j.checks.position = max(j.checks.position, position)
+	return err
 }
 
 // changeCheck changes the node's copy of a run's check, until the database has the record at a position.
@@ -217,6 +258,7 @@ func masterRunOf(rule *inspection.ChallengeRule, entries []inspection.Entry) (*i
 	}
 	named := entries[i].Frame
 	run := &inspection.Part{
+		ID:       entries[0].Frame.Key.ID(),
 		Line:     named.Key.Line,
 		Station:  named.Key.Station,
 		Serial:   named.Serial,

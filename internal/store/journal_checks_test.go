@@ -101,6 +101,17 @@ func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
 	b.answers("A", "during", "was stopped")
 }
 
+func TestIntegrationAFailureInAJournalOutlastsItsMaster(t *testing.T) {
+	t.Parallel()
+	a, b := checkedNodes(t, pgtest.Database(t), "every: 8h")
+	a.inspect("before")
+	a.link.Cut(true)
+	a.check(good)
+	(&checkedStation{t: t, s: b.store, recipe: b.recipe}).release("")
+	a.link.Cut(false)
+	b.await("the failure arrives", func(s inspection.ChallengeStatus) bool { return s.Stopped && hasSuspects(s) })
+}
+
 func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
 	for _, forget := range []bool{false, true} {
 		t.Run(fmt.Sprint("forget=", forget), func(t *testing.T) {

@@ -44,32 +44,32 @@ func (t *tx) insertSuspects(r inspection.SuspectRange) error {
 	})
 }
 
-// addSuspects records the runs that a wrong one makes suspect. It returns the zero value if there can be none.
-func (t *tx) addSuspects(
-	set *checkSet,
-	c *checkState,
-	run inspection.ResultID,
-	wrong inspection.CheckMark,
-) (r inspection.SuspectRange, _ error) {
+// addSuspects records the runs before a stop as suspect, if a wrong run has begun it.
+func (t *tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
+	if wrong.Kind != inspection.ChallengeWrong {
+		return nil
+	}
 	// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
 	const lastGood = "kind = 'good' AND latest <= $3 ORDER BY latest DESC LIMIT 1"
 	var good, own inspection.CheckMark
+	var states []inspection.ChallengeState
 	err := readBatch{
+		selectChallengeStates("WHERE line = $1 AND station = $2", c.Line, c.Station).allInto(&states),
 		selectMarks(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
 		selectMarks("recipe = $4 AND "+lastGood, c.Line, c.Station, int64(wrong.Latest), c.Recipe).firstInto(&own),
 	}.run(t.ctx, t)
 	from := c.Began
-	for _, s := range set.at(challengeStation{c.Line, c.Station}) {
+	for _, s := range states {
 		if start := cmp.Or(good.Start, s.Began); start.Taken < from.Taken {
 			from = start
 		}
 	}
 	from = cmp.Or(own.Start, from)
-	if err != nil || !wrong.BeginsStop() || from.Taken >= wrong.Stop.From {
-		return r, err
+	if err != nil || from.Taken >= wrong.Stop.From {
+		return err
 	}
-	r = inspection.SuspectRange{
-		ID:      run,
+	return t.insertSuspects(inspection.SuspectRange{
+		ID:      wrong.Run,
 		Line:    c.Line,
 		Station: c.Station,
 		Recipe:  c.Recipe,
@@ -77,8 +77,7 @@ func (t *tx) addSuspects(
 		Taken:   inspection.Stop{From: from.Taken, Until: wrong.Stop.From},
 		From:    from.Received,
 		To:      cmp.Or(c.Marks.EndOf(wrong).Start.Received, t.w.wall().UTC().Truncate(time.Microsecond)),
-	}
-	return r, t.insertSuspects(r)
+	})
 }
 
 // narrowSuspects fits the ranges to a good check or a waiver that was recorded after them.

@@ -90,7 +90,8 @@ func holdCommand(a *cli.App) *cobra.Command {
 		Short: "Hold the suspect parts between a station's good check and its failed one",
 		Long: "Hold the suspect parts of a failed check as one containment, so that operators decide on each.\n" +
 			"Without --reason it is a dry run. After 'assay containments undo' they are suspect again.\n" +
-			idHelp + cli.ExitStatusHelp,
+			"If several failed checks have suspect parts, give the ID that 'assay challenges' shows.\n\n" +
+			cli.ExitStatusHelp,
 		Example: "  assay challenges hold line-1/aoi\n" +
 			"  assay challenges hold line-1/aoi --reason \"the ring light had failed\"",
 		Args: cli.Args(1, 2, suspectArgs),
@@ -109,10 +110,7 @@ func holdCommand(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-const (
-	suspectArgs = "a station as LINE/STATION, and perhaps the id of a failed check"
-	idHelp      = "If several failed checks have suspect parts, give the ID that 'assay challenges' shows.\n\n"
-)
+const suspectArgs = "a station as LINE/STATION, and the id of a failed check"
 
 // findSuspects returns the open suspect range that args name: by its id, or as the only one of its station.
 func findSuspects(a *cli.App, cmd *cobra.Command, args []string) (id string, _ *assayv1.ContainmentScope, _ error) {
@@ -146,11 +144,13 @@ func findSuspects(a *cli.App, cmd *cobra.Command, args []string) (id string, _ *
 func freeCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.FreeSuspectsRequest{}
 	cmd := &cobra.Command{
-		Use:   "free LINE/STATION [ID]",
+		Use:   "free LINE/STATION ID",
 		Short: "Let the suspect parts of a failed check pass again",
 		Long: "Let the suspect parts of a failed check pass again, if the station has judged them correctly.\n" +
-			"The audit log marks this as an override. It ends no stop and no hold.\n" + idHelp + cli.ExitStatusHelp,
-		Example: "  assay challenges free line-1/aoi --reason \"MASTER-OK was dusty\"",
+			"The audit log marks this as an override. It ends no stop and no hold.\n" +
+			"'assay challenges' shows the ID. So a repeated command cannot free the parts of a later failure.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay challenges free line-1/aoi ID --reason \"MASTER-OK was dusty\"",
 		Args:    cli.Args(1, 2, suspectArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if req.GetReason() == "" {
@@ -159,6 +159,10 @@ func freeCommand(a *cli.App) *cobra.Command {
 			id, scope, err := findSuspects(a, cmd, args)
 			if err != nil {
 				return err
+			}
+			if len(args) == 1 {
+				return fmt.Errorf("%w: the ID is missing. For the check that failed at %s, give %s after the station",
+					usage.Err, cli.FormatTimestamp(scope.GetTo()), cli.Sanitize(id))
 			}
 			req.Id = id
 			req.Line = scope.GetLine()

@@ -201,17 +201,17 @@ func postTrigger(ctx context.Context, to string) error {
 
 func removeBoardCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
-		Use:   "remove STATE_FILE",
+		Use:   "remove STATE_FILE SERIAL",
 		Short: "Confirm that you took the board out of a machine",
 		Long: "Confirm that you took the board out of a running 'assay hermes machine'. It then draws in the next\n" +
 			"board at once.\n\n" + cli.ExitStatusHelp,
-		Example: "  assay hermes remove aoi.json",
-		Args:    cli.Args(1, 1, "the machine's --state file"),
+		Example: "  assay hermes remove aoi.json SN1",
+		Args:    cli.Args(2, 2, "the machine's --state file and the board's serial"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
-			serial, err := bridge.Remove(ctx, args[0])
-			if err != nil {
+			serial := args[1]
+			if err := bridge.Remove(ctx, args[0], serial); err != nil {
 				return err
 			}
 			if a.JSON {

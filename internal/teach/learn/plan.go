@@ -97,11 +97,14 @@ func (p *plan) partOfImage(im models.TrainingImage) string {
 	return p.parts.join(cmp.Or(string(im.Result), im.File), im.Part)
 }
 
-// lostDecision reports whether a frame lacks a disposition from which the image was learned, and has no later one. Only
-// a restore causes that: a withdrawal adds a disposition.
+// lostDecision reports whether a frame lacks a disposition from which the image was learned, and no later one settles
+// it. Only a restore causes that: a withdrawal adds a disposition.
 func lostDecision(f frame, im models.TrainingImage) bool {
+	isLost := func(id string) bool { return !slices.Contains(f.dispositions, id) }
 	isLater := func(id string) bool { return !slices.Contains(im.Dispositions, id) }
-	return len(f.dispositions) < len(im.Dispositions) && !slices.ContainsFunc(f.dispositions, isLater)
+	isConclusive := !im.Defective() || f.label == good || supports(f, im)
+	isSettled := isConclusive && slices.ContainsFunc(f.dispositions, isLater)
+	return slices.ContainsFunc(im.Dispositions, isLost) && !isSettled
 }
 
 // supports reports whether the frame's current decision still matches the training image's label.

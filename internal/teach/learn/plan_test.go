@@ -152,6 +152,8 @@ func TestDecisionThatARestoreLostIsNotWithdrawn(t *testing.T) {
 	cleared := after("judged_bad", "withdrawn", "false_call")
 	decidedAgain := after("false_call")
 	decidedAgain.dispositions = []string{"new"}
+	oneBoxAgain := after("escape")
+	oneBoxAgain.dispositions = []string{"new"}
 	for name, tc := range map[string]struct {
 		learned, restored frame
 		retracted         int
@@ -159,6 +161,7 @@ func TestDecisionThatARestoreLostIsNotWithdrawn(t *testing.T) {
 		"a defect":                  {after("judged_bad"), after(), 0},
 		"a good part":               {after("false_call"), after(), 0},
 		"one of two boxes":          {after("escape", "escape"), after("escape"), 0},
+		"one box marked again":      {after("escape", "escape"), oneBoxAgain, 0},
 		"a correction":              {corrected, after("false_call"), 0},
 		"decided after the restore": {corrected, decidedAgain, 1},
 		"the backup has a defect":   {cleared, after("judged_bad"), 1},

@@ -123,7 +123,9 @@ func TestHermesMachineRoutesPanelsByVerdict(t *testing.T) {
 	unlabelled := hermessim.Board("")
 	feed(unlabelled)
 	blocks(unlabelled.BoardID())
-	out, errs, _ := testutil.Assay(t, "hermes", "remove", state)
+	_, errs, _ := testutil.Assay(t, "hermes", "remove", state, "P-1")
+	testutil.WantText(t, errs, `not "P-1"`)
+	out, errs, _ := testutil.Assay(t, "hermes", "remove", state, unlabelled.BoardID())
 	testutil.WantText(t, out+errs, unlabelled.BoardID()+" is removed")
 
 	n.MustAssay("parts", "repair", "P-1", "--by", "Li")

@@ -3,6 +3,7 @@ package node_test
 import (
 	"errors"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -127,7 +128,10 @@ func TestAPLCRunsMastersAndSuspectsAfterAFailedCheck(t *testing.T) {
 	}
 	testutil.NoError(t, checkInterlock(n, "SN1", http.StatusConflict, "SUSPECT"))
 	awaitSN2(assayv1.Verdict_VERDICT_UNDETERMINED)
-	n.MustAssay("challenges", "free", "line-1/aoi", "--reason", "the master was dusty")
+	free := []string{"challenges", "free", "line-1/aoi", "--reason", "the master was dusty"}
+	_, advice, _ := n.Assay(free...)
+	testutil.WantText(t, advice, "the ID is missing")
+	n.MustAssay(append(free, regexp.MustCompile("[0-9a-f]{32}").FindString(advice))...)
 	awaitSN1(assayv1.Verdict_VERDICT_PASS)
 	awaitSN2(assayv1.Verdict_VERDICT_PASS)
 }

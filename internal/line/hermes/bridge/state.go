@@ -97,29 +97,29 @@ func (b *Bridge) checkRemoval() {
 	}
 }
 
-// Remove notifies the running machine with this state file that a person took its board out, and returns the board's
-// serial. It waits for the machine until ctx ends. Without a board the error is inspection.ErrNotFound.
-func Remove(ctx context.Context, stateFile string) (string, error) {
+// Remove notifies the running machine with this state file that a person took a board out. It waits for the machine
+// until ctx ends. If that has no board or another one, the error is inspection.ErrNotFound.
+func Remove(ctx context.Context, stateFile, serial string) error {
 	board, err := readState(stateFile)
-	if err != nil {
-		return "", err
-	}
-	if board == nil {
-		return "", fmt.Errorf(
-			"%w: %s lists no board: check that it is the machine's state file",
-			inspection.ErrNotFound,
-			stateFile,
-		)
+	switch {
+	case err != nil:
+		return err
+	case board == nil:
+		return fmt.Errorf("%w: %s lists no board: check that it is the machine's state file",
+			inspection.ErrNotFound, stateFile)
+	case board.Available.Serial() != serial:
+		return fmt.Errorf("%w: the machine has board %q, not %q: look into it before you confirm that one",
+			inspection.ErrNotFound, board.Available.Serial(), serial)
 	}
 	id := board.Available.BoardID()
 	if err := atomicfile.Write(stateFile+removalSuffix, []byte(id), 0o644); err != nil {
-		return "", fmt.Errorf("notify the machine: %w", err)
+		return fmt.Errorf("notify the machine: %w", err)
 	}
 	defer os.Remove(stateFile + removalSuffix)
 	for syncutil.Sleep(ctx, tickInterval) {
 		if now, err := readState(stateFile); err == nil && (now == nil || now.Available.BoardID() != id) {
-			return board.Available.Serial(), nil
+			return nil
 		}
 	}
-	return "", errors.New("the machine still lists the board: check that it runs, and that no transport is in progress")
+	return errors.New("the machine still lists the board: check that it runs, and that no transport is in progress")
 }

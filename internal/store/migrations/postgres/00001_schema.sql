@@ -677,6 +677,7 @@ CREATE TABLE check_marks (
     until    BIGINT NOT NULL,
     received BIGINT,
     detail   TEXT COLLATE "C" NOT NULL,
+    run      TEXT COLLATE "C" NOT NULL,
     PRIMARY KEY (line, station, recipe, kind, serial, taken)
 );
 CREATE INDEX check_marks_until ON check_marks (line, station, until);

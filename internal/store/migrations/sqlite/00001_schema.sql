@@ -741,6 +741,7 @@ CREATE TABLE check_marks (
     until    INTEGER NOT NULL, -- 0: it is no stop; or inspection.StillStopped
     received INTEGER,
     detail   TEXT    NOT NULL,
+    run      TEXT    NOT NULL,
     PRIMARY KEY (line, station, recipe, kind, serial, taken)
 );
 CREATE INDEX check_marks_until ON check_marks (line, station, until);
