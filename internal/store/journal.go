@@ -224,6 +224,12 @@ func (j *Journal) isBehind() bool {
 	return j.failure != nil || j.shipped < j.last && time.Since(j.caughtUp) > j.cfg.Lease
 }
 
+func (j *Journal) hasBacklog() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.isBehind()
+}
+
 // isLeaseOver is called under mu.
 func (j *Journal) isLeaseOver() bool {
 	return !time.Now().Before(j.leaseEnd) || omitted("lease")

@@ -211,6 +211,9 @@ func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 	if !s.cfg.shared() {
 		return s.closeOverdue(ctx)
 	}
+	if j := s.w.journal.Load(); j != nil && j.hasBacklog() { // the missing views may be in it
+		return 0, nil
+	}
 	now := s.Now()
 	if s.isFar() {
 		now = now.Add(-farCloseDelay)
@@ -258,23 +261,29 @@ func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 		if err != nil {
 			return err
 		}
-		for _, p := range ps {
-			revision, err := t.nextRevision()
-			if err != nil {
-				return err
-			}
-			if err := t.changePart(p.n, revision, func(p *partRow) {
-				p.Closed = true
-				t.noteMasterRun(p)
-			}); err != nil {
-				return err
-			}
-		}
 		n = len(ps)
-		return nil
+		return t.closeParts(ps)
 	}); err != nil {
 		return 0, err
 	}
 	s.changes.Notify()
 	return n, nil
+}
+
+func (t *tx) closeParts(parts []*partRow) error {
+	t.prefetchChanges(parts)
+	for _, p := range parts {
+		revision, err := t.nextRevision()
+		if err != nil {
+			return err
+		}
+		err = t.changePart(p.n, revision, func(p *partRow) {
+			p.Closed = true
+			t.noteMasterRun(p)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -131,6 +131,21 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 	}
 }
 
+func TestIntegrationSharedRoundTripsOfClosingParts(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	noError(t, s.Commit(t.Context(), newParts(1, 40)))
+	noError(t, s.w.transact(t.Context(), func(w *tx) error {
+		parts, err := selectParts("parts p").all(w.ctx, w)
+		noError(t, err)
+		before := roundTrips(w.pipeline())
+		err = w.closeParts(parts)
+		if got := roundTrips(w.pipeline()) - before; got != 1 {
+			t.Errorf("got %d round trips for %d parts, want 1: see prefetchChanges", got, len(parts))
+		}
+		return err
+	}))
+}
+
 func TestIntegrationSharedFrozenWriterLosesTheLock(t *testing.T) {
 	db := pgtest.Database(t)
 	ctx := t.Context()

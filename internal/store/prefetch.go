@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -77,8 +78,7 @@ func (t *tx) prefetchFrames(items []preparedEntry) {
 }
 
 func (t *tx) prefetchRuns(items []preparedEntry) {
-	runs := &listRead[*partRow]{}
-	t.group.runs = make(map[string]*listRead[*partRow], len(items))
+	serials := make([]string, 0, len(items))
 	for i := range items {
 		switch f := items[i].Frame; {
 		case f == nil || f.Simulated:
@@ -87,10 +87,37 @@ func (t *tx) prefetchRuns(items []preparedEntry) {
 				unnamed := stationSerial{f.Key.Line, f.Key.Station, ""}
 				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), unnamed, f.RunID).statement)
 			}
-		case mayBeEscaped(f.Serial): // it would not match inside a JSON list
-		case t.group.runs[f.Serial] == nil:
-			runs.keys = append(runs.keys, f.Serial)
-			t.group.runs[f.Serial] = runs
+		default:
+			serials = append(serials, f.Serial)
+		}
+	}
+	t.prefetchSerials(serials)
+}
+
+// prefetchChanges prefetches what changePart reads for some parts.
+func (t *tx) prefetchChanges(parts []*partRow) {
+	if !t.w.shared {
+		return
+	}
+	var serials []string
+	for _, p := range parts {
+		scope := partScope(cmp.Or(p.Serial, p.RunID))
+		t.prefetch(scope, partByNumber(p.n).statement)
+		if p.Serial != "" {
+			serials = append(serials, p.Serial)
+			t.prefetch(scope, supersededRunsQuery(t.dialect(), stationSerialOf(&p.Part), p.n).statement)
+		}
+	}
+	t.prefetchSerials(serials)
+}
+
+func (t *tx) prefetchSerials(serials []string) {
+	runs := &listRead[*partRow]{}
+	t.group.runs = make(map[string]*listRead[*partRow], len(serials))
+	for _, serial := range serials {
+		if t.group.runs[serial] == nil && !mayBeEscaped(serial) { // that would not match inside a JSON list
+			runs.keys = append(runs.keys, serial)
+			t.group.runs[serial] = runs
 		}
 	}
 	if len(runs.keys) > 0 {
@@ -130,14 +157,14 @@ func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 		}) {
 			continue
 		}
-		t.prefetchKnownSerial(it, runs)
+		t.prefetchKnownSerial(frameInfo{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}, runs)
 	}
 	return nil
 }
 
-// prefetchKnownSerial prefetches for one frame. runs include the current ones of its serial.
-func (t *tx) prefetchKnownSerial(it preparedEntry, runs []*partRow) {
-	f := it.Frame
+// prefetchKnownSerial prefetches for one frame. runs include the current ones of its serial, if they are known.
+func (t *tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
+	f := m.frame
 	scope := partScope(f.Serial)
 	p := &partRow{Part: inspection.Part{
 		Line:    f.Key.Line,
@@ -153,11 +180,6 @@ func (t *tx) prefetchKnownSerial(it preparedEntry, runs []*partRow) {
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
 		p.n = runs[i].n
 		t.prefetch(scope, supersededRunsQuery(t.dialect(), of, p.n).statement)
-	}
-	m := frameInfo{
-		frame:  f,
-		judged: it.Judgement,
-		xxh128: it.Image.XXH128,
 	}
 	if q, ok := originalQuery(t.dialect(), m, p); ok {
 		t.prefetch(scope, q.statement)

@@ -217,7 +217,7 @@ func removeBoardCommand(a *cli.App) *cobra.Command {
 			if a.JSON {
 				return a.PrintJSON(map[string]string{"removed": serial})
 			}
-			_, err = fmt.Fprintf(a.Out, "Board %s is removed. The place is free.\n", serial)
+			_, err := fmt.Fprintf(a.Out, "Board %s is removed. The place is free.\n", serial)
 			return err
 		},
 	}
