@@ -34,6 +34,9 @@ func TestStoppedStationTellsNoProductPass(t *testing.T) {
 
 		challenges.stopping.Store(true)
 		check(t, "a stop during the commit", b.inspect(t, newJob(4, "d")), refused)
+		if r := b.store.result(t, newJob(4, "d").Frame.Key); effectForLine(r).Verdict == inspection.Pass {
+			t.Error("the record has PASS for a frame that the stop has refused")
+		}
 		product := newJob(2, "b")
 		check(t, "a product", b.inspect(t, product), refused)
 		if r := b.store.result(t, product.Frame.Key); r.Primary().Verdict != inspection.Pass || !r.Stopped() {

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -121,16 +122,10 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 	key := f.job.Frame.Key
 	recorded := true
 	announced := c.announced.take(key)
-	// The PASS is that of an earlier delivery, or the station was switched or cut off during the commit.
-	refusal := inspection.Announcement{Source: inspection.SourceRule}
-	if c.touchesSetup(&f.job.Frame) {
-		refusal.Reason = inspection.ReasonSetup
-	} else if c.cutOff(&rec.Frame) != "" {
-		refusal.Reason = inspection.ReasonCutOff
-	}
-	if refusal.Reason != "" && effectForLine(rec).Verdict == inspection.Pass {
-		refusal.At = time.Now()
-		announced = append(announced, refusal)
+	refusal := c.lateRefusal(f, rec, repeated)
+	if refusal.Reason != "" {
+		a := inspection.Announcement{Source: inspection.SourceRule, Reason: refusal.Reason, At: time.Now()}
+		announced = append(announced, a)
 	}
 	// Before the last announcements are taken, so that the reply does not wait for this beyond its deadline.
 	veto, err := c.vetoOf(f, rec, repeated)
@@ -153,6 +148,7 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 	}
 	effect := effectForLine(rec)
 	judgement := decidingJudgement(rec.Judgements, effect)
+	judgement.Detail = cmp.Or(refusal.Detail, judgement.Detail)
 	if veto.Reason != "" && effect.Verdict == inspection.Pass {
 		effect = inspection.Effect{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
 		// Its source stays, because a model did judge the image.
@@ -172,19 +168,29 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 	c.finish(f)
 }
 
+// lateRefusal says why a recorded PASS must not reach the line. It is that of an earlier delivery, or its station was
+// switched, cut off or stopped during the commit. A stop begins so when a camera has just moved here.
+func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repeated bool) inspection.Veto {
+	if effectForLine(rec).Verdict != inspection.Pass {
+		return inspection.Veto{}
+	}
+	if c.touchesSetup(&f.job.Frame) {
+		return inspection.Veto{Reason: inspection.ReasonSetup}
+	}
+	if why := c.cutOff(&rec.Frame); why != "" {
+		return inspection.Veto{Reason: inspection.ReasonCutOff, Detail: why}
+	}
+	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
+		return inspection.Veto{Reason: inspection.ReasonStationStopped, Detail: why}
+	}
+	return inspection.Veto{}
+}
+
 // vetoOf returns what keeps a good image's part from passing. It is not recorded with the frame, which stays good when
 // the finding ends.
 func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated bool) (inspection.Veto, error) {
 	if f.job.Frame.Simulated || effectForLine(rec).Verdict != inspection.Pass {
 		return inspection.Veto{}, nil
-	}
-	// The stop may have begun during the commit, as for the first frame of a camera that has moved here.
-	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
-		return inspection.Veto{
-			Verdict: inspection.Undetermined,
-			Reason:  inspection.ReasonStationStopped,
-			Detail:  why,
-		}, nil
 	}
 	return c.store.Veto(c.storeCtx, f.job.Frame.Key, !repeated)
 }
