@@ -14,6 +14,11 @@ concurrency:
 
 jobs:
   test:
+    name: ${{ matrix.tier }}
+    strategy:
+      fail-fast: false
+      matrix:
+        tier: [static, unit, e2e, browser]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     # Debian 12 with Go, gcc and make. make test installs the rest.
@@ -33,12 +38,13 @@ jobs:
             /go/pkg/mod
             ~/.cache/go-build
             ~/.cache/golangci-lint
-          key: test-${{ hashFiles('go.sum', 'web/package-lock.json', 'scripts/*.sh') }}
-      - run: .ci/run
+          # Each tier builds other things, and a key is saved only once.
+          key: test-${{ matrix.tier }}-${{ hashFiles('go.sum', 'web/package-lock.json', 'scripts/*.sh') }}
+      - run: make test TIER=${{ matrix.tier }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-results
+          name: test-results-${{ matrix.tier }}
           path: |
             build/test-results
             build/browser-tests
