@@ -126,7 +126,7 @@ chaos: ## Inject faults into three nodes and their database, and check every yes
 .PHONY: simulate
 simulate: setup codes ## Search for a false yes with random parts, people and faults (MINUTES=10; SEED=7 repeats one run)
 	@scripts/setup.sh postgres
-	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=0 -run PlantSimulation ./test/e2e/plant \
+	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=0 -run PlantSimulation ./test/e2e/plant -plant.patience=1m \
 	  $(if $(SEED),-plant.seed=$(SEED),-plant.search=$(or $(MINUTES),10)m)
 
 .PHONY: race

@@ -184,9 +184,8 @@ func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 		return false, err
 	}
 	if revision.Digest != inspection.RetiredDigest {
-		r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
-		if r == nil || !r.Dropped(f.View, old) {
-			return false, nil
+		if dropped, err := t.hasDropped(revision, f.View, old); !dropped {
+			return false, err
 		}
 	}
 	if run.Recipe == f.Recipe {
@@ -200,6 +199,25 @@ func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 	const ordered = "WHERE line = $1 AND station = $2 AND since <= $3 ORDER BY since DESC, count DESC LIMIT 1"
 	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).first(t.ctx, t)
 	return order.Recipe == "" || order.Recipe == run.Recipe, err
+}
+
+// hasDropped is inspection.Recipe.Dropped. It also knows a view that a camera sent before a revision required it.
+func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspection.Part) (bool, error) {
+	r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
+	switch {
+	case r == nil:
+		return false, nil
+	case r.Dropped(view, old):
+		return true, nil
+	case slices.Contains(r.Views, view), old.Recipe != r.Name, old.RecipeRevision == 0:
+		return false, nil
+	}
+	const between = "WHERE kind = 'recipe' AND name = $1 AND revision > $2 AND revision < $3 ORDER BY revision LIMIT 100"
+	revisions, err := selectRevisions(between, r.Name, old.RecipeRevision, revision.Number).all(t.ctx, t)
+	return slices.ContainsFunc(revisions, func(revision inspection.Revision) bool {
+		then, _ := recipe.FromRevision(revision)
+		return then != nil && slices.Contains(then.Views, view)
+	}), err
 }
 
 // writeHistory writes the runs that have changed since they were read, but for saved. announce is written with an event

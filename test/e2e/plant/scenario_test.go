@@ -87,7 +87,7 @@ var faults = []*action{
 	{text: "{node} is killed", weight: 4, fault: (*plant).kill},
 	{text: "{node} is shut down", weight: 1, fault: (*plant).shutDown},
 	{text: "{node} freezes", weight: 1, fault: (*plant).freeze},
-	{text: "{node} is cut off from the database", weight: 2, fault: (*plant).cutOff},
+	{text: "{node} is cut off from the database", weight: 4, fault: (*plant).cutOff},
 	{text: "{node} is cut off from the database, and all nodes from each other", weight: 4, fault: (*plant).isolate},
 	{text: "the disk of {node} is full", weight: 1, fault: (*plant).fillDisk},
 	{text: "the database is killed", weight: 1, fault: (*plant).killDatabase},
@@ -161,6 +161,9 @@ func drawScenario(seed uint64) (s scenario) {
 	for _, source := range sources {
 		for station := range stationCount {
 			part := random.IntN(len(source.parts))
+			if source.parts[part] == [2]flaw{} { // it has less to remedy
+				part = random.IntN(len(source.parts))
+			}
 			op := operation{action: remedyAction, cell: source.cell, station: station, part: part}
 			s.operations = append(s.operations, op)
 		}
@@ -181,9 +184,11 @@ func drawFaults(random *rand.Rand) (steps [][]operation) {
 		}
 		steps = append(steps, step)
 	}
+	unused := slices.Clone(faults)
 	for range outageCount {
 		victim = random.IntN(nodeCount)
-		first := drawAction(random, faults)
+		first := drawAction(random, unused)
+		unused = slices.DeleteFunc(unused, func(a *action) bool { return a == first })
 		add(first)
 		if random.IntN(3) == 0 {
 			add(idleAction)

@@ -24,7 +24,7 @@ var (
 )
 
 // fixedSeeds are those of `make test`.
-var fixedSeeds = []uint64{13, 19}
+var fixedSeeds = []uint64{4, 15}
 
 // canMount says whether a disk can be filled.
 var canMount bool
