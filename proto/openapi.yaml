@@ -12282,7 +12282,7 @@ components:
           type: array
           items:
             type: string
-          description: 'Of the station''s challenges, as the person saw them. If a check has failed since, the call is refused. Give them if the call may be repeated: without any, it waives whatever has failed by now.'
+          description: 'Of the challenges that the person saw: a later failure refuses the call. Empty: any failure is waived.'
     ResumeStationResponse:
       type: object
       properties:

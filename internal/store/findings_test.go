@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -265,6 +266,38 @@ var findingScenarios = map[string]func(f *factory){
 		f.passesAt("A", "AOI FINAL")
 		f.inspect("AOI", "UNREPAIRED", good, withRecipe("next"))
 		f.passesAt("UNREPAIRED", "")
+	},
+	"a repair ends a defect in a view that was required later, and then renamed": func(f *factory) {
+		revision := 0
+		require := func(view string) {
+			text := []byte("name: board" + plainBoard + "views: [" + view + "]\n")
+			r, err := recipe.Parse("board", text, nil)
+			f.must(err)
+			change := recipe.Change(r, text)
+			change.Base = revision
+			change.Author = "ana"
+			change.Reason = "test"
+			_, err = f.s.AddRevisions(background, change)
+			f.must(err)
+			revision++
+		}
+		as := func(view, required string) entryOption {
+			return func(e *inspection.Entry) {
+				e.Frame.View = view
+				e.Part.Views = []string{required}
+				e.Judgement.Recipe.Revision = revision
+			}
+		}
+		require("top")
+		f.inspect("AOI", "A", bad, as("front", "top"))
+		f.inspect("AOI", "OPTIONAL", bad, as("side", "top"))
+		require("front")
+		require("face")
+		for serial, stations := range map[string]string{"A": "AOI", "OPTIONAL": ""} {
+			f.repair(serial, "")
+			f.inspect("AOI", serial, good, as("face", "face"))
+			f.passesAt(serial, stations)
+		}
 	},
 	"a second GTIN under a serial is refused": func(f *factory) {
 		f.inspect("AOI", "1", good, withGTIN("pump"))

@@ -206,7 +206,7 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 const closeBatch = 200
 
 // CloseParts closes incomplete parts whose timeout has passed, and returns their number. It also closes the
-// requests that a killed node left open.
+// requests that a killed node left open. It closes nothing while this node's journal has a backlog.
 func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 	if !s.cfg.shared() {
 		return s.closeOverdue(ctx)

@@ -162,6 +162,13 @@ func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 	return nil
 }
 
+// prefetchRepeatedSerial saves two round trips where an earlier frame of the group has used up a serial's answers.
+func (t *tx) prefetchRepeatedSerial(m frameInfo, serial string) {
+	if t.w.shared && serial != "" && t.group.runs[serial] == nil {
+		t.prefetchKnownSerial(m, nil)
+	}
+}
+
 // prefetchKnownSerial prefetches for one frame. runs include the current ones of its serial, if they are known.
 func (t *tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
 	f := m.frame

@@ -52,9 +52,7 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
 		return to, nil
 	}
-	if t.w.shared && fresh.Serial != "" && t.group.runs[fresh.Serial] == nil { // the group has had this serial
-		t.prefetchKnownSerial(m, nil)
-	}
+	t.prefetchRepeatedSerial(m, fresh.Serial)
 	if to.others, err = t.runsOf(stationSerialOf(&fresh.Part)); err != nil {
 		return to, err
 	}

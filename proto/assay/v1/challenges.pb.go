@@ -600,8 +600,7 @@ type ResumeStationRequest struct {
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Who decides. A credential's name replaces it.
 	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	// Of the station's challenges, as the person saw them. If a check has failed since, the call is refused. Give them if
-	// the call may be repeated: without any, it waives whatever has failed by now.
+	// Of the challenges that the person saw: a later failure refuses the call. Empty: any failure is waived.
 	Etags         []string `protobuf:"bytes,5,rep,name=etags,proto3" json:"etags,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
