@@ -8,9 +8,11 @@
 ASSAY_ROOT="$(cd "$(dirname "${BASH_SOURCE[0]:-$0}")/.." && pwd)"
 export ASSAY_ROOT
 
-# gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone. No VCS stamp: the
-# version comes in by -ldflags, and a stamp would make a build depend on who owns the checkout.
-export GOFLAGS="-buildvcs=false -tags=gocv_specific_modules"
+# No VCS stamp: the version comes in by -ldflags, and a stamp would make a build depend on who owns the checkout.
+# -trimpath keeps the checkout's path out of the cache keys, so a second clone reuses the first one's build.
+export ASSAY_GOFLAGS_UNTAGGED="-buildvcs=false -trimpath"
+# gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone.
+export GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED -tags=gocv_specific_modules"
 
 # The ONNX Runtime that scripts/setup.sh installs. It is loaded while running, nothing links against it, and a value
 # that is already set wins.

@@ -13,7 +13,7 @@ if [ ! -x "$dir/$name" ]; then
   mkdir -p "$dir"
   work=$(mktemp -d "$dir/.part.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  GOFLAGS='' GOBIN="$work" go install "$package@v$version"
+  GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED GOBIN="$work" go install "$package@v$version"
   mv -f "$work/$name" "$dir/$name"
 fi
 "$dir/$name" "${@:3}"

@@ -30,7 +30,7 @@ deb() { # NAME PROGRAM [VERSION SUFFIX]
 
 archive() { # OS ARCHITECTURE
   local name=assay_${VERSION}_$1_$2
-  GOOS=$1 GOARCH=$2 CGO_ENABLED=0 GOFLAGS=-buildvcs=false \
+  GOOS=$1 GOARCH=$2 CGO_ENABLED=0 GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED \
     go build -ldflags "-s -w -X main.version=$VERSION" -o "$stage/$name/" ./cmd/assay
   node scripts/sbom.mjs assay "$VERSION" "$stage/$name"/assay* >"$out/$name.spdx.json"
   cp LICENSE NOTICE "$out/$name.spdx.json" "$stage/$name"

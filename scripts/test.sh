@@ -100,7 +100,7 @@ build_into() { # DIR
 
 # Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV.
 build_untagged() {
-  GOFLAGS=-buildvcs=false build_into untagged
+  GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED build_into untagged
 }
 
 # internal/testutil finds them there. Built now, they cost no test a part of its time limit.
@@ -128,7 +128,7 @@ static() {
   stage "build without OpenCV" build_untagged
   stage "generated files" scripts/check-generate.sh
   stage documentation scripts/docs.sh
-  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false \
+  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED \
     go build -o build/assay.exe ./cmd/assay
 }
 

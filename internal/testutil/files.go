@@ -3,15 +3,14 @@ package testutil
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 // RepoPath returns the absolute path of a file or folder of the repository, wherever the test runs.
 func RepoPath(elem ...string) string {
-	_, thisFile, _, _ := runtime.Caller(0)
-	root := filepath.Join(filepath.Dir(thisFile), "..", "..")
-	return filepath.Join(root, filepath.Join(elem...))
+	return filepath.Join(programtest.Root(), filepath.Join(elem...))
 }
 
 // ReadFile returns a file's content.

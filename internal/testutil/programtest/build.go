@@ -41,11 +41,7 @@ func Build(pattern string, tags ...string) (dir string, err error) {
 }
 
 func build(pattern string, tags []string) (string, error) {
-	goMod, err := exec.Command("go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("find the module: %w", err)
-	}
-	root := filepath.Dir(strings.TrimSpace(string(goMod)))
+	root := Root()
 	dir := filepath.Join(root, "build", strings.Join(append([]string{"test-programs"}, tags...), "-"))
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return "", err

@@ -8,10 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 // Command is a run of Python, in which the client can be imported as it stands in the checkout. args are Python's own.
@@ -51,12 +52,7 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 }
 
 // Source is the client's folder.
-func Source() string { return filepath.Join(root(), "clients", "python") }
-
-func root() string {
-	_, here, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(here), "..", "..", "..")
-}
+func Source() string { return filepath.Join(programtest.Root(), "clients", "python") }
 
 // python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools.
 // The test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
@@ -74,7 +70,7 @@ func python(ctx context.Context, t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tools := filepath.Join(root(), ".tools", "camera-client")
+	tools := filepath.Join(programtest.Root(), ".tools", "camera-client")
 	home := filepath.Join(tools, fmt.Sprintf("%x", sha256.Sum256([]byte(string(project)+version)))[:16])
 	program := filepath.Join(home, "bin", "python")
 	if exec.Command(program, "-c", "import grpc, google.protobuf").Run() == nil {
