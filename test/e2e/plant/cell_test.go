@@ -22,6 +22,7 @@ type cell struct {
 	recipes   [2]*recipe
 	hop       *hop
 	counter   int
+	audited   int // how many of its runs
 	hasFailed atomic.Bool
 
 	remedyTime   time.Duration            // grows with each try, for a slow machine
@@ -267,13 +268,14 @@ func (c *cell) result(r *run) *assayv1.Result {
 		GetResult()
 }
 
-// audit checks that nothing is lost, and asks once more for each part.
-func (c *cell) audit() {
+// audit checks that none of some runs is lost, and asks once more for their parts.
+func (c *cell) audit(runs []*run) {
 	if !c.plant.isWell() {
 		return
 	}
-	for _, r := range c.runs {
-		if r.station.runs[r.serial][0] == r {
+	c.audited = len(c.runs)
+	for _, r := range runs {
+		if same := r.station.runs[r.serial]; same[len(same)-1] == r {
 			c.ask(c.home, r.station, r.serial)
 		}
 		if !r.isCertain && !r.toldPass {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -192,6 +193,11 @@ func (p *plant) settle(*node) {
 	p.logf("THE PLANT HAS SETTLED")
 }
 
+func (p *plant) audit(*node) {
+	p.settle(nil)
+	p.eachCell(func(c *cell) { c.audit(c.runs[c.audited:]) })
+}
+
 func (p *plant) checkRecovered(n *node) error {
 	list, err := assayv1.NewClusterServiceClient(n.conn).ListMembers(p.ctx, &assayv1.ListMembersRequest{})
 	if err != nil {
@@ -217,7 +223,10 @@ func (p *plant) checkRecovered(n *node) error {
 // awaitRefusal waits until a node knows that it is cut off. If it never does, the oracle finds out what follows.
 func (p *plant) awaitRefusal(n *node) {
 	for began := time.Now(); time.Since(began) < *patience/4 && syncutil.Sleep(p.ctx, 100*time.Millisecond); {
-		if _, body := n.Get("/readyz"); strings.Contains(body, "while another node has it") {
+		// A status that began before the node knew of its loss waits for the database.
+		ctx, cancel := context.WithTimeout(p.ctx, time.Second)
+		answer, _ := testutil.Request(ctx, http.MethodGet, "http://"+n.HTTPAddr()+"/readyz", nil, "")
+		if cancel(); strings.Contains(answer.Body, "while another node has it") {
 			return
 		}
 	}

@@ -100,7 +100,7 @@ func play(t *testing.T, s scenario, logs string) *failure {
 		p.step++
 		p.strike(s.operations[first])
 	}
-	p.eachCell((*cell).audit)
+	p.eachCell(func(c *cell) { c.audit(c.runs) })
 	totals.operations.Add(int64(p.step))
 	f := p.first.Load()
 	if f != nil || *keepLogs {

@@ -14,6 +14,8 @@ const (
 	outageCount    = 3
 	roundLength    = 16 // of the work between two faults, in inspections
 	partsInProcess = 3  // a cell's operations concern its newest parts
+	remedyCount    = 2  // of a cell, after each outage
+	noNode         = -1
 )
 
 // action is a kind of operation. Either work or fault is set.
@@ -34,6 +36,7 @@ var (
 	failOverAction = &action{text: "a replica that lags since the last backup takes over", fault: (*plant).failOver}
 	idleAction     = &action{text: "some seconds pass", fault: (*plant).idle}
 	settleAction   = &action{text: "the nodes get time to notice", fault: (*plant).settle}
+	auditAction    = &action{text: "each new part is looked up in the record", fault: (*plant).audit}
 )
 
 // features has the actions of people and MES. A feature that can change an answer adds its own.
@@ -152,54 +155,52 @@ func drawScenario(seed uint64) (s scenario) {
 		sources = append(sources, newCellSource(random, i, shift))
 		s.cells = append(s.cells, sources[i].layout)
 	}
-	for _, step := range drawFaults(random) {
+	victim := noNode
+	addRound := func() {
 		for _, source := range sources {
-			s.operations = append(s.operations, source.drawRound()...)
+			s.operations = append(s.operations, source.drawRound(victim)...)
 		}
-		s.operations = append(s.operations, step...)
 	}
-	for _, source := range sources {
-		for station := range stationCount {
-			part := random.IntN(len(source.parts))
-			if source.parts[part] == [2]flaw{} { // it has less to remedy
-				part = random.IntN(len(source.parts))
+	addRound()
+	for _, outage := range drawOutages(random) {
+		for _, fault := range outage {
+			s.operations = append(s.operations, fault)
+			if random.IntN(4) > 0 {
+				s.operations = append(s.operations, operation{action: settleAction})
 			}
-			op := operation{action: remedyAction, cell: source.cell, station: station, part: part}
-			s.operations = append(s.operations, op)
+			if random.IntN(8) == 0 {
+				s.operations = append(s.operations, operation{action: backUpAction})
+			}
+			victim = fault.node
+			addRound()
+		}
+		s.operations = append(s.operations, operation{action: auditAction})
+		for _, source := range sources {
+			s.operations = append(s.operations, source.drawRemedies()...)
 		}
 	}
 	return s
 }
 
-// drawFaults returns what happens after each round. An outage has one or two faults, mostly of one node.
-func drawFaults(random *rand.Rand) (steps [][]operation) {
-	victim := 0
-	add := func(a *action) {
-		step := []operation{{action: a, node: victim}}
-		if random.IntN(4) > 0 {
-			step = append(step, operation{action: settleAction})
-		}
-		if random.IntN(8) == 0 {
-			step = append(step, operation{action: backUpAction})
-		}
-		steps = append(steps, step)
-	}
+// drawOutages gives each outage one or two faults, mostly of one node, and then their end.
+func drawOutages(random *rand.Rand) (outages [][]operation) {
 	unused := slices.Clone(faults)
 	for range outageCount {
-		victim = random.IntN(nodeCount)
+		victim := random.IntN(nodeCount)
 		first := drawAction(random, unused)
 		unused = slices.DeleteFunc(unused, func(a *action) bool { return a == first })
-		add(first)
-		if random.IntN(3) == 0 {
-			add(idleAction)
+		outage := []operation{{action: first, node: victim}}
+		if random.IntN(2) == 0 {
+			outage = append(outage, operation{action: idleAction, node: victim})
 		}
 		if second := drawAction(random, faults); second != first && random.IntN(4) > 0 {
 			victim = pick(random, victim, victim, random.IntN(nodeCount))
-			add(second)
+			outage = append(outage, operation{action: second, node: victim})
 		}
-		add(pick(random, mendAction, mendAction, mendAction, restoreAction, failOverAction))
+		end := pick(random, mendAction, mendAction, mendAction, restoreAction, failOverAction)
+		outages = append(outages, append(outage, operation{action: end, node: victim}))
 	}
-	return append(steps, []operation{{action: settleAction}})
+	return outages
 }
 
 // cellSource draws the operations of one cell.
@@ -233,9 +234,19 @@ func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	return s
 }
 
-// drawRound gives each cell about the same time, because the next fault waits for the slowest.
-func (s *cellSource) drawRound() (round []operation) {
+// drawRound gives each cell about the same time, because the next fault waits for the slowest. Much of the work is at
+// the station of the last fault's node: there a feature meets the fault.
+func (s *cellSource) drawRound(victim int) (round []operation) {
+	stations := []int{0, 0, 0, 1, 2}
+	if victim != noNode {
+		struck := (victim + nodeCount - s.home) % nodeCount
+		stations = append(stations, slices.Repeat([]int{struck}, len(stations))...)
+		s.station = pick(s.random, s.station, struck, struck)
+	}
 	for left := roundLength; left > 0; left-- {
+		if s.random.IntN(5) == 0 { // people stay at a station for a while
+			s.station = pick(s.random, stations...)
+		}
 		op := s.draw()
 		round = append(round, op)
 		left -= op.slow
@@ -246,11 +257,21 @@ func (s *cellSource) drawRound() (round []operation) {
 	return round
 }
 
+// drawRemedies prefers parts with a flaw, which have more to remedy.
+func (s *cellSource) drawRemedies() (remedies []operation) {
+	for range remedyCount {
+		part := s.random.IntN(len(s.parts))
+		for try := 0; try < 3 && s.parts[part] == [2]flaw{}; try++ {
+			part = s.random.IntN(len(s.parts))
+		}
+		station := s.random.IntN(stationCount)
+		remedies = append(remedies, operation{action: remedyAction, cell: s.cell, station: station, part: part})
+	}
+	return remedies
+}
+
 func (s *cellSource) draw() operation {
 	random := s.random
-	if random.IntN(5) == 0 { // people stay at a station for a while
-		s.station = pick(random, 0, 0, 0, 1, 2)
-	}
 	op := operation{
 		action:  inspectAction,
 		cell:    s.cell,
