@@ -80,19 +80,38 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 	}
 }
 
-func TestIntegrationAPartThatArrivesOverdueIsClosed(t *testing.T) {
-	s := openOn(t, pgtest.Database(t))
-	ctx := t.Context()
-	_, err := s.CloseParts(ctx)
-	noError(t, err)
+// commitOverduePart records one of two views, whose timeout passed an hour ago.
+func commitOverduePart(t *testing.T, s *Store) {
+	t.Helper()
 	late := newParts(1, 1)
 	late[0].Received = time.Now().Add(-time.Hour)
 	late[0].Frame.View = "top"
 	late[0].Part = inspection.PartSpec{Views: []string{"top", "bottom"}, Timeout: time.Second}
 	past := s.Now().Add(-time.Hour)
 	late[0].At = inspection.CaptureTime{Earliest: past, Taken: past, Latest: past, Received: past}
-	noError(t, s.Commit(ctx, late))
-	if closed, err := s.CloseParts(ctx); err != nil || closed != 1 {
-		t.Errorf("got %d closed parts, %v; want 1", closed, err)
+	noError(t, s.Commit(t.Context(), late))
+}
+
+func wantClosedParts(t *testing.T, s *Store, want int) {
+	t.Helper()
+	if closed, err := s.CloseParts(t.Context()); err != nil || closed != want {
+		t.Errorf("got %d closed parts, %v; want %d", closed, err, want)
 	}
+}
+
+func TestIntegrationAPartThatArrivesOverdueIsClosed(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	wantClosedParts(t, s, 0)
+	commitOverduePart(t, s)
+	wantClosedParts(t, s, 1)
+}
+
+func TestIntegrationNoPartIsClosedWhileItsViewMayBeInTheBacklog(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	commitOverduePart(t, s)
+	behind := &Journal{last: 2, shipped: 1, caughtUp: time.Now().Add(-time.Hour)}
+	s.w.journal.Store(behind)
+	wantClosedParts(t, s, 0)
+	s.w.journal.Store(nil)
+	wantClosedParts(t, s, 1)
 }
