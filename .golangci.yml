@@ -240,7 +240,7 @@ formatters:
       reformat-tags: false
 
 run:
-  # Those of scripts/env.sh, which this list replaces, and the tests of `make test-cameras`.
+  # Those of scripts/env.sh, which this list replaces, and the tests of `make test SUITE=cameras`.
   build-tags: [gocv_specific_modules, acceptance, opcua]
   # Several checkouts on one machine may be tested at once.
   allow-parallel-runners: true

@@ -44,7 +44,7 @@ const (
 		"{kind: frozen_camera}, {kind: disk_space}, {kind: consumer_failing}]"
 )
 
-// BenchmarkLine is `make bench-line`: the time from the commit of a part's last frame until each system has its
+// BenchmarkLine is `make bench BENCH=line`: the time from the commit of a part's last frame until each system has its
 // verdict. The method is in README.md.
 func BenchmarkLine(b *testing.B) {
 	b.Run("SQLite", func(b *testing.B) { measureLine(b) })

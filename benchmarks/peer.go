@@ -54,7 +54,7 @@ func (p peer) settingsFor(w *peerWorkload) (settings []string) {
 	return settings
 }
 
-// peers are those that `make bench-peers` can install.
+// peers are those that `make bench BENCH=peers` can install.
 func peers() []peer {
 	return []peer{
 		{
@@ -119,7 +119,7 @@ func (p peer) missing(installed string) string {
 func lastError(log string) string {
 	said, err := os.ReadFile(log)
 	if err != nil {
-		return "run make bench-peers, which installs it"
+		return "run make bench BENCH=peers, which installs it"
 	}
 	for _, line := range slices.Backward(strings.Split(string(said), "\n")) {
 		if strings.Contains(strings.ToLower(line), "error") {

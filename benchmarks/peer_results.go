@@ -246,7 +246,7 @@ func (r *PeerRow) allNotes() []string {
 	return notes
 }
 
-// PeerResults is a run of `make bench-peers`.
+// PeerResults is a run of `make bench BENCH=peers`.
 type PeerResults struct {
 	Date        string    `json:"date"`
 	Commit      string    `json:"commit"`

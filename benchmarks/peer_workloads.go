@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// peerCase is a row of `make bench-peers`.
+// peerCase is a row of `make bench BENCH=peers`.
 type peerCase struct {
 	name, title string
 	bar         float64 // frames/s, ours over mosec's

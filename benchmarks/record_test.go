@@ -40,8 +40,8 @@ func must(b *testing.B, err error) {
 	}
 }
 
-// BenchmarkRecord is `make bench-record`: the shared database beside SQLite. PostgreSQL runs on this machine with its
-// default settings, so both wait for the disk.
+// BenchmarkRecord is `make bench BENCH=record`: the shared database beside SQLite. PostgreSQL runs on this machine with
+// its default settings, so both wait for the disk.
 func BenchmarkRecord(b *testing.B) {
 	server, err := pgserver.Start(b.Context())
 	must(b, err)

@@ -1,5 +1,5 @@
 # After `make package`: docker build -f deploy/Dockerfile -t assay:0.1.0 build/package
-# `make test-package` runs the RUN lines in a fresh Debian root.
+# `make test SUITE=package` runs the RUN lines in a fresh Debian root.
 # Debian 13, because its Mesa knows newer GPUs.
 FROM debian:13-slim
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures several nodes on this machine (benchmarks/README.md): who gets which frame, and what they cost their
-# database. Their models sleep, so two cores are enough. BENCH, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT are
+# database. Their models sleep, so two cores are enough. CASES, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT are
 # those of bench.sh.
 #
 #   BENCH_BASE=COMMIT   measured in turn with this tree; empty: none. It is built once, and kept in build/bench
@@ -30,5 +30,5 @@ else
 	echo "bench-cluster: commit $BENCH_BASE is not in this clone: fetch it, or run with BENCH_BASE= to compare with none" >&2
 	exit 1
 fi
-BENCH=${BENCH:-$all} BENCH_QUICK='' BENCH_PAIRS=${BENCH_PAIRS:-$pairs} BENCH_UNIT=${BENCH_UNIT:-$unit} \
+CASES=${CASES:-$all} BENCH_QUICK='' BENCH_PAIRS=${BENCH_PAIRS:-$pairs} BENCH_UNIT=${BENCH_UNIT:-$unit} \
 	exec scripts/bench.sh

@@ -3,7 +3,7 @@
 # in build/bench. It exits with 1 if a bar is missed. Each peer gets an environment of its own in .tools/peers. A run
 # takes 15 minutes, and the machine must have nothing else to do.
 #
-#   BENCH=taught-raw,steel-jpeg     only these workloads
+#   CASES=taught-raw,steel-jpeg     only these workloads
 #   BENCH_QUICK=1                   one round, and mosec's first setting: that it works, not how fast it is
 #   BENCH_PEERS=pytriton,LitServe   these too on steel-jpeg, and deadlines there; all three download about 1 GB
 #   BENCH_ROUNDS=16  BENCH_UNIT=2s  rounds, length of one turn
@@ -52,6 +52,6 @@ while read -r dir package; do
   install "$dir" "$package"
 done < <(build/bench/peers -list)
 
-${BENCH_CALM:-} build/bench/peers "${options[@]}" -only "${BENCH:-}" -peers "$peers" -before "${BENCH_BEFORE:-}" \
+${BENCH_CALM:-} build/bench/peers "${options[@]}" -only "${CASES:-}" -peers "$peers" -before "${BENCH_BEFORE:-}" \
   -profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" \
   -commit "$(git describe --always --dirty 2>/dev/null || echo unversioned)"

@@ -2,7 +2,7 @@
 # Measures the node against ONNX Runtime alone (benchmarks/), prints the table and keeps the results in build/bench as
 # text for benchstat and as JSON. Exits with 1 if a bar is missed. The machine must be idle.
 #
-#   BENCH=throughput,camera-count   only these
+#   CASES=throughput,camera-count   only these
 #   BENCH_QUICK=1      one run of 1 s for each figure: that it works, not how fast it is
 #   BENCH_PAIRS=7  BENCH_UNIT=5s   A B pairs of a figure, length of one run
 #   BENCH_OUT=benchmarks/results   where a run that is to be committed goes
@@ -20,6 +20,6 @@ GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -o build/bench/assay
 go build -o build/bench/bench ./benchmarks/cmd/bench
 commit=$(git describe --always --dirty 2>/dev/null || echo unversioned)
 exec build/bench/bench -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
-	-models benchmarks/models -only "${BENCH:-}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
+	-models benchmarks/models -only "${CASES:-}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
 	-profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" \
 	-base "${BENCH_BASE_PROGRAM:-}" -commit "$commit${BENCH_BASE_PROGRAM:+ beside $BENCH_BASE}"

@@ -128,7 +128,7 @@ static() {
   stage "build without OpenCV" build_untagged
   stage "generated files" scripts/check-generate.sh
   stage documentation scripts/docs.sh
-  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED \
+  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED" \
     go build -o build/assay.exe ./cmd/assay
 }
 

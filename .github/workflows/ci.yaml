@@ -40,7 +40,7 @@ jobs:
             ~/.cache/golangci-lint
           # Each tier builds other things, and a key is saved only once.
           key: test-${{ matrix.tier }}-${{ hashFiles('go.sum', 'web/package-lock.json', 'scripts/*.sh') }}
-      - run: make test TIER=${{ matrix.tier }}
+      - run: make test SUITE=${{ matrix.tier }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -120,7 +120,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		&t.randomBank,
 		"random-bank",
 		0,
-		"random patches in place of the coreset: the baseline of 'make eval-taught'",
+		"random patches in place of the coreset: the baseline of 'make eval SUITE=taught'",
 	)
 	f.Lookup("random-bank").Hidden = true
 	return cmd

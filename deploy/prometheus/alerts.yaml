@@ -1,4 +1,4 @@
-# The alerts of docs/how-to/operations.md. `make test-dashboard` makes the cause of each, or replays its series.
+# The alerts of docs/how-to/operations.md. `make test SUITE=dashboard` makes the cause of each, or replays its series.
 # increase() misses a counter that first appears above zero. The clauses with "unless" catch that.
 groups:
   - name: assay

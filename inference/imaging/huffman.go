@@ -12,8 +12,8 @@ import (
 	"sync"
 )
 
-// fuzzedLibjpegs are the versions of libjpeg-turbo against which `make fuzz-jpeg` has passed. huffman.h uses a private
-// interface, so it runs with no other. Debian 12 and 13 have 2.1.5.
+// fuzzedLibjpegs are the versions of libjpeg-turbo against which `make test SUITE=jpeg` has passed. huffman.h uses a
+// private interface, so it runs with no other. Debian 12 and 13 have 2.1.5.
 var fuzzedLibjpegs = []string{"2.1.5"}
 
 // CheckFastJPEG returns nil if baseline JPEGs are read by this package's Huffman decoder (ADR 0059). Otherwise it says

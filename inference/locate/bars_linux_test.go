@@ -18,8 +18,8 @@ import (
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
 )
 
-// TestLocateBars is the part of `make eval-locate` that uses rendered parts. Each row proposes from 8 housings, and
-// locates 12 others, good and defective ones.
+// TestLocateBars is the part of `make eval SUITE=locate` that uses rendered parts. Each row proposes from 8 housings,
+// and locates 12 others, good and defective ones.
 func TestLocateBars(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -182,7 +182,7 @@ func (s scaleStore) recordLive(ctx context.Context, b *testing.B, before int64) 
 	)
 }
 
-// BenchmarkScale is "make bench-scale". SCALE_DIR keeps the large SQLite store for the next run.
+// BenchmarkScale is "make bench BENCH=scale". SCALE_DIR keeps the large SQLite store for the next run.
 func BenchmarkScale(b *testing.B) {
 	b.Run("sqlite", func(b *testing.B) {
 		compareScale(b, store.Config{Dir: b.TempDir()}, store.Config{Dir: cmp.Or(os.Getenv("SCALE_DIR"), b.TempDir())})

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure both graphs of taught models through a node, against the build before int8 (`make eval-taught`).
+"""Measure both graphs of taught models through a node, against the build before int8 (`make eval SUITE=taught`).
 
 Each of three draws teaches grade standard from 20 random good training images. The exit status is 1 if a product loses
 more than 0.5 points of image AUROC with either graph. benchmarks/taught.md explains the table. Needs numpy and Pillow.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure taught models on parts at any angle, through a node (`make eval-locate`).
+"""Measure taught models on parts at any angle, through a node (`make eval SUITE=locate`).
 
 Each draw teaches from 20 random good images, with the default flags. Any verdict but PASS counts as a call.
 The exit status is 1 if a bar is missed. benchmarks/tools.md explains the tables. Needs numpy and Pillow.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure taught models through a node: accuracy and images a second, before and after learning (`make eval-taught`).
+"""Measure taught models through a node: accuracy and speed, before and after learning (`make eval SUITE=taught`).
 
 A draw picks the training images at random, or shuffles them where it takes all. "baseline" has the settings from before
 there were grades. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy and

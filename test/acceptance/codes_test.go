@@ -38,7 +38,7 @@ type codeBar struct {
 	least int // that must be read
 }
 
-// TestCodeBars is `make eval-codes`.
+// TestCodeBars is `make eval SUITE=codes`.
 func TestCodeBars(t *testing.T) {
 	data := os.Getenv("INSPECTION_DATA")
 	photos := photographedCodes(t, filepath.Join(data, "codes"))

@@ -1,4 +1,4 @@
-"""A step of `make test-opcua`: one session follows a station while each of two nodes is killed as its holder."""
+"""A step of `make test SUITE=opcua`: one session follows a station while each of two nodes is killed as its holder."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""`make demo-opcua`: asyncua plays a PLC. It selects a product, and requests good, bad and unseen boards."""
+"""`make demo DEMO=opcua`: asyncua plays a PLC. It selects a product, and requests good, bad and unseen boards."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""The OPC UA subscriber of `make bench-line`: subscriber.py NODE_DATA_DIR LINE/STATION
+"""The OPC UA subscriber of `make bench BENCH=line`: subscriber.py NODE_DATA_DIR LINE/STATION
 
 It starts a gateway, and prints "subscribed". Then it prints each slot's serial with the Unix time of its arrival, in
 nanoseconds, until its standard input ends.

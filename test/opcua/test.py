@@ -1,4 +1,4 @@
-"""`make test-opcua`: test.py [REQUESTS [KILLS]]
+"""`make test SUITE=opcua`: test.py [REQUESTS [KILLS]]
 
 Four stations run at once: each client has one by methods, and one by variables. The gateway and the node are killed in
 turn, at whatever step the stations are.

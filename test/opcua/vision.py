@@ -1,4 +1,4 @@
-"""Part of `make test-opcua`: asyncua uses a station through OPC 40100-1, with the types that the server states."""
+"""Part of `make test SUITE=opcua`: asyncua uses a station through OPC 40100-1, with the server's own types."""
 
 import asyncio
 import json

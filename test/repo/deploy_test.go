@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// `make test-dashboard` takes twelve minutes. A renamed metric should be noticed sooner.
+// `make test SUITE=dashboard` takes twelve minutes. A renamed metric should be noticed sooner.
 func TestDashboardAndAlertsNameRealMetrics(t *testing.T) {
 	metrics := rows(t, "docs/reference/metrics.md")
 	for _, file := range []string{"grafana/assay.json", "prometheus/alerts.yaml"} {

@@ -1,5 +1,5 @@
 // Command bench measures nodes, prints the table and writes the results. It exits with 1 if a benchmark misses its bar
-// or fails. `make bench` and `make bench-cluster` build the nodes and run it.
+// or fails. `make bench` and `make bench BENCH=cluster` build the nodes and run it.
 package main
 
 import (

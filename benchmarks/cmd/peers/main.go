@@ -1,5 +1,5 @@
 // Command peers measures a node beside the servers that a user could pick instead, prints the table and writes the
-// results. `make bench-peers` installs them and runs it.
+// results. `make bench BENCH=peers` installs them and runs it.
 package main
 
 import (

@@ -151,8 +151,8 @@ func TestStationSimulation(t *testing.T) {
 	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
 		must(t, checks.Value.Set("25"))
 		defer func() { must(t, checks.Value.Set(checks.DefValue)) }()
-		// These few are always the same, so that a failure points at the change under test. make test-plc draws new
-		// ones.
+		// These few are always the same, so that a failure points at the change under test. make test SUITE=plc draws
+		// new ones.
 		if seed := flag.Lookup("rapid.seed"); seed.Value.String() == seed.DefValue {
 			must(t, seed.Value.Set("1"))
 			defer func() { must(t, seed.Value.Set(seed.DefValue)) }()

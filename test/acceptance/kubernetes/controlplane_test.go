@@ -121,7 +121,7 @@ func (k *kube) shell(script string) string {
 // startKubernetes starts etcd, the control plane and kube-proxy, with three machines and some volumes.
 func startKubernetes(t *testing.T) *kube {
 	if os.Getpid() != 1 {
-		t.Fatal("this test would change the machine's network and mounts: run `make test-containers`")
+		t.Fatal("this test would change the machine's network and mounts: run `make test SUITE=containers`")
 	}
 	k := &kube{t: t, kubelet: newKubelet(t)}
 	t.Chdir(k.dir)

@@ -1,3 +1,3 @@
 // Package gpu tests nodes that run their models through the WebGPU provider, on lavapipe: a Vulkan driver that needs no
-// card. The tests with the build tag "acceptance" take minutes; `make test-gpu` runs them.
+// card. The tests with the build tag "acceptance" take minutes; `make test SUITE=gpu` runs them.
 package gpu

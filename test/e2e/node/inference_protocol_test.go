@@ -39,7 +39,7 @@ func postThenRead(addr, path string, body []byte) (code int, _ error) {
 	return response.StatusCode, response.Body.Close()
 }
 
-// `make test-clients` compares the numbers with ONNX Runtime's own, through the real clients.
+// `make test SUITE=clients` compares the numbers with ONNX Runtime's own, through the real clients.
 func TestServedModelsRunOnTensors(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t, func(c *config.Config) {

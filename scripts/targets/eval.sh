@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# make eval SUITE=NAME. Each suite but the first fails where a bar is missed. INSPECTION_DATA names the data sets' folder.
+. "$(dirname "$0")/choose.sh"
+
+venv=build/eval-taught/venv
+read -ra arguments <<<"${ARGS:-}"
+
+evaluate() { # SCRIPT ARGUMENT...
+  [ -x $venv/bin/pip ] || python3 -m venv $venv
+  $venv/bin/pip install --quiet numpy pillow
+  $venv/bin/python "models/training/$1" ${INSPECTION_DATA:+--data "$INSPECTION_DATA"} "${@:2}"
+}
+
+choice_models() { # The default: a table for each of detection, classification and anomalies (EVAL_ONLY=detect)
+  make -s setup
+  scripts/eval.sh
+}
+
+choice_taught() { # Accuracy and speed of taught models (ARGS="--sets labels few --draws 1")
+  make -s build
+  scripts/fine.sh build/eval-taught
+  [ -n "${ARGS:-}" ] || evaluate eval_int8.py
+  evaluate eval_taught.py "${arguments[@]}"
+}
+
+choice_locate() { # Accuracy and time of locating, and taught parts at any angle (ARGS="--sets toys")
+  make -s build
+  go_acceptance -run '^TestLocateBars$' ./inference/locate
+  evaluate eval_locate.py "${arguments[@]}"
+}
+
+choice_codes() { # Real and generated codes, read through a node
+  make -s codes
+  INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
+    go_acceptance -run '^TestCodeBars$' ./test/acceptance
+  go test -vet=off -run '^$' -bench Read -benchtime 5x ./inference/code
+}
+
+choose SUITE "$1"

@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# make test SUITE=NAME. test/README.md says when to run which.
+. "$(dirname "$0")/choose.sh"
+
+choice_short() { # The quick unit tests; under two minutes on two cores
+  scripts/test.sh short
+}
+
+choice_static() { # Part of make test: lint, generated files, documentation, and builds for other systems
+  scripts/test.sh static
+}
+
+choice_unit() { # Part of make test: unit tests of Go and of the page
+  scripts/test.sh unit
+}
+
+choice_e2e() { # Part of make test: real nodes and programs
+  scripts/test.sh e2e
+}
+
+choice_browser() { # Part of make test: the page in Chromium
+  scripts/test.sh browser
+}
+
+choice_race() { # All Go tests under the race detector, but the board of 128 Mpx
+  make -s codes
+  go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
+}
+
+choice_jpeg() { # Fuzz our Huffman decoder against libjpeg's under AddressSanitizer, for FUZZTIME (60s)
+  scripts/setup.sh fuzz
+  scripts/fuzz-jpeg.sh
+}
+
+choice_openapi() { # A generated Python client and schemathesis test a node against its OpenAPI description
+  make -s build
+  scripts/test-openapi.sh
+}
+
+choice_review() { # Two browsers clear 200 parts; a shift with a product that has no template
+  make -s setup
+  scripts/web.sh e2e operators plant
+}
+
+choice_cameras() { # Simulated cameras with packet loss and outages (CAMERAS=Station); needs root, over 10 minutes
+  scripts/setup.sh cameras
+  scripts/test-cameras.sh
+}
+
+choice_plc() { # The PLC handshake against pymodbus, with a cut connection and a killed node; 300 simulated lines
+  make -s setup
+  go test -vet=off -count=1 -v -run PLCWithPymodbus ./test/e2e/process
+  go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./internal/line/plc -rapid.checks=300
+}
+
+choice_opcua() { # asyncua and node-opcua make 3,000 requests, while gateway and node are each killed five times
+  make -s build opcua
+  scripts/setup.sh postgres
+  scripts/opcua-clients.sh vision
+  scripts/opcua-clients.sh cluster
+  scripts/opcua-clients.sh test
+}
+
+choice_gpu() { # Real models, a device loss and a hang on lavapipe, a software GPU (INSPECTION_DATA=DIR)
+  scripts/setup.sh gpu
+  go_acceptance ./test/e2e/gpu
+  scripts/test-providers.sh
+}
+
+choice_callers() { # Each route at its maximum beside a line with a budget of 1 s; needs an idle machine
+  make -s setup
+  go_acceptance -run '^$' -bench LargestRequests -benchtime 1x ./benchmarks/latency
+}
+
+choice_brokers() { # MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ; 2 minutes
+  scripts/setup.sh brokers
+  go_acceptance -run '^TestBrokers' ./internal/delivery ./test/acceptance
+}
+
+choice_package() { # Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
+  make -s package
+  scripts/test-package.sh
+}
+
+choice_cluster-guide() { # Type docs/how-to/cluster.md on three hosts in network namespaces; needs root
+  make -s build
+  scripts/setup.sh chaos
+  scripts/test-cluster-guide.sh
+}
+
+choice_containers() { # Lint the Dockerfile; run the Helm chart in a real control plane (CHART=one-node); needs root
+  scripts/setup.sh containers
+  scripts/test-containers.sh
+}
+
+choice_dashboard() { # Prometheus reads real nodes: each panel has data, and each alert fires; 12 minutes
+  scripts/setup.sh dashboard
+  PATH=$PATH:$PWD/.tools/prometheus/usr/bin go_acceptance -run Dashboard ./test/acceptance
+}
+
+choice_clients() { # Ask a node with tritonclient, kserve and perf_analyzer, also beside a running line
+  make -s setup
+  scripts/test-clients.sh
+}
+
+choice_python() { # The camera wheel on the oldest and newest protobuf: 1,000 frames while the node is killed twice
+  make -s setup
+  scripts/test-python.sh
+}
+
+choose SUITE "$1"
