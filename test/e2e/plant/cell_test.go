@@ -281,9 +281,13 @@ func (c *cell) audit(runs []*run) {
 		if !r.isCertain && !r.toldPass {
 			continue
 		}
-		c.await("each confirmed frame stays a part in the record", func() error {
+		const promise = "each confirmed frame stays a part in the record"
+		c.await(promise, func() error {
 			parts := assayv1.NewPartServiceClient(c.plant.nodes[c.home].conn)
 			_, err := parts.GetPart(c.plant.ctx, &assayv1.GetPartRequest{Id: r.id})
+			if isRefusal(err) && !c.plant.hasStalled() { // all journals are shipped, so it will not come
+				c.fail(promise, "%s of %s: %v", r.id, r.serial, err)
+			}
 			return err
 		})
 	}

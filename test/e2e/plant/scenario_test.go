@@ -9,7 +9,6 @@ import (
 
 const (
 	nodeCount      = 3
-	cellCount      = 8
 	stationCount   = 3 // of a cell: two twins, and one behind them
 	outageCount    = 3
 	roundLength    = 16 // of the work between two faults, in inspections
@@ -40,43 +39,47 @@ var (
 )
 
 // features has the actions of people and MES. A feature that can change an answer adds its own.
-var features = [][]*action{
+var features = [][]*action{decisionActions, containmentActions, releaseActions, setupActions, orderActions, checkActions}
+
+// mainFeatures has an entry for each cell, so that each scenario has all features.
+var mainFeatures = append(slices.Collect(slices.Chunk(features, 1)),
+	[][]*action{orderActions, checkActions},
+	[][]*action{releaseActions, setupActions},
+)
+
+var decisionActions = []*action{
+	{text: "an operator accepts the last image of {part}", weight: 3, work: (*cell).accept},
+	{text: "an operator rejects the last image of {part}", weight: 2, work: (*cell).reject},
+	{text: "an operator holds the last image of {part}", weight: 2, work: (*cell).hold},
+	{text: "an operator clears the first call on the last image of {part}", weight: 3, work: (*cell).clearCall},
+	{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair},
+}
+
+var containmentActions = []*action{
+	{text: "the last parts of {station} are contained", weight: 5, slow: 3, work: (*cell).containAll},
 	{
-		{text: "an operator accepts the last image of {part}", weight: 3, work: (*cell).accept},
-		{text: "an operator rejects the last image of {part}", weight: 2, work: (*cell).reject},
-		{text: "an operator holds the last image of {part}", weight: 2, work: (*cell).hold},
-		{text: "an operator clears the first call on the last image of {part}", weight: 3, work: (*cell).clearCall},
-		{text: "a repair of {part} is recorded", weight: 4, work: (*cell).repair},
+		text:   "the recipe of {station} is replayed for a containment",
+		weight: 2,
+		slow:   roundLength,
+		work:   (*cell).containAffected,
 	},
-	{
-		{text: "the last parts of {station} are contained", weight: 4, slow: 4, work: (*cell).containAll},
-		{
-			text:   "the recipe of {station} is replayed for a containment",
-			weight: 3,
-			slow:   roundLength,
-			work:   (*cell).containAffected,
-		},
-		{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
-	},
-	{
-		{
-			text:   "the recipe of {station} is released with its other threshold",
-			weight: 4,
-			slow:   4,
-			work:   (*cell).changeLimit,
-		},
-		{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 4, work: (*cell).renameView},
-		{text: "the recipe of {station} is rolled back", weight: 3, slow: 4, work: (*cell).rollBack},
-	},
-	{
-		{text: "{station} goes into setup mode", weight: 3, work: (*cell).enterSetup},
-		{text: "{station} goes live", weight: 6, work: (*cell).goLive},
-	},
-	{
-		{text: "{station} gets a new lot", weight: 2, work: (*cell).changeLot},
-		{text: "{station} changes over to its other recipe", weight: 7, work: (*cell).changeRecipe},
-	},
-	checkActions,
+	{text: "the last containment is undone", weight: 1, work: (*cell).undoContainment},
+}
+
+var releaseActions = []*action{
+	{text: "the recipe of {station} is released with its other threshold", weight: 4, slow: 1, work: (*cell).changeLimit},
+	{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 1, work: (*cell).renameView},
+	{text: "the recipe of {station} is rolled back", weight: 3, slow: 1, work: (*cell).rollBack},
+}
+
+var setupActions = []*action{
+	{text: "{station} goes into setup mode", weight: 4, work: (*cell).enterSetup},
+	{text: "{station} goes live", weight: 6, work: (*cell).goLive},
+}
+
+var orderActions = []*action{
+	{text: "{station} gets a new lot", weight: 2, slow: 1, work: (*cell).changeLot},
+	{text: "{station} changes over to its other recipe", weight: 7, slow: 1, work: (*cell).changeRecipe},
 }
 
 var checkActions = []*action{
@@ -150,8 +153,8 @@ type scenario struct {
 func drawScenario(seed uint64) (s scenario) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var sources []*cellSource
-	shift := random.IntN(cellCount)
-	for i := range cellCount {
+	shift := random.IntN(len(mainFeatures))
+	for i := range mainFeatures {
 		sources = append(sources, newCellSource(random, i, shift))
 		s.cells = append(s.cells, sources[i].layout)
 	}
@@ -209,26 +212,29 @@ type cellSource struct {
 	random  *rand.Rand
 	cell    int
 	actions []*action
-	parts   [][2]flaw // the truth about each part's two boards
+	parts   [][2]flaw   // the truth about each part's two boards
+	flawed  []operation // the inspections of a flaw that no remedy has followed
 	station int
 }
 
-// newCellSource deals equipment and main features out, so that each scenario has them all.
+// newCellSource deals the equipment out, so that each scenario has it all.
 func newCellSource(random *rand.Rand, cell, shift int) *cellSource {
 	s := &cellSource{random: random, cell: cell, parts: make([][2]flaw, 1)}
-	equipment := (cell + shift) % cellCount
+	equipment := (cell + shift) % len(mainFeatures)
 	s.home = cell % nodeCount
 	s.codes = equipment%3 == 0
 	s.locator = equipment == 1
 	s.plc = equipment%4 == 0
 	s.hermes = equipment%4 == 2
-	for i, feature := range features {
-		isMain := i == cell || cell >= len(features) && i >= len(features)-2 // the last two share the spare cells
-		if isMain || random.IntN(4) == 0 {
+	s.actions = slices.Concat(mainFeatures[cell]...)
+	// Job orders make checks due, also where nobody runs the masters.
+	s.masters = slices.Contains(s.actions, orderActions[0])
+	for _, feature := range features {
+		if !slices.Contains(s.actions, feature[0]) && random.IntN(5) == 0 {
 			s.actions = append(s.actions, feature...)
 		}
 	}
-	s.masters = slices.Contains(s.actions, checkActions[0])
+	s.masters = s.masters || slices.Contains(s.actions, checkActions[0])
 	random.Shuffle(len(s.actions), func(i, j int) { s.actions[i], s.actions[j] = s.actions[j], s.actions[i] })
 	s.actions = s.actions[len(s.actions)/4:]
 	return s
@@ -257,15 +263,14 @@ func (s *cellSource) drawRound(victim int) (round []operation) {
 	return round
 }
 
-// drawRemedies prefers parts with a flaw, which have more to remedy.
+// drawRemedies takes parts back to a station that has seen a flaw of theirs, because there they have most to remedy.
 func (s *cellSource) drawRemedies() (remedies []operation) {
-	for range remedyCount {
-		part := s.random.IntN(len(s.parts))
-		for try := 0; try < 3 && s.parts[part] == [2]flaw{}; try++ {
-			part = s.random.IntN(len(s.parts))
-		}
-		station := s.random.IntN(stationCount)
-		remedies = append(remedies, operation{action: remedyAction, cell: s.cell, station: station, part: part})
+	for range min(remedyCount, len(s.flawed)) {
+		i := s.random.IntN(len(s.flawed))
+		seen := s.flawed[i]
+		s.flawed = slices.Delete(s.flawed, i, i+1)
+		station := pick(s.random, seen.station, seen.station, seen.station, s.random.IntN(stationCount))
+		remedies = append(remedies, operation{action: remedyAction, cell: s.cell, station: station, part: seen.part})
 	}
 	return remedies
 }
@@ -291,6 +296,9 @@ func (s *cellSource) draw() operation {
 		s.parts[op.part] = s.drawFlaws()
 	}
 	op.look.flaws = s.parts[op.part]
+	if op.look.flaws != [2]flaw{} {
+		s.flawed = append(s.flawed, op)
+	}
 	op.look.hasNeighbour = s.locator && random.IntN(5) == 0
 	op.look.isUnreadable = s.codes && random.IntN(10) == 0
 	if other := s.drawPart(); s.codes && !op.look.isUnreadable && other != op.part && random.IntN(3) == 0 {

@@ -24,7 +24,7 @@ var (
 )
 
 // fixedSeeds are those of `make test`.
-var fixedSeeds = []uint64{20, 24}
+var fixedSeeds = []uint64{2, 8}
 
 // canMount says whether a disk can be filled.
 var canMount bool
