@@ -201,7 +201,8 @@ func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 	return order.Recipe == "" || order.Recipe == run.Recipe, err
 }
 
-// hasDropped is inspection.Recipe.Dropped. It also knows a view that a camera sent before a revision required it.
+// hasDropped is inspection.Recipe.Dropped. It also knows a view that only other revisions than old's have required: a
+// camera may be ahead of a release, and a resent or spooled frame behind it.
 func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspection.Part) (bool, error) {
 	r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
 	switch {
@@ -209,11 +210,11 @@ func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspecti
 		return false, nil
 	case r.Dropped(view, old):
 		return true, nil
-	case slices.Contains(r.Views, view), old.Recipe != r.Name, old.RecipeRevision == 0:
+	case slices.Contains(r.Views, view):
 		return false, nil
 	}
-	const between = "WHERE kind = 'recipe' AND name = $1 AND revision > $2 AND revision < $3 ORDER BY revision LIMIT 100"
-	revisions, err := selectRevisions(between, r.Name, old.RecipeRevision, revision.Number).all(t.ctx, t)
+	const nearest = "WHERE kind = 'recipe' AND name = $1 AND revision < $2 ORDER BY abs(revision - $3) LIMIT 100"
+	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).all(t.ctx, t)
 	return slices.ContainsFunc(revisions, func(revision inspection.Revision) bool {
 		then, _ := recipe.FromRevision(revision)
 		return then != nil && slices.Contains(then.Views, view)

@@ -267,7 +267,7 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "UNREPAIRED", good, withRecipe("next"))
 		f.passesAt("UNREPAIRED", "")
 	},
-	"a repair ends a defect in a view that was required later, and then renamed": func(f *factory) {
+	"a repair ends a defect in a renamed view, if its camera was ahead of the recipe or behind it": func(f *factory) {
 		revision := 0
 		require := func(view string) {
 			text := []byte("name: board" + plainBoard + "views: [" + view + "]\n")
@@ -292,8 +292,9 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "A", bad, as("front", "top"))
 		f.inspect("AOI", "OPTIONAL", bad, as("side", "top"))
 		require("front")
+		f.inspect("AOI", "LATE", bad, as("top", "front"))
 		require("face")
-		for serial, stations := range map[string]string{"A": "AOI", "OPTIONAL": ""} {
+		for serial, stations := range map[string]string{"A": "AOI", "LATE": "AOI", "OPTIONAL": ""} {
 			f.repair(serial, "")
 			f.inspect("AOI", serial, good, as("face", "face"))
 			f.passesAt(serial, stations)
