@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -191,7 +192,10 @@ func (c *cell) settle() {
 		})
 	}
 	for r, before := range c.verdicts {
-		if now := c.result(r).GetEffective(); now.GetVerdict() != before {
+		now := c.result(r).GetEffective()
+		// The interlock refused such a run before. Its frame learns of the stop if that is shipped first this time.
+		isCorrected := r.isDoubtful && now.GetReason() == string(inspection.ReasonStationStopped)
+		if now.GetVerdict() != before && !isCorrected {
 			c.fail("a restore keeps each verdict", "result %s of %s was %v, and is %v", r.id, r.serial, before, now)
 		}
 	}

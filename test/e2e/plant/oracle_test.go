@@ -53,6 +53,7 @@ type run struct {
 	isOutdated bool
 	isOverdue  bool
 	hasMoved   bool // its station has left a dead node, and has had no check since
+	isDoubtful bool // a stop may begin before it, and be recorded after it
 	stoppedBy  *run // the wrong master before it
 	suspectBy  *run // the wrong master after it
 	withdrawal *run // a later defect in setup mode
@@ -212,6 +213,7 @@ func (o *oracle) dropFindings(ended func(*finding) bool) {
 func (o *oracle) noteRun(r *run) {
 	s := r.station
 	r.stoppedBy = s.wrongMaster
+	r.isDoubtful = s.hasChangedNode || s.hasLateMaster || r.stoppedBy != nil
 	if r.recipe != nil && r.judge != r.recipe.active {
 		r.isOutdated = r.taken.Sub(r.recipe.replacedWhen[r.judge]) > store.ChangeGrace+clockMargin
 	}
@@ -280,6 +282,7 @@ func (s *station) noteOrder(next *recipe, sent time.Time, hasMasters bool) {
 func (s *station) noteResume() {
 	s.wrongMaster = nil
 	s.deadNode = nil
+	s.hasChangedNode = false
 	s.unchecked = nil
 	clear(s.due)
 }

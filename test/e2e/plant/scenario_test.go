@@ -10,7 +10,7 @@ import (
 const (
 	nodeCount      = 3
 	stationCount   = 3 // of a cell: two twins, and one behind them
-	outageCount    = 3
+	mainFaultCount = 3
 	roundLength    = 16 // of the work between two faults, in inspections
 	partsInProcess = 3  // a cell's operations concern its newest parts
 	remedyCount    = 2  // of a cell, after each outage
@@ -39,7 +39,14 @@ var (
 )
 
 // features has the actions of people and MES. A feature that can change an answer adds its own.
-var features = [][]*action{decisionActions, containmentActions, releaseActions, setupActions, orderActions, checkActions}
+var features = [][]*action{
+	decisionActions,
+	containmentActions,
+	releaseActions,
+	setupActions,
+	orderActions,
+	checkActions,
+}
 
 // mainFeatures has an entry for each cell, so that each scenario has all features.
 var mainFeatures = append(slices.Collect(slices.Chunk(features, 1)),
@@ -67,7 +74,12 @@ var containmentActions = []*action{
 }
 
 var releaseActions = []*action{
-	{text: "the recipe of {station} is released with its other threshold", weight: 4, slow: 1, work: (*cell).changeLimit},
+	{
+		text:   "the recipe of {station} is released with its other threshold",
+		weight: 4,
+		slow:   1,
+		work:   (*cell).changeLimit,
+	},
 	{text: "the recipe of {station} is released with a renamed view", weight: 2, slow: 1, work: (*cell).renameView},
 	{text: "the recipe of {station} is rolled back", weight: 3, slow: 1, work: (*cell).rollBack},
 }
@@ -89,12 +101,13 @@ var checkActions = []*action{
 	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
 }
 
+// faults begins with the main ones, which each scenario has. The weights are those of an outage's second fault.
 var faults = []*action{
-	{text: "{node} is killed", weight: 4, fault: (*plant).kill},
+	{text: "{node} is killed", weight: 2, fault: (*plant).kill},
+	{text: "{node} is cut off from the database", weight: 1, fault: (*plant).cutOff},
+	{text: "{node} is cut off from the database, and all nodes from each other", weight: 1, fault: (*plant).isolate},
 	{text: "{node} is shut down", weight: 1, fault: (*plant).shutDown},
 	{text: "{node} freezes", weight: 1, fault: (*plant).freeze},
-	{text: "{node} is cut off from the database", weight: 4, fault: (*plant).cutOff},
-	{text: "{node} is cut off from the database, and all nodes from each other", weight: 4, fault: (*plant).isolate},
 	{text: "the disk of {node} is full", weight: 1, fault: (*plant).fillDisk},
 	{text: "the database is killed", weight: 1, fault: (*plant).killDatabase},
 }
@@ -185,20 +198,17 @@ func drawScenario(seed uint64) (s scenario) {
 	return s
 }
 
-// drawOutages gives each outage one or two faults, mostly of one node, and then their end.
+// drawOutages gives each main fault an outage. Most get a second fault, often of the same node, and then their end.
 func drawOutages(random *rand.Rand) (outages [][]operation) {
-	unused := slices.Clone(faults)
-	for range outageCount {
+	for _, i := range random.Perm(mainFaultCount) {
 		victim := random.IntN(nodeCount)
-		first := drawAction(random, unused)
-		unused = slices.DeleteFunc(unused, func(a *action) bool { return a == first })
-		outage := []operation{{action: first, node: victim}}
+		outage := []operation{{action: faults[i], node: victim}}
 		if random.IntN(2) == 0 {
 			outage = append(outage, operation{action: idleAction, node: victim})
 		}
-		if second := drawAction(random, faults); second != first && random.IntN(4) > 0 {
+		if second := drawAction(random, faults); second != faults[i] && random.IntN(4) > 0 {
 			victim = pick(random, victim, victim, random.IntN(nodeCount))
-			outage = append(outage, operation{action: second, node: victim})
+			outage = slices.Insert(outage, pick(random, 0, len(outage)), operation{action: second, node: victim})
 		}
 		end := pick(random, mendAction, mendAction, mendAction, restoreAction, failOverAction)
 		outages = append(outages, append(outage, operation{action: end, node: victim}))

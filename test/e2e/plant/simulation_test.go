@@ -24,7 +24,7 @@ var (
 )
 
 // fixedSeeds are those of `make test`.
-var fixedSeeds = []uint64{2, 8}
+var fixedSeeds = []uint64{3, 32}
 
 // canMount says whether a disk can be filled.
 var canMount bool
@@ -134,9 +134,9 @@ func shrink(s scenario, f *failure, play func(scenario) *failure) scenario {
 
 func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 	play := func(s scenario) *failure {
-		mended := slices.IndexFunc(s.operations, func(op operation) bool { return op.action == mendAction })
+		audited := slices.IndexFunc(s.operations, func(op operation) bool { return op.action == auditAction })
 		for i, op := range s.operations {
-			if op.action == remedyAction && 0 <= mended && mended < i {
+			if op.action == remedyAction && 0 <= audited && audited < i {
 				return &failure{cell: op.cell, step: i + 1}
 			}
 		}
@@ -144,7 +144,7 @@ func TestShrinkKeepsOnlyWhatTheFailureNeeds(t *testing.T) {
 	}
 	s := drawScenario(1)
 	if short := shrink(s, play(s), play); len(short.operations) != 2 || play(short) == nil {
-		t.Errorf("got %v, want the mend and one remedy", short.operations)
+		t.Errorf("got %v, want an audit and one remedy", short.operations)
 	}
 }
 

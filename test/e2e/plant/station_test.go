@@ -2,6 +2,7 @@ package plant
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -36,16 +37,18 @@ type station struct {
 	answeredBy            sync.Map // the *node that first answered each seq
 	lastHeard, lastAnswer atomic.Pointer[node]
 
-	runs          map[string][]*run // by serial
-	recipe        *recipe
-	lot           string
-	inSetup       bool
-	wasInSetup    bool  // a node may still think so
-	wrongMaster   *run  // of the failed check that stops it
-	hasLateMaster bool  // one may not have reached the database yet
-	deadNode      *node // that had the camera; nil after a check, and once it is back
-	unchecked     []*run
-	due           map[*recipe]*dueCheck
+	runs           map[string][]*run // by serial
+	recipe         *recipe
+	lot            string
+	inSetup        bool
+	wasInSetup     bool  // a node may still think so
+	wrongMaster    *run  // of the failed check that stops it
+	hasLateMaster  bool  // one may not have reached the database yet
+	deadNode       *node // that had the camera; nil after a check, and once it is back
+	lastNode       *node // of its last run
+	hasChangedNode bool  // since its last check
+	unchecked      []*run
+	due            map[*recipe]*dueCheck
 }
 
 // connect starts the cameras and the Hermes hop.
@@ -138,6 +141,8 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 	p := c.plant
 	r := &run{look: l, station: s, serial: serial, inSetup: s.inSetup}
 	answer := c.send(r)
+	s.hasChangedNode = s.hasChangedNode || r.node == nil || s.lastNode != nil && r.node != s.lastNode
+	s.lastNode = cmp.Or(r.node, s.lastNode)
 	isJudged := answer.Recorded && (r.toldPass || answer.Effect.Reason == inspection.ReasonDefect)
 	// An armed station may have given the image to no request.
 	r.isCertain = !s.wasInSetup && (isJudged || answer.Recorded && !s.isArmed)
