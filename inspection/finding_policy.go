@@ -163,7 +163,9 @@ func (r *Recipe) Dropped(view string, old *Part) bool {
 	}
 	// A camera may send a view that was never required, and it still can.
 	wasRequired := slices.Contains(old.Asked, view) || len(old.Asked) == 0 && len(r.Views) > 0
-	return wasRequired && !slices.Contains(r.Views, view)
+	// But one that came in place of a required view was misnamed, as when its node had missed a changeover.
+	wasMisnamed := len(old.Missing()) > 0
+	return (wasRequired || wasMisnamed) && !slices.Contains(r.Views, view)
 }
 
 // Inherit sets p.Inherited from the runs of Apply, which may include p, and updates its verdict. overflow is the first

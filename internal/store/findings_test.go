@@ -267,7 +267,7 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "UNREPAIRED", good, withRecipe("next"))
 		f.passesAt("UNREPAIRED", "")
 	},
-	"a repair ends a defect in a renamed view, if its camera was ahead of the recipe or behind it": func(f *factory) {
+	"a repair ends a defect in a view that the recipe did not ask for, unless that is an optional one": func(f *factory) {
 		revision := 0
 		require := func(view string) {
 			text := []byte("name: board" + plainBoard + "views: [" + view + "]\n")
@@ -285,16 +285,23 @@ var findingScenarios = map[string]func(f *factory){
 			return func(e *inspection.Entry) {
 				e.Frame.View = view
 				e.Part.Views = []string{required}
+				e.Frame.RunID = fmt.Sprint(e.Frame.Serial, revision)
 				e.Judgement.Recipe.Revision = revision
 			}
 		}
+		failsBeside := func(serial, view, required string) {
+			f.inspect("AOI", serial, good, as(required, required))
+			f.inspect("AOI", serial, bad, as(view, required))
+		}
 		require("top")
-		f.inspect("AOI", "A", bad, as("front", "top"))
-		f.inspect("AOI", "OPTIONAL", bad, as("side", "top"))
+		failsBeside("EARLY", "front", "top")
+		failsBeside("OPTIONAL", "side", "top")
+		f.inspect("AOI", "MISNAMED", bad, as("side", "top"))
 		require("front")
-		f.inspect("AOI", "LATE", bad, as("top", "front"))
+		failsBeside("LATE", "top", "front")
 		require("face")
-		for serial, stations := range map[string]string{"A": "AOI", "LATE": "AOI", "OPTIONAL": ""} {
+		passes := map[string]string{"EARLY": "AOI", "LATE": "AOI", "MISNAMED": "AOI", "OPTIONAL": ""}
+		for serial, stations := range passes {
 			f.repair(serial, "")
 			f.inspect("AOI", serial, good, as("face", "face"))
 			f.passesAt(serial, stations)
