@@ -169,15 +169,18 @@ func (o *oracle) againstRun(r *run, board int, forCamera bool) objection {
 	return objection{}
 }
 
-// againstCamera returns why a camera must not be told PASS. isInformed says that its node must know all commands.
-func (o *oracle) againstCamera(r *run, isInformed bool) objection {
-	if r.stoppedBy != nil && r.stoppedBy.node == r.node {
+// againstCamera returns why a camera must not be told PASS by the node that has answered a run.
+func (o *oracle) againstCamera(r *run, p *plant) objection {
+	own := r.againstImage(wholePanel)
+	switch {
+	case r.stoppedBy != nil && r.stoppedBy.node == r.node:
 		return objection{promise: "the node that saw a wrong master stops its station"}
-	}
-	if isInformed {
+	case p.isOnline(r.node):
 		return o.againstRun(r, wholePanel, true)
+	case own.promise == "" && p.isSettled && p.isCutOff(r.node):
+		return objection{"a node that is cut off beside a healthy one passes nothing", true}
 	}
-	return r.againstImage(wholePanel)
+	return own
 }
 
 // againstPart returns why the interlock must refuse. The last certain run counts, or any after it.

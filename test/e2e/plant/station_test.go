@@ -161,9 +161,8 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 		c.noteDefect(r)
 	}
 	if r.node != nil {
-		isInformed := p.isOnline(r.node) || p.isSettled && p.isCutOff(r.node)
 		event := fmt.Sprintf("node %s tells the camera of %s PASS for %s", r.node.name, s.name, serial)
-		c.check(r.toldPass, c.againstCamera(r, isInformed), event)
+		c.check(r.toldPass, c.againstCamera(r, p), event)
 	}
 	return r
 }
