@@ -4,6 +4,7 @@
 #
 #     go-tool.sh PACKAGE VERSION ARGUMENTS...
 set -euo pipefail
+callers_goflags=${GOFLAGS:-}
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
 package=$1 version=$2 name=${1##*/}
 
@@ -16,4 +17,4 @@ if [ ! -x "$dir/$name" ]; then
   GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED GOBIN="$work" go install "$package@v$version"
   mv -f "$work/$name" "$dir/$name"
 fi
-"$dir/$name" "${@:3}"
+GOFLAGS=$callers_goflags "$dir/$name" "${@:3}"
