@@ -207,8 +207,12 @@ func drawOutages(random *rand.Rand) (outages [][]operation) {
 			outage = append(outage, operation{action: idleAction, node: victim})
 		}
 		if second := drawAction(random, faults); second != faults[i] && random.IntN(4) > 0 {
-			victim = pick(random, victim, victim, random.IntN(nodeCount))
-			outage = slices.Insert(outage, pick(random, 0, len(outage)), operation{action: second, node: victim})
+			node := pick(random, victim, victim, random.IntN(nodeCount))
+			place := pick(random, 0, len(outage))
+			if place == 0 { // the main fault would do nothing to a node that is off
+				node = (victim + 1) % nodeCount
+			}
+			outage = slices.Insert(outage, place, operation{action: second, node: node})
 		}
 		end := pick(random, mendAction, mendAction, mendAction, restoreAction, failOverAction)
 		outages = append(outages, append(outage, operation{action: end, node: victim}))
