@@ -10,7 +10,6 @@ import (
 const (
 	nodeCount      = 3
 	stationCount   = 3 // of a cell: two twins, and one behind them
-	mainFaultCount = 3
 	roundLength    = 16 // of the work between two faults, in inspections
 	partsInProcess = 3  // a cell's operations concern its newest parts
 	remedyCount    = 2  // of a cell, after each outage
@@ -101,16 +100,23 @@ var checkActions = []*action{
 	{text: "the suspects of {station} are freed", weight: 1, work: (*cell).free},
 }
 
-// faults begins with the main ones, which each scenario has. The weights are those of an outage's second fault.
-var faults = []*action{
+// mainFaults are in each scenario. All weights are those of an outage's second fault.
+var mainFaults = []*action{
 	{text: "{node} is killed", weight: 2, fault: (*plant).kill},
 	{text: "{node} is cut off from the database", weight: 1, fault: (*plant).cutOff},
 	{text: "{node} is cut off from the database, and all nodes from each other", weight: 1, fault: (*plant).isolate},
+}
+
+// localFaults leave the other nodes their database and their peers.
+var localFaults = []*action{
 	{text: "{node} is shut down", weight: 1, fault: (*plant).shutDown},
 	{text: "{node} freezes", weight: 1, fault: (*plant).freeze},
 	{text: "the disk of {node} is full", weight: 1, fault: (*plant).fillDisk},
-	{text: "the database is killed", weight: 1, fault: (*plant).killDatabase},
 }
+
+var faults = slices.Concat(mainFaults, localFaults, []*action{
+	{text: "the database is killed", weight: 1, fault: (*plant).killDatabase},
+})
 
 // repetition says how often a command is given.
 type repetition string
@@ -200,16 +206,19 @@ func drawScenario(seed uint64) (s scenario) {
 
 // drawOutages gives each main fault an outage. Most get a second fault, often of the same node, and then their end.
 func drawOutages(random *rand.Rand) (outages [][]operation) {
-	for _, i := range random.Perm(mainFaultCount) {
+	for _, i := range random.Perm(len(mainFaults)) {
 		victim := random.IntN(nodeCount)
-		outage := []operation{{action: faults[i], node: victim}}
+		outage := []operation{{action: mainFaults[i], node: victim}}
 		if random.IntN(2) == 0 {
 			outage = append(outage, operation{action: idleAction, node: victim})
 		}
-		if second := drawAction(random, faults); second != faults[i] && random.IntN(4) > 0 {
+		if second := drawAction(random, faults); second != mainFaults[i] && random.IntN(4) > 0 {
 			node := pick(random, victim, victim, random.IntN(nodeCount))
 			place := pick(random, 0, len(outage))
-			if place == 0 { // the main fault would do nothing to a node that is off
+			if !slices.Contains(localFaults, second) { // it would hide the main fault
+				place = len(outage)
+			}
+			if place == 0 { // so would a node that is off
 				node = (victim + 1) % nodeCount
 			}
 			outage = slices.Insert(outage, place, operation{action: second, node: node})
