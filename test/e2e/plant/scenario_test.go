@@ -9,7 +9,7 @@ import (
 
 const (
 	nodeCount      = 3
-	stationCount   = 3 // of a cell: two twins, and one behind them
+	stationCount   = 3  // of a cell: two twins, and one behind them
 	roundLength    = 16 // of the work between two faults, in inspections
 	partsInProcess = 3  // a cell's operations concern its newest parts
 	remedyCount    = 2  // of a cell, after each outage
