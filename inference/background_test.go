@@ -196,7 +196,7 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 				t.Errorf("parallel %v: given up before: got %v, want the context's error", parallel, err)
 			}
 		}
-		if n := b.unanswered.Load(); n != 0 || b.allThreadsTaken {
+		if n := b.unanswered; n != 0 || b.allThreadsTaken {
 			t.Errorf("%d requests count as unanswered, all threads taken: %v; want none", n, b.allThreadsTaken)
 		}
 		held := make(chan struct{})
@@ -382,6 +382,31 @@ func TestWorkerIsFreeAfterItsReply(t *testing.T) {
 			t.Fatalf("task %d: %v", i, err)
 		}
 	}
+}
+
+// heldTask keeps its worker from asking for the next batch until proceed is closed.
+type heldTask struct {
+	fakeTask
+	proceed chan struct{}
+}
+
+func (h *heldTask) Release() { <-h.proceed }
+
+func TestFrameGetsAllThreadsWhileLastWorkerIsPreempted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8})
+		mustSucceed(t, err)
+		defer b.Close()
+		s := newParallelFake(20*ms, 11*ms)
+		mustSucceed(t, b.SetCurve(s, schedule.Curve{{Size: 1, Expected: 20 * ms, P99: 20 * ms}}))
+		b.SetParallelTime(s, 11*ms)
+		first := &heldTask{proceed: make(chan struct{})}
+		defer close(first.proceed)
+		go func() { _ = b.Do(context.Background(), s, TaskOptions{}, first) }()
+		time.Sleep(12 * ms)
+		opts := TaskOptions{Deadline: time.Now().Add(15 * ms)}
+		mustSucceed(t, b.Do(context.Background(), s, opts, &fakeTask{number: 1}))
+	})
 }
 
 // A line whose budget needs all threads gets them while a replay waits, and the replay never takes them from it.

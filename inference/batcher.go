@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/inference/decode"
@@ -73,9 +72,9 @@ type Batcher struct {
 	// allThreadsTaken is true during a run with intra-op parallelism. No other worker takes a batch meanwhile.
 	allThreadsTaken bool
 	threadsFreed    *sync.Cond
-	// unanswered counts the requests that workers hold. It rises under mu, and falls before each reply. So a caller
-	// who has its reply never finds the worker still busy, however late that thread gets the processor again.
-	unanswered atomic.Int64
+	// unanswered counts the requests that workers hold. It falls before each reply. So a caller who has its reply
+	// never finds the worker still busy, however late that thread gets the processor again.
+	unanswered int
 }
 
 // request is a queued or running task.
@@ -391,8 +390,9 @@ func (b *Batcher) nextBatch(worker int) assignment {
 	}
 	now := time.Now()
 	d := b.queue.Next(worker, now)
-	taken := int64(len(d.Batch) + len(d.Dropped))
-	alone := b.unanswered.Add(taken) == taken && !d.Confined
+	taken := len(d.Batch) + len(d.Dropped)
+	alone := b.unanswered == 0 && !d.Confined
+	b.unanswered += taken
 	b.metrics.depth.Sub(float64(taken))
 	b.mu.Unlock()
 	return assignment{
@@ -401,6 +401,17 @@ func (b *Batcher) nextBatch(worker int) assignment {
 		wait:    d.Wait,
 		alone:   alone,
 		at:      now,
+	}
+}
+
+// noteAnswered is called before each reply. After the last one the queue counts all workers as idle, so that a frame
+// which needs all threads is admitted before they have asked for their next batch.
+func (b *Batcher) noteAnswered() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unanswered--
+	if b.unanswered == 0 {
+		b.queue.FinishAll(time.Now())
 	}
 }
 
@@ -420,7 +431,7 @@ func (b *Batcher) tryAcquireAllThreads(own int, yields bool) bool {
 	if !yields {
 		waiting -= b.queue.Yielding()
 	}
-	if waiting > 0 || b.unanswered.Load() > int64(own) {
+	if waiting > 0 || b.unanswered > own {
 		return false
 	}
 	b.allThreadsTaken = true

@@ -258,7 +258,7 @@ func (w *worker) finish(req *request, err error) {
 		return
 	}
 	req.done = true
-	w.batcher.unanswered.Add(-1)
+	w.batcher.noteAnswered()
 	defer func() { req.reply <- err }()
 	req.task.Release()
 }

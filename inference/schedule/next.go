@@ -88,6 +88,13 @@ func (q *Queue[K, V]) finishBatch(executor int, t time.Duration) {
 	q.shares.adjust(r.class, t-r.start-r.expected)
 }
 
+// FinishAll ends the batches of all executors, ahead of their next call of Next.
+func (q *Queue[K, V]) FinishAll(now time.Time) {
+	for executor := range q.busyUntil {
+		q.finishBatch(executor, q.clock(now))
+	}
+}
+
 // dropInfeasible removes the samples at the head of a class's lanes that can no longer meet their deadline.
 func (q *Queue[K, V]) dropInfeasible(class int, t time.Duration) []*Sample[K, V] {
 	var out []*Sample[K, V]
