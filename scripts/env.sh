@@ -35,9 +35,13 @@ export ASSAY_RABBITMQ="${ASSAY_RABBITMQ:-$ASSAY_ROOT/.tools/rabbitmq}" # a conda
 # The software Vulkan driver on which tests run the WebGPU provider. See scripts/lavapipe.sh.
 export ASSAY_LAVAPIPE="$ASSAY_ROOT/.tools/lavapipe"
 
-# `pkg-config opencv4` names every OpenCV module of the machine, and some drag in GTK, VTK and more. --as-needed links
-# the four that are called; Debian's g++ does that by itself, others do not. "-O2 -g" is Go's default, which setting the
-# variable would otherwise drop.
+# On Debian only three modules of OpenCV are installed. Another OpenCV in PKG_CONFIG_PATH wins.
+if command -v dpkg-query >/dev/null; then
+  export PKG_CONFIG_PATH="${PKG_CONFIG_PATH:+$PKG_CONFIG_PATH:}$ASSAY_ROOT/scripts/opencv"
+fi
+
+# Elsewhere `pkg-config opencv4` names every module, and some drag in GTK and VTK. --as-needed links only those that are
+# called. "-O2 -g" is Go's default, which setting the variable would otherwise drop.
 export CGO_LDFLAGS="-O2 -g -Wl,--as-needed"
 
 # Debian 13's open62541, which `scripts/setup.sh opcua` unpacks. Only assay-opcua links it: see scripts/opcua.sh.

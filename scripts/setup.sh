@@ -6,7 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
 # g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
-debian_packages=(libopencv-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
+debian_packages=(libopencv-imgcodecs-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
@@ -86,7 +86,7 @@ install_debian_packages() {
     as_root=(sudo)
   fi
   local apt=("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3)
-  say "installing Debian packages: ${missing[*]} (up to 250 MB to download, 1 to 10 minutes)"
+  say "installing Debian packages: ${missing[*]} (1 to 10 minutes)"
   # A fresh machine has no package lists, an old one lists of files that are gone. Where only the refresh fails, the
   # lists on disk may still do.
   "${apt[@]}" update || say "apt-get update failed; trying with the package lists that are here"
