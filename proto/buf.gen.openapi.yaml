@@ -7,4 +7,4 @@ plugins:
     strategy: all
 inputs:
   - directory: .
-    paths: [assay/rest]
+    paths: [assay]

@@ -2,7 +2,7 @@ version: v2
 modules:
   - path: .
     excludes: [third_party]
-  - path: third_party # what assay/rest imports
+  - path: third_party # google.api.http
 lint:
   use:
     - STANDARD
@@ -11,13 +11,16 @@ lint:
     - ENUM_ZERO_VALUE_SUFFIX
     # The HTTP routes in assay/rest use the messages of the gRPC calls.
     - RPC_REQUEST_RESPONSE_UNIQUE
+    # A call may return the resource itself, as in AIP-131.
+    - RPC_RESPONSE_STANDARD_NAME
   ignore:
     - inference # its names are those of the Open Inference Protocol
     - assay/rest # it describes HTTP routes, and shares messages with assay/v1
     - third_party
   ignore_only:
     # PeerService.Judge takes frames as cameras send them, so that one codec leaves the image where it lies.
-    RPC_REQUEST_STANDARD_NAME: [assay/v1/peer.proto]
+    # In the other two files, two calls share a request.
+    RPC_REQUEST_STANDARD_NAME: [assay/v1/peer.proto, assay/v1/agents.proto, assay/v1/review.proto]
 breaking:
   use:
     - FILE

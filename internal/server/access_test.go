@@ -105,6 +105,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
 		deps.Trials = struct{ api.Trials }{} // a probe is refused before it is called
+		deps.Queue = struct{ api.Queue }{}
 		deps.Directory = lineStations{}
 		deps.Drafts = noDrafts{}
 		deps.Replays = noReplays{}

@@ -1,11 +1,8 @@
 package server
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
-
-	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
@@ -59,11 +56,3 @@ func withHandshakeDenials(config *tls.Config, errs *apierror.Reporter) *tls.Conf
 	return config
 }
 
-// withReason is the interceptor that gives the reason of a request to the audit entries that the call causes.
-func withReason(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	ctx, err := api.WithReason(ctx, req)
-	if err != nil {
-		return nil, apierror.From(err).Status()
-	}
-	return handle(ctx, req)
-}

@@ -32,7 +32,7 @@ func newAuthorizer(authn *authenticator, errs *apierror.Reporter, reg prometheus
 	with := promauto.With(reg)
 	return &authorizer{
 		authn: authn,
-		rules: rules.byCall(),
+		rules: rules(),
 		errs:  errs,
 		refused: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_refused_calls_total",
@@ -96,6 +96,7 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 			a.errs.WriteHTTP(w, r.WithContext(ctx), err)
 			return
 		}
+		ctx = transport.WithPeerAddress(ctx, r.RemoteAddr)
 		if valid != nil {
 			ctx = cancelWith(ctx, valid)
 		}

@@ -76,7 +76,7 @@ func TestContainmentsAreConfinedToTheCallersLines(t *testing.T) {
 		ctx,
 		&assayv1.CreateContainmentRequest{Scope: &assayv1.ContainmentScope{Lot: "7"}},
 	)
-	if lines := c.GetContainment().GetScope().GetLines(); err != nil || len(lines) != 1 || lines[0] != "L1" {
+	if lines := c.GetScope().GetLines(); err != nil || len(lines) != 1 || lines[0] != "L1" {
 		t.Errorf("holding a lot: got the lines %q, %v; want only L1", lines, err)
 	}
 }

@@ -52,7 +52,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 		{"a page of somebody else", path, one, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 		{"an unknown result", "/v1/results/" + unknownID + "/dispositions", one, nil, 404, "not found"},
 		{"no id", "/v1/results/x/dispositions", one, nil, 400, "32 hexadecimal digits"},
-		{"no JSON", path, "judged_good", nil, 400, "not a JSON object with operator and dispositions"},
+		{"no JSON", path, "judged_good", nil, 400, "the fields {operator, dispositions}"},
 		{
 			"a time of the client's",
 			path,
@@ -61,7 +61,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 			400,
 			"at",
 		},
-		{"two results", path, strings.Replace(one, "{", `{"id":"`+unknownID+`",`, 1), nil, 400, "is part of the path"},
+		{"two results", path, strings.Replace(one, "{", `{"id":"`+unknownID+`",`, 1), nil, 400, "the URL has another id"},
 		{"nothing said", path, `{"operator":"Li"}`, nil, 400, "dispositions holds 0"},
 		{
 			"too much said",

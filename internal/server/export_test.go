@@ -9,7 +9,7 @@ import (
 
 // Calls returns the right of each gRPC method and each HTTP pattern that the server answers.
 func (s *Server) Calls() map[string]access.Right {
-	all := rules.byCall()
+	all := rules()
 	calls := map[string]access.Right{}
 	for _, call := range s.routes {
 		calls[call] = all[call].right
@@ -26,7 +26,10 @@ func (s *Server) Listeners() []net.Listener {
 }
 
 // Rules returns how many rules there are.
-func Rules() int { return len(rules.byCall()) }
+func Rules() int { return len(rules()) }
 
 // The budget of callers without a credential.
 const AnonymousSlots, AnonymousBytes = anonymousSlots, anonymousBytes
+
+// DeclaredMethods returns the calls of the package assay.v1.
+var DeclaredMethods = declaredMethods

@@ -69,10 +69,10 @@ func TestJobOrdersOverHTTP(t *testing.T) {
 	}{
 		{"an order", path, good, nil, 200, `"lot":"L8"`},
 		{"no station", "/v1/job?line=l1", good, nil, 400, "name both"},
-		{"the station in the body", path, `{"station":"s2","by":"mes"}`, nil, 400, "query parameters"},
+		{"the station in the body", path, `{"station":"s2","by":"mes"}`, nil, 400, "the URL has another station"},
 		{"nobody asks", path, `{"lot":"L8"}`, nil, 400, "by is empty"},
 		{"a recipe that is not there", path, `{"recipe":"pbc","by":"mes"}`, nil, 404, "pbc"},
-		{"a misspelt field", path, `{"Lot":"L8","by":"mes"}`, nil, 400, "not a JSON object with lot"},
+		{"a misspelt field", path, `{"Lot":"L8","by":"mes"}`, nil, 400, "lot, workOrder"},
 		{"fewer than none", path, `{"expected":-1,"by":"mes"}`, nil, 400, "expected is -1"},
 		{"a page of somebody else", path, good, []string{"Sec-Fetch-Site", "cross-site"}, 403, ""},
 	} {

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,13 +16,6 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// lineCriticalCalls are the calls that a line waits for, beside those with the right Inspect, Assign or Dispatch.
-var lineCriticalCalls = map[string]bool{
-	"/assay.v1.PartService/CheckInterlock": true,
-	"GET /v1/interlock":                    true,
-	"/assay.v1.JobService/GetJob":          true,
-	"GET /v1/job":                          true,
-}
 
 // limiter charges each call to the quota of its credential.
 type limiter struct {
@@ -41,7 +33,7 @@ func newLimiter(cfg Config, errs *apierror.Reporter, reg prometheus.Registerer) 
 	}
 	return &limiter{
 		quotas:         quota.NewRegistry(limits, reg),
-		rules:          rules.byCall(),
+		rules:          rules(),
 		maxTensorBytes: int64(cfg.MaxFrameBytes),
 		errs:           errs,
 	}
@@ -60,7 +52,7 @@ func (l *limiter) beginCall(ctx context.Context, call string) (_ context.Context
 		Name:  who.Name,
 		Lines: strings.Join(who.Lines, "\n"),
 		LineCritical: right == access.Inspect || right == access.Assign || right == access.Dispatch ||
-			lineCriticalCalls[call],
+			l.rules[call].lineCritical,
 	})
 }
 
@@ -88,27 +80,9 @@ func (l *limiter) wrapHTTP(pattern string, next http.Handler) http.Handler {
 	})
 }
 
-// quotaServer is a gRPC server that charges each call to its caller's quota. A unary interceptor cannot do that: it
-// runs after the request was read.
-type quotaServer struct {
-	*grpc.Server
-	limits *limiter
-}
 
-// RegisterService implements grpc.ServiceRegistrar.
-func (s quotaServer) RegisterService(service *grpc.ServiceDesc, impl any) {
-	charged := *service
-	charged.Methods = slices.Clone(service.Methods)
-	charged.Streams = slices.Clone(service.Streams)
-	for i, m := range service.Methods {
-		charged.Methods[i].Handler = s.limits.chargeUnary("/"+service.ServiceName+"/"+m.MethodName, m.Handler)
-	}
-	for i, m := range service.Streams {
-		charged.Streams[i].Handler = s.limits.chargeStream("/"+service.ServiceName+"/"+m.StreamName, m)
-	}
-	s.Server.RegisterService(&charged, impl)
-}
 
+// chargeUnary charges a call before its request is read, which an interceptor cannot do.
 func (l *limiter) chargeUnary(call string, handle grpc.MethodHandler) grpc.MethodHandler {
 	return func(impl any, ctx context.Context, receive func(any) error, next grpc.UnaryServerInterceptor) (any, error) {
 		ctx, end, err := l.beginCall(ctx, call)

@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 )
 
 // describedOperation is what the tests read of an operation in the OpenAPI description.
@@ -82,12 +84,28 @@ func TestOpenAPIDescribesExactlyTheRegisteredRoutes(t *testing.T) {
 	for pattern := range ts.Calls() {
 		route := pathParameter.ReplaceAllString(pattern, "{}")
 		if _, ok := described[route]; !ok && strings.Contains(route, " /v1/") {
-			t.Errorf("%s is not described: add it to proto/assay/rest/v1/routes.proto, and run make generate", pattern)
+			t.Errorf("%s is not described: declare it in proto/assay, and run make generate", pattern)
 		}
 		delete(described, route)
 	}
 	for _, route := range slices.Sorted(maps.Keys(described)) {
 		t.Errorf("%s is described, but has no handler", route)
+	}
+}
+
+func TestEveryUnaryCallHasARouteUnlessItIsForNodes(t *testing.T) {
+	byHand := []string{"ChangePassword", "CheckInterlock", "GetStats"} // see routes.proto
+	for _, method := range server.DeclaredMethods() {
+		right, _, ok := server.Requires(fmt.Sprintf("/%s/%s", method.Parent().FullName(), method.Name()))
+		if !ok {
+			t.Errorf("%s has no right: give it the option (call)", method.FullName())
+		}
+		streams := method.IsStreamingClient() || method.IsStreamingServer()
+		forNodes := right == access.Peer || right == access.Join
+		want := !streams && !forNodes && !slices.Contains(byHand, string(method.Name()))
+		if _, got := httpjson.RouteOf(method); got != want {
+			t.Errorf("%s has the option google.api.http: %v, want %v", method.FullName(), got, want)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server"
 )
 
 func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
@@ -16,11 +17,11 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 		key := secure.createKey(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
 		for call, right := range secure.Calls() {
 			want := codes.OK
-			about := func(subject string) bool { return strings.Contains(strings.ToLower(call), subject) }
+			about := func(subject string) bool { return strings.Contains(strings.ToLower(server.CallOf(call)), subject) }
 			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
-				about("checkdraft") || about("drafts/{id}/check") ||
-				right == access.Manage && !about("agents") && !about("containment") && !about("challenge") &&
-					!about("forget") && !about("station") ||
+				about("checkdraft") ||
+				right == access.Manage && !about("camera") && !about("containment") && !about("challenge") &&
+					!about("station") ||
 				about("deliver") ||
 				call == "GET /metrics" {
 				want = codes.PermissionDenied

@@ -89,8 +89,8 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		services = append(services, inference)
 	}
 
-	grpcServer := quotaServer{newGRPCServer(cfg, deps, authz, recovery{errs}), limits}
 	mux := &router{authz: authz, limits: limits, mux: http.NewServeMux()}
+	grpcServer := registrar{Server: newGRPCServer(cfg, deps, authz, recovery{errs}), http: mux, limits: limits, errs: errs}
 	for _, service := range services {
 		service.Register(grpcServer, mux)
 	}
@@ -146,7 +146,7 @@ func newGRPCServer(cfg Config, deps Deps, authz *authorizer, recovery recovery) 
 	options := []grpc.ServerOption{
 		grpc.Creds(creds),
 		grpc.InTapHandle(recovery.wrapTap(authz.admit)),
-		grpc.ChainUnaryInterceptor(recovery.interceptUnary, withReason),
+		grpc.ChainUnaryInterceptor(recovery.interceptUnary, withStatus(authz.errs), withReason),
 		grpc.ChainStreamInterceptor(recovery.interceptStream, cancelWithCredential),
 		grpc.MaxConcurrentStreams(uint32(cfg.MaxStreams)),
 		grpc.MaxHeaderListSize(16 << 10),

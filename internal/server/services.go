@@ -56,7 +56,6 @@ func (w *wiring) services() []service {
 		JobOrders: w.deps.JobOrders,
 		Catalog:   w.deps.Catalog,
 		Cameras:   w.deps.Cameras,
-		Errors:    w.errs,
 	}
 	w.agents = &api.AgentService{
 		Node:    w.cfg.Node,
@@ -80,14 +79,13 @@ func (w *wiring) services() []service {
 			Errors:  w.errs,
 		},
 		w.agents,
-		&api.ConveyorService{Waiting: w.waiting, Errors: w.errs},
+		&api.ConveyorService{Waiting: w.waiting},
 	}
 	if w.deps.Directory != nil {
 		all = append(all, &api.SetupService{
 			Stations:  w.deps.Directory,
 			JobOrders: w.deps.JobOrders,
 			Router:    new(w.deps.Stations),
-			Errors:    w.errs,
 		})
 	}
 	if w.deps.PeerEngine != nil {
@@ -195,7 +193,6 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 			Behind:     w.deps.NodesBehind,
 			Thresholds: w.deps.Thresholds,
 			Drain:      w.drain,
-			Errors:     w.errs,
 		})
 	}
 	return all
@@ -227,7 +224,14 @@ func (w *wiring) recordServices() []service {
 			Audit:      w.deps.Audit,
 			Log:        w.deps.Log,
 		},
-		&api.QueueService{
+		&api.StatsService{
+			Statistics: w.deps.Statistics,
+			Calendar:   w.deps.Calendar,
+			Errors:     w.errs,
+		},
+	}
+	if w.deps.Queue != nil {
+		all = append(all, &api.QueueService{
 			Node:      w.cfg.Node,
 			Queue:     w.deps.Queue,
 			Results:   w.deps.Results,
@@ -235,18 +239,13 @@ func (w *wiring) recordServices() []service {
 			Drain:     w.drain,
 			Errors:    w.errs,
 			Log:       w.deps.Log,
-		},
-		&api.StatsService{
-			Statistics: w.deps.Statistics,
-			Calendar:   w.deps.Calendar,
-			Errors:     w.errs,
-		},
+		})
 	}
 	if w.deps.Challenges != nil {
-		all = append(all, &api.ChallengeService{Challenges: w.deps.Challenges, Errors: w.errs})
+		all = append(all, &api.ChallengeService{Challenges: w.deps.Challenges})
 	}
 	if w.deps.Containments != nil {
-		all = append(all, &api.ContainmentService{Containments: w.deps.Containments, Errors: w.errs})
+		all = append(all, &api.ContainmentService{Containments: w.deps.Containments})
 	}
 	if w.deps.Exporter != nil {
 		all = append(all, &api.ExportService{
@@ -263,7 +262,6 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 	members := &api.ClusterService{
 		Cluster: w.deps.Cluster,
 		Leases:  w.deps.Leases,
-		Errors:  w.errs,
 		Audit:   w.deps.Audit,
 	}
 	all := []service{
@@ -284,27 +282,24 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 			Alarms:    w.deps.Alarms,
 			Members:   members,
 			Peers:     w.deps.Cluster,
-			Errors:    w.errs,
 		},
-		&api.AlarmService{Alarms: w.deps.Alarms, Errors: w.errs},
+		&api.AlarmService{Alarms: w.deps.Alarms},
 		members,
 		&api.AccessService{
 			Credentials: w.deps.Access,
 			Node:        w.cfg.Node,
 			Cluster:     w.deps.Cluster,
 			Endpoints:   w.endpoints,
-			Errors:      w.errs,
 			Audit:       w.deps.Audit,
 		},
 		&api.CertificateService{
 			Issuer: w.deps.Certificates,
-			Errors: w.errs,
 			Audit:  w.deps.Audit,
 		},
 		&api.AuditService{Log: w.deps.Audit, Drain: w.drain, Errors: w.errs},
 	}
 	if w.deps.Settings != nil {
-		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Behind: w.deps.NodesBehind, Errors: w.errs})
+		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Behind: w.deps.NodesBehind})
 	}
 	return all
 }

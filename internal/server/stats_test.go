@@ -6,9 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/access"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // echoStatistics has one group, whose line names the lines that the query allows.
@@ -47,5 +51,19 @@ func TestStats(t *testing.T) {
 		if resp.StatusCode != want.status || !strings.Contains(body, want.text) {
 			t.Errorf("%s: got %d %s, want %v", query, resp.StatusCode, body, want)
 		}
+	}
+}
+
+func TestStatsOverGRPC(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}})
+	client := assayv1.NewStatsServiceClient(secure.tlsConn)
+	report, err := client.GetStats(withKey(testContext(t), key), &assayv1.GetStatsRequest{By: "line"})
+	if err != nil || len(report.GetGroups()) != 1 || report.GetGroups()[0].GetLine() != "L3" {
+		t.Errorf("got %v, %v; want the line L3", report, err)
+	}
+	_, err = client.GetStats(withKey(testContext(t), key), &assayv1.GetStatsRequest{Line: "L4"})
+	if status.Code(err) != codes.PermissionDenied {
+		t.Errorf("another line: got %v, want PERMISSION_DENIED", err)
 	}
 }

@@ -326,7 +326,7 @@ func TestVersionsOverHTTP(t *testing.T) {
 	if code != 200 || !strings.Contains(text, `"action":"ACTIVATION_ACTION_ROLLBACK"`) {
 		t.Errorf("rollback: got %d %s", code, text)
 	}
-	code, text = ts.do(t, "DELETE", "/v1/models/pair/versions/1", "")
+	code, text = ts.do(t, "POST", "/v1/models/pair/versions/1/remove", "{}")
 	if code != 200 || ts.versions.removed[0] != "pair@1" {
 		t.Errorf("remove: got %d %s", code, text)
 	}

@@ -126,7 +126,7 @@ func shapeOf(route string) string { return pathParameter.ReplaceAllString(route,
 
 func writeOperation(p *page, call, pattern string, op operation) {
 	if op.Description == "" {
-		p.failf("the route %s has no description: write a comment in proto/assay/rest/v1/routes.proto", call)
+		p.failf("the route %s has no description: write a comment on its call in proto/assay", call)
 	}
 	p.paragraph("### %s", call)
 	p.prose(op.Description)

@@ -19,7 +19,7 @@ func rolesOf(p *page, call string) string {
 	roles := access.RolesWith(right)
 	switch {
 	case !ok:
-		p.failf("%s has no access rule: add it to internal/server/rules.go", call)
+		p.failf("%s has no access rule: give it the option (call), or list it in internal/server/rules.go", call)
 	case right == access.Public:
 		return "none needed"
 	case right == access.Authenticated:

@@ -4,7 +4,7 @@
  */
 
 export interface paths {
-    "/v1/interlock": {
+    "/v1/parts/{id}": {
         parameters: {
             query?: never;
             header?: never;
@@ -12,10 +12,10 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Check interlock
-         * @description Reports whether a part may leave a station. **Only status 200 means that it may.** A refusal is 409 with the same body. Treat every other status, and a timeout, as a refusal.
+         * Get part
+         * @description The part of a frame, by the frame's result id. NOT_FOUND when there is none.
          */
-        get: operations["checkInterlock"];
+        get: operations["getPart"];
         put?: never;
         post?: never;
         delete?: never;
@@ -64,20 +64,20 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/parts/{id}": {
+    "/v1/parts/{id}/serial": {
         parameters: {
             query?: never;
             header?: never;
             path?: never;
             cookie?: never;
         };
-        /**
-         * Get part
-         * @description Returns the part that a frame belongs to.
-         */
-        get: operations["getPart"];
+        get?: never;
         put?: never;
-        post?: never;
+        /**
+         * Set serial
+         * @description Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of its run. NOT_FOUND when there is no such part, ALREADY_EXISTS where it has another serial. Idempotent.
+         */
+        post: operations["setSerial"];
         delete?: never;
         options?: never;
         head?: never;
@@ -95,29 +95,9 @@ export interface paths {
         put?: never;
         /**
          * Record part dispositions
-         * @description Records an operator's decision on every frame of a part. A missing view stays missing. The call may be repeated with the same disposition ids.
+         * @description Applies the same dispositions to each frame of a part. A missing view stays missing. Errors are those of ResultService.RecordDispositions, and FAILED_PRECONDITION for a part without any image.
          */
         post: operations["recordPartDispositions"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/parts/{id}/serial": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Set serial
-         * @description Sets the serial of a part that was inspected without one. The call may be repeated.
-         */
-        post: operations["setSerial"];
         delete?: never;
         options?: never;
         head?: never;
@@ -135,7 +115,7 @@ export interface paths {
         put?: never;
         /**
          * Record repair
-         * @description Records that a part was repaired. A passing run that is taken afterwards ends the part's standing findings.
+         * @description Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS where the id is that of a different repair.
          */
         post: operations["recordRepair"];
         delete?: never;
@@ -155,9 +135,69 @@ export interface paths {
         put?: never;
         /**
          * Release parts
-         * @description Lets runs from before this node's last restore count again. It needs the role admin.
+         * @description Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was not restored, NOT_FOUND for a serial without a run.
          */
         post: operations["releaseParts"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/deliveries": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List deliveries
+         * @description Lists the consumers (webhooks, brokers, folders) and their backlog.
+         */
+        get: operations["listDeliveries"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/deliveries/redeliver": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Redeliver
+         * @description Resends parts to a consumer. NOT_FOUND for an unknown name.
+         */
+        post: operations["redeliver"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/interlock": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Check interlock
+         * @description Reports whether a part may leave a station. **Only status 200 means that it may.** A refusal is 409 with the same body. Treat every other status, and a timeout, as a refusal.
+         */
+        get: operations["checkInterlock"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -178,9 +218,31 @@ export interface paths {
         get: operations["getJob"];
         /**
          * Set job
-         * @description Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe keeps the previous recipe, unless all its fields are empty.
+         * @description Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe keeps the previous one, unless all its fields are empty.
+         *
+         *     NOT_FOUND for an unknown recipe. FAILED_PRECONDITION if a connected camera names another recipe, or if the order changes the product and would keep the previous product's recipe.
          */
         put: operations["setJob"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/results/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get result
+         * @description One result by its id or by its frame key. NOT_FOUND when there is none.
+         */
+        get: operations["getResult"];
+        put?: never;
         post?: never;
         delete?: never;
         options?: never;
@@ -208,6 +270,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/results/{id}/dispositions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Record dispositions
+         * @description Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result, INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different disposition, ABORTED for a stale one (see NewDisposition.revision).
+         */
+        post: operations["recordDispositions"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/results/{id}/taught": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Find taught image
+         * @description Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+         */
+        get: operations["findTaughtImage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/results/watch": {
         parameters: {
             query?: never;
@@ -222,46 +324,6 @@ export interface paths {
         get: operations["watchResults"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/results/{id}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get result
-         * @description Returns one result, with its heatmaps. The field `image` of the response stays empty: the image has its own route.
-         */
-        get: operations["getResult"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/results/{id}/dispositions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Record dispositions
-         * @description Records an operator's decisions on a result, all or none. The call may be repeated with the same disposition ids.
-         */
-        post: operations["recordDispositions"];
         delete?: never;
         options?: never;
         head?: never;
@@ -368,26 +430,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/results/{id}/taught": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Find taught image
-         * @description Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
-         */
-        get: operations["findTaughtImage"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/results/{id}/taught/{key}/view": {
         parameters: {
             query?: never;
@@ -482,11 +524,27 @@ export interface paths {
          */
         put: operations["claimResult"];
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/results/{id}/claim/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
         /**
          * Release claim
          * @description Ends the caller's own claim.
          */
-        delete: operations["releaseClaim"];
+        post: operations["releaseClaim"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -506,11 +564,27 @@ export interface paths {
          * @description Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
          */
         post: operations["recordBulkDecision"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/bulk-decisions/{id}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
         /**
          * Withdraw bulk decision
          * @description Withdraws all dispositions of a bulk decision. Only its author may.
          */
-        delete: operations["withdrawBulkDecision"];
+        post: operations["withdrawBulkDecision"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -591,7 +665,7 @@ export interface paths {
         put?: never;
         /**
          * Apply containment
-         * @description Holds what the dry run lists. A repeat changes nothing.
+         * @description Holds what the dry run lists. A repeat changes nothing. FAILED_PRECONDITION unless the dry run is complete, recent, and was not undone.
          */
         post: operations["applyContainment"];
         delete?: never;
@@ -689,7 +763,7 @@ export interface paths {
         };
         /**
          * Get preview
-         * @description Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent renders one preview at a time, and refuses with 503 while too many wait.
+         * @description Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent renders one preview at a time, and is RESOURCE_EXHAUSTED while too many wait.
          */
         get: operations["getPreview"];
         put?: never;
@@ -764,6 +838,126 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/stations/waiting": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report waiting
+         * @description Shows a board in this node's status and on its review page for 15 s. Repeat the call while the board waits.
+         */
+        post: operations["reportWaiting"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/holders": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List holders
+         * @description Answers from the node's memory, also while the shared database is away.
+         */
+        get: operations["listHolders"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/armed": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List armed stations
+         * @description The armed stations of the caller's lines. It answers from the node's memory.
+         */
+        get: operations["listArmedStations"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/handshake": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Write handshake
+         * @description Carries out one command. A request outlives the call. RESOURCE_EXHAUSTED: another controller has the station.
+         */
+        post: operations["writeHandshake"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/select": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Select product
+         * @description Selects a product by a job order. A refusal is a status of the selection, and no error.
+         */
+        post: operations["selectProduct"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/evictions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report eviction
+         * @description Says that an OPC UA server has closed a session at its limit. This node's status warns of it for ten minutes.
+         */
+        post: operations["reportEviction"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stations": {
         parameters: {
             query?: never;
@@ -773,13 +967,13 @@ export interface paths {
         };
         /**
          * List stations
-         * @description Returns the stations with mode, job order and cameras. One that is named comes with its PLC's handshake.
+         * @description The stations that have a mode, a job order, a camera or a PLC, or had parts in the last seven days.
          */
         get: operations["listStations"];
         put?: never;
         /**
          * Create station
-         * @description Adds a station in setup mode. It answers 409 if the plant knows the station.
+         * @description Adds a station in setup mode. ALREADY_EXISTS if the plant knows it, or has a result of it.
          */
         post: operations["createStation"];
         delete?: never;
@@ -819,7 +1013,7 @@ export interface paths {
         put?: never;
         /**
          * Remove station
-         * @description Removes a station that has no camera, no PLC and no result.
+         * @description Removes a station that was created by mistake. FAILED_PRECONDITION if it has a camera, a PLC or a result.
          */
         post: operations["removeStation"];
         delete?: never;
@@ -837,7 +1031,7 @@ export interface paths {
         };
         /**
          * List setup frames
-         * @description Returns the last frames that a station took in setup mode. Their images are those of any result.
+         * @description The frames that a station took in setup mode, and whose images are kept.
          */
         get: operations["listSetupFrames"];
         put?: never;
@@ -977,7 +1171,7 @@ export interface paths {
         };
         /**
          * List alarms
-         * @description Returns the active alarms, the oldest first. It works while the database is unreachable.
+         * @description The active alarms, the oldest first. It is answered from memory, so also while the database is unreachable.
          */
         get: operations["listAlarms"];
         put?: never;
@@ -1019,7 +1213,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledge alarms
-         * @description Records who has seen active alarms, and when. It clears none. The call may be repeated.
+         * @description Records who has seen active alarms, and when. It clears none. The first acknowledgement of an alarm stays.
          */
         post: operations["acknowledgeAlarms"];
         delete?: never;
@@ -1039,7 +1233,7 @@ export interface paths {
         put?: never;
         /**
          * Forget camera
-         * @description States that a camera which is away was removed for good, and so clears its alarm.
+         * @description States that a camera which is away was removed for good, and so clears its alarm. It is watched again when it connects. NOT_FOUND if it has no active alarm.
          */
         post: operations["forgetCamera"];
         delete?: never;
@@ -1063,93 +1257,9 @@ export interface paths {
         put?: never;
         /**
          * Set alarm rules
-         * @description Replaces the alarm rules on all nodes. Status 412: base is not the active revision.
+         * @description Replaces that section. ABORTED: base is not the active revision.
          */
         post: operations["setAlarmRules"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/deliveries": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List deliveries
-         * @description Returns each consumer with its backlog and its last error.
-         */
-        get: operations["listDeliveries"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/deliveries/redeliver": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Redeliver
-         * @description Sends the parts from a time on to one consumer again.
-         */
-        post: operations["redeliver"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/accounts": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List accounts
-         * @description Returns all accounts by name.
-         */
-        get: operations["listAccounts"];
-        put?: never;
-        /**
-         * Create account
-         * @description Creates an account.
-         */
-        post: operations["createAccount"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/accounts/remove": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Remove account
-         * @description Removes an account, and ends its sessions. Status 409: it is the caller's own, and the last one of an admin.
-         */
-        post: operations["removeAccount"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1165,13 +1275,13 @@ export interface paths {
         };
         /**
          * List keys
-         * @description Returns all keys by name, also revoked ones, without their secrets.
+         * @description Returns all keys, including revoked ones, sorted by name and without secrets.
          */
         get: operations["listKeys"];
         put?: never;
         /**
          * Create key
-         * @description Creates a key, and returns it with its credential file. Neither can be read again.
+         * @description Returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
          */
         post: operations["createKey"];
         delete?: never;
@@ -1191,9 +1301,157 @@ export interface paths {
         put?: never;
         /**
          * Revoke key
-         * @description Revokes a key, and ends its calls. Status 409: it is the caller's own, and the last credential of an admin.
+         * @description Revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's own key is the last credential of an admin.
          */
         post: operations["revokeKey"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List accounts
+         * @description Returns all accounts, sorted by name and without secrets.
+         */
+        get: operations["listAccounts"];
+        put?: never;
+        /**
+         * Create account
+         * @description Creates a login for the review page. ALREADY_EXISTS if the name has an account.
+         */
+        post: operations["createAccount"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove account
+         * @description Removes an account and ends its sessions. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's own account is the last one of an admin.
+         */
+        post: operations["removeAccount"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check user
+         * @description Tells a gateway who its user is. It is for every credential that may read results, and starts no session. UNAUTHENTICATED if the name, password or ticket is wrong; each wrong password of an account delays the next.
+         */
+        post: operations["checkUser"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invitations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Invite
+         * @description Creates a single-use key that lets a new node join the cluster within an hour.
+         */
+        post: operations["invite"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/certificates": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List certificates
+         * @description Returns the node's own certificate and those that its CA issued, oldest first.
+         */
+        get: operations["listCertificates"];
+        put?: never;
+        /**
+         * Issue certificate
+         * @description Returns a new certificate and its private key, which cannot be retrieved later. One name may have several certificates.
+         */
+        post: operations["issueCertificate"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/certificates/revoke": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Revoke certificate
+         * @description Revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no matching one.
+         */
+        post: operations["revokeCertificate"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/certificates/replace-ca": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Replace c a
+         * @description Makes a new CA.
+         */
+        post: operations["replaceCA"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1289,13 +1547,13 @@ export interface paths {
         };
         /**
          * Get settings
-         * @description Returns sections with their values.
+         * @description Sections with their values. It is answered from memory, so also while the database is unreachable.
          */
         get: operations["getSettings"];
         put?: never;
         /**
          * Apply settings
-         * @description Replaces sections on all nodes, all or none. Status 412: a base is not the active revision. Status 409: a retention period would be shorter, and deleteHistory is not set.
+         * @description Replaces sections, all or none. This node uses them when the call returns, and the others within a second. ABORTED: a base is not the active revision. FAILED_PRECONDITION: see delete_history.
          */
         post: operations["applySettings"];
         delete?: never;
@@ -1335,7 +1593,7 @@ export interface paths {
         put?: never;
         /**
          * Rollback settings
-         * @description Adds a revision with the values of an earlier one.
+         * @description Adds a revision with the values of an earlier one. The errors are those of ApplySettings.
          */
         post: operations["rollbackSettings"];
         delete?: never;
@@ -1377,9 +1635,29 @@ export interface paths {
         };
         /**
          * Get recipe
-         * @description Returns one revision of a recipe.
+         * @description Returns one revision of a recipe. NOT_FOUND when the name or revision is unknown.
          */
         get: operations["getRecipe"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/revisions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List recipe revisions
+         * @description Returns who changed a recipe when and why, the latest revision first. NOT_FOUND when the name is unknown.
+         */
+        get: operations["listRecipeRevisions"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1408,26 +1686,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/recipes/{name}/revisions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List recipe revisions
-         * @description Returns who changed a recipe when and why, the latest revision first.
-         */
-        get: operations["listRecipeRevisions"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/recipes/{name}/rollback": {
         parameters: {
             query?: never;
@@ -1439,7 +1697,7 @@ export interface paths {
         put?: never;
         /**
          * Rollback recipe
-         * @description Makes a new revision with the content of an earlier one.
+         * @description Makes a revision with the content of an earlier one.
          */
         post: operations["rollbackRecipe"];
         delete?: never;
@@ -1459,7 +1717,7 @@ export interface paths {
         put?: never;
         /**
          * Retire recipe
-         * @description Takes a recipe out of service on all nodes. A rollback brings it back.
+         * @description Makes a revision by which no node has the recipe. A rollback undoes it.
          */
         post: operations["retireRecipe"];
         delete?: never;
@@ -1477,7 +1735,7 @@ export interface paths {
         };
         /**
          * Get scores
-         * @description Returns how the newest parts scored, and the thresholds that follow from it.
+         * @description Returns how the newest parts scored, and the thresholds that follow from it. NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
          */
         get: operations["getScores"];
         put?: never;
@@ -1499,7 +1757,7 @@ export interface paths {
         put?: never;
         /**
          * Save thresholds
-         * @description Makes a new revision with other thresholds for one class.
+         * @description Makes a new revision of the recipe. ABORTED if the recipe or its model changed since the caller saw it.
          */
         post: operations["saveThresholds"];
         delete?: never;
@@ -1537,7 +1795,7 @@ export interface paths {
         };
         /**
          * Get model
-         * @description Returns a model version with its manifest.
+         * @description Returns a model version with its manifest. NOT_FOUND when the name or version is unknown.
          */
         get: operations["getModel"];
         /**
@@ -1546,17 +1804,13 @@ export interface paths {
          */
         put: operations["uploadModel"];
         post?: never;
-        /**
-         * Remove model
-         * @description Removes a version from all nodes, unless it is in use.
-         */
-        delete: operations["removeModel"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
         trace?: never;
     };
-    "/v1/models/{name}/import": {
+    "/v1/models/{name}/profile": {
         parameters: {
             query?: never;
             header?: never;
@@ -1566,10 +1820,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Import model
-         * @description Prepares an upload, and stores nothing. For model.onnx alone it proposes a manifest, as `assay models import` does. It checks a model.yaml, also against the graph if that is sent too.
+         * Profile model
+         * @description Returns a model's performance profile and execution plan on this node. A model without a profile is measured now, which takes seconds; production frames have priority. NOT_FOUND for an unknown name or version, RESOURCE_EXHAUSTED if the node is too busy to measure.
          */
-        post: operations["importModel"];
+        post: operations["profileModel"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1587,7 +1841,7 @@ export interface paths {
         put?: never;
         /**
          * Activate model
-         * @description Loads, checks and activates a version. On an error the previous version stays active.
+         * @description Sets the version that recipes without @version use. It is first loaded, warmed up and checked against its golden set for each recipe, here and on the other running nodes. Those get two minutes. The switch is recorded before it takes effect, and loses no frame. On error the previous version stays active: NOT_FOUND for an unknown version, FAILED_PRECONDITION if the golden check fails or another node cannot run it, INVALID_ARGUMENT if it cannot be loaded or does not fit a recipe. It is also refused if another activation came first.
          */
         post: operations["activateModel"];
         delete?: never;
@@ -1607,9 +1861,29 @@ export interface paths {
         put?: never;
         /**
          * Rollback model
-         * @description Activates the version that was active before the present one.
+         * @description Activates the version that was active before the present one. FAILED_PRECONDITION when none was. Other nodes get ten seconds, and cannot prevent it.
          */
         post: operations["rollbackModel"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/{name}/versions/{version}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove model
+         * @description Removes a version from all nodes. FAILED_PRECONDITION while it is active, named by a recipe, or judging, and for a bundled one.
+         */
+        post: operations["removeModel"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1630,6 +1904,26 @@ export interface paths {
         get: operations["listActivations"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/{name}/import": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Import model
+         * @description Prepares an upload, and stores nothing. For model.onnx alone it proposes a manifest, as `assay models import` does. It checks a model.yaml, also against the graph if that is sent too.
+         */
+        post: operations["importModel"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1749,7 +2043,7 @@ export interface paths {
         };
         /**
          * Get draft
-         * @description Returns a draft with what it would change, and the rules that it must pass.
+         * @description Returns a draft with what it would change. NOT_FOUND when the id is unknown.
          */
         get: operations["getDraft"];
         put?: never;
@@ -1769,7 +2063,7 @@ export interface paths {
         };
         /**
          * Check draft
-         * @description Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
+         * @description Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing. FAILED_PRECONDITION: the draft is not open. ABORTED: a recipe has changed since the draft was made.
          */
         get: operations["checkDraft"];
         put?: never;
@@ -1811,7 +2105,7 @@ export interface paths {
         put?: never;
         /**
          * Release draft
-         * @description Makes all of a draft active on all nodes, or nothing. 409: the gate objects.
+         * @description Makes all of a draft active on all nodes, or nothing. ABORTED: a recipe has changed since the draft was made. PERMISSION_DENIED: the override needs an admin.
          */
         post: operations["releaseDraft"];
         delete?: never;
@@ -1829,7 +2123,7 @@ export interface paths {
         };
         /**
          * List test sets
-         * @description Returns the sets that have an item.
+         * @description Lists the sets that have an item.
          */
         get: operations["listTestSets"];
         put?: never;
@@ -1854,6 +2148,66 @@ export interface paths {
         get: operations["getTestSet"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/results": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add test results
+         * @description Adds decided results to a set, and creates it if needed. It may be repeated.
+         */
+        post: operations["addTestResults"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/items/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove test items
+         * @description Removes items, all or none. A defective one needs a reason.
+         */
+        post: operations["removeTestItems"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove test set
+         * @description Removes all items of a set. A defective one needs a reason.
+         */
+        post: operations["removeTestSet"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1920,26 +2274,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/testsets/{name}/results": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Add test results
-         * @description Adds decided results to a set, and creates it if needed. The call may be repeated.
-         */
-        post: operations["addTestResults"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/testsets/{name}/files": {
         parameters: {
             query?: never;
@@ -1960,46 +2294,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/testsets/{name}/remove": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Remove test items
-         * @description Removes items, all or none. A defective one needs a reason.
-         */
-        post: operations["removeTestItems"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/testsets/{name}/delete": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Delete test set
-         * @description Removes all items of a set. A defective one needs a reason.
-         */
-        post: operations["deleteTestSet"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -2009,7 +2303,7 @@ export interface paths {
         };
         /**
          * List products
-         * @description Returns the taught models that judge on this node.
+         * @description Lists the taught models that judge on this node.
          */
         get: operations["listProducts"];
         put?: never;
@@ -2018,6 +2312,46 @@ export interface paths {
          * @description Teaches a model from 3 to 200 good images, and adds its recipe. The form may have up to 1 GiB.
          */
         post: operations["createProduct"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/products/{name}/learn": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Learn
+         * @description Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing. It takes seconds to minutes; a cancelled call leaves nothing.
+         */
+        post: operations["learn"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/products/{name}/activate": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Activate proposal
+         * @description Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together with its changes to recipes. FAILED_PRECONDITION if it is out of date.
+         */
+        post: operations["activateProposal"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2038,46 +2372,6 @@ export interface paths {
         get: operations["getSample"];
         put?: never;
         post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/learn": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Learn
-         * @description Trains a candidate and compares it with the active version. It takes seconds to minutes, and activates nothing.
-         */
-        post: operations["learn"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{name}/activate": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Activate proposal
-         * @description Checks a proposal against the current decisions, copies it to the other nodes, and activates it.
-         */
-        post: operations["activateProposal"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2188,70 +2482,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/replays": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List replays
-         * @description Returns a page of replays, the newest first.
-         */
-        get: operations["listReplays"];
-        put?: never;
-        /**
-         * Start replay
-         * @description Starts one replay for each recipe that the draft changes, and returns at once.
-         */
-        post: operations["startReplay"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/replays/{id}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get replay
-         * @description Returns a replay's progress and report, and can wait for its end (long polling).
-         */
-        get: operations["getReplay"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/replays/{id}/images": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List replay images
-         * @description Returns a page of a replay's images with their outcomes, such as the changed or the missing ones.
-         */
-        get: operations["listReplayImages"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/replays/{id}/images/{result}": {
         parameters: {
             query?: never;
@@ -2292,6 +2522,50 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/replays": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List replays
+         * @description Returns a page of replays, the newest first.
+         */
+        get: operations["listReplays"];
+        put?: never;
+        /**
+         * Start replay
+         * @description Starts one replay for each recipe that the draft changes, and returns at once.
+         */
+        post: operations["startReplay"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/replays/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get replay
+         * @description Returns progress and report. It can wait for the end.
+         */
+        get: operations["getReplay"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/replays/{id}/cancel": {
         parameters: {
             query?: never;
@@ -2303,9 +2577,29 @@ export interface paths {
         put?: never;
         /**
          * Cancel replay
-         * @description Ends a replay. Only a live one gets a report. The call may be repeated.
+         * @description Ends a replay without a report. FAILED_PRECONDITION if it is done or has failed. A live one ends as done.
          */
         post: operations["cancelReplay"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/replays/{id}/images": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List replay images
+         * @description Returns a page of a replay's images with their outcomes.
+         */
+        get: operations["listReplayImages"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2341,11 +2635,31 @@ export interface paths {
         };
         /**
          * List members
-         * @description Returns this node, then its live peers.
+         * @description Returns this node, then the live peers sorted by name. A standalone node returns only itself.
          */
         get: operations["listMembers"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/members/forget": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Forget
+         * @description Stops waiting for a node or camera that is permanently gone. Results that the node has not shipped to the shared database no longer block the interlock. FAILED_PRECONDITION while the node runs, NOT_FOUND for an unknown name.
+         */
+        post: operations["forget"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2361,7 +2675,7 @@ export interface paths {
         };
         /**
          * Get status
-         * @description Returns what `assay status` shows of this node.
+         * @description Returns the node's readiness, warnings, devices, storage and frame counts.
          */
         get: operations["getStatus"];
         put?: never;
@@ -2381,7 +2695,7 @@ export interface paths {
         };
         /**
          * List nodes
-         * @description Returns all nodes, each with its load, devices and disk, and who judged its frames.
+         * @description This node, then the other nodes that run, then those that do not. This node asks each for its status.
          */
         get: operations["listNodes"];
         put?: never;
@@ -2729,6 +3043,21 @@ export interface components {
             /** @description In the order of the changes. */
             outcomes: components["schemas"]["SettingsOutcome"][];
         };
+        /**
+         * @description The progress of a request. A stream may skip phases.
+         *
+         *     - `ARM_PHASE_WAITING`: The request is being recorded, or the station is not free yet.
+         *     - `ARM_PHASE_ARMED`: Trigger the camera now.
+         *     - `ARM_PHASE_INSPECTING`: All views have arrived.
+         *     - `ARM_PHASE_DECIDED`: There is a verdict. It may still change in either direction.
+         * @enum {string}
+         */
+        ArmPhase: "ARM_PHASE_WAITING" | "ARM_PHASE_ARMED" | "ARM_PHASE_INSPECTING" | "ARM_PHASE_DECIDED";
+        /** @description A station whose parts a line controller announces. */
+        ArmedStation: {
+            line: string;
+            station: string;
+        };
         /** @description One change, or the denials of one caller at one node in one minute. */
         AuditEntry: {
             /**
@@ -2789,7 +3118,6 @@ export interface components {
             y2: number;
         };
         /**
-         * @description The body of POST /v1/bulk-decisions/{id}.
          * @example {
          *       "kind": "DISPOSITION_KIND_JUDGED_BAD",
          *       "results": [
@@ -2810,7 +3138,6 @@ export interface components {
             /** @description 1 to 1000. */
             results: components["schemas"]["BulkTarget"][];
         };
-        /** @description The response of POST and DELETE /v1/bulk-decisions/{id}. */
         BulkDecisionResponse: {
             /**
              * Format: int32
@@ -2830,7 +3157,6 @@ export interface components {
             /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
             shown?: boolean;
         };
-        /** @description The body of a trigger or a removal. */
         CameraActionRequest: {
             /** @description Required unless the station is in setup mode. It confirms that the image counts as a part, or that parts are no longer seen by this camera. */
             inProduction?: boolean;
@@ -2944,6 +3270,28 @@ export interface components {
         };
         CancelReplayResponse: {
             replay: components["schemas"]["Replay"];
+        };
+        /** @description Certificate describes the holder and scope of an issued certificate. */
+        Certificate: {
+            name: string;
+            /** @description infer, camera, monitor, viewer, mes, reviewer, engineer, admin or node. */
+            role: string;
+            /** @description The lines that the certificate is limited to. Empty: all. */
+            lines: string[];
+            /** @description The station and camera names that the holder must use. Empty: any. */
+            station: string;
+            camera: string;
+            /** @description Hexadecimal. */
+            serial: string;
+            /** Format: date-time */
+            created: string | null;
+            /** Format: date-time */
+            expires: string | null;
+            /**
+             * Format: date-time
+             * @description Unset: not revoked.
+             */
+            revoked: string | null;
         };
         /** @description The state of one station's checks with one recipe. */
         Challenge: {
@@ -3068,6 +3416,22 @@ export interface components {
             /** @description The models that the recipe names and that have no active version. Teach them, or upload them. */
             missingModels: string[];
         };
+        CheckUserRequest: {
+            /** @description Of an account or a key. */
+            name?: string;
+            /** @description The account's password, or the key. */
+            password?: string;
+            /** @description Of an earlier response. It holds until the account changes, or the key ends. */
+            ticket?: string;
+        };
+        CheckUserResponse: {
+            name: string;
+            role: string;
+            /** @description The lines that the user is limited to. Empty: all. */
+            lines: string[];
+            /** @description For asking cheaply whether the user is still valid. It grants nothing. */
+            ticket: string;
+        };
         /** @description Who is reviewing a result. A claim is advisory: it refuses no disposition. */
         Claim: {
             resultId: string;
@@ -3077,7 +3441,12 @@ export interface components {
             /** @example 1.5s */
             expiresIn: string | null;
         };
-        /** @description The response of PUT /v1/results/{id}/claim. */
+        ClaimRequest: {
+            /** @description Required without a credential. With one, its name or empty. */
+            operator?: string;
+            /** @description Distinguishes the screens of one operator. */
+            client?: string;
+        };
         ClaimResponse: {
             granted: boolean;
             /** @description The caller's claim, or the conflicting one, which may be on another view of the same part. */
@@ -3432,15 +3801,6 @@ export interface components {
              */
             missed: number;
         };
-        DeleteTestSetRequest: {
-            /** @description The requester's name. With a credential, its name is recorded instead. */
-            by?: string;
-            reason?: string;
-        };
-        DeleteTestSetResponse: {
-            /** Format: int32 */
-            removed: number;
-        };
         /** @description A consumer of the node's configuration. */
         Delivery: {
             name: string;
@@ -3672,6 +4032,13 @@ export interface components {
             reason?: string;
         };
         ForgetCameraResponse: Record<string, never>;
+        ForgetRequest: {
+            /** @description A node's name, or LINE/STATION/CAMERA. */
+            name?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        ForgetResponse: Record<string, never>;
         /** @description A camera that is connected to an agent's computer, and that the agent does not run. */
         FoundDevice: {
             /** @description genicam or uvc. */
@@ -3929,6 +4296,46 @@ export interface components {
             /** @description Absent until it is decided. */
             findings: components["schemas"]["PartFindings"] | null;
         };
+        /** @description One request with its answer. A part may pass only if its slot has its number, its serial and `ok`. */
+        HandshakeSlot: {
+            /**
+             * Format: int64
+             * @description 0: the slot is empty. Unlike on Modbus, it is set before there is a verdict.
+             */
+            number: number;
+            /** @description As the request stated it. */
+            serial: string;
+            /** @description Empty: the request was not accepted; see `detail`. */
+            runId: string;
+            /** @description Empty while no part is recorded. */
+            partId: string;
+            /**
+             * Format: date-time
+             * @description When the request was made.
+             */
+            time: string | null;
+            /** @description The fields below are set from ARM_PHASE_DECIDED on. */
+            phase: components["schemas"]["ArmPhase"];
+            /** @description The station is or was armed for it. */
+            armed: boolean;
+            ok: boolean;
+            verdict: components["schemas"]["Verdict"];
+            /**
+             * Format: int64
+             * @description Bit 0 OK, bit 1 NG, bit 2 Error.
+             */
+            flags: number;
+            /** @description Why the part may not pass, for a person. */
+            detail: string;
+            /**
+             * Format: int64
+             * @description Called defects.
+             */
+            defects: number;
+            findings: components["schemas"]["PartFindings"] | null;
+            /** @description The recipe that judged its part. Empty while no part is recorded. */
+            recipe: string;
+        };
         /** @description Anomaly scores for an area of the frame. Grey value g, 0 to 255, stands for the raw score low + g / 255 * (high - low). */
         Heatmap: {
             /**
@@ -4070,6 +4477,33 @@ export interface components {
             family: string;
             /** @description Of a proposal: what the model will not see, or may be misunderstood in. */
             warnings: string[];
+        };
+        InviteRequest: Record<string, never>;
+        InviteResponse: {
+            key: string;
+            /** @description The gRPC addresses of this node, which alone knows the key. */
+            addresses: string[];
+            /**
+             * Format: byte
+             * @description SHA-256 of the certificate that it presents.
+             */
+            certificateSha256: string;
+            /** Format: date-time */
+            expires: string | null;
+        };
+        IssueCertificateRequest: {
+            /** @description Only name, role, lines, station, camera and expires are read. The default lifetime is 50 years. */
+            certificate?: components["schemas"]["Certificate"];
+            /** @description For the role node: its host names and addresses. */
+            hosts?: string[];
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        IssueCertificateResponse: {
+            /** @description PEM texts: the certificate, its private key, and the CA certificates that verify the node. */
+            certificate: string;
+            key: string;
+            ca: string;
         };
         /** @description Defaults for the fields that a station's frames leave empty. */
         JobOrder: {
@@ -4273,10 +4707,21 @@ export interface components {
         ListAlarmsResponse: {
             alarms: components["schemas"]["Alarm"][];
         };
+        ListArmedStationsResponse: {
+            /** @description By line and name. */
+            stations: components["schemas"]["ArmedStation"][];
+        };
         ListAuditEntriesResponse: {
             entries: components["schemas"]["AuditEntry"][];
             /** @description Empty on the last page. */
             nextPageToken: string;
+        };
+        ListCertificatesResponse: {
+            /** @description The CA certificates that verify the node, as PEM. */
+            ca: string;
+            /** @description The node's server certificate, as PEM. */
+            node: string;
+            issued: components["schemas"]["Certificate"][];
         };
         ListChallengeEventsResponse: {
             events: components["schemas"]["ChallengeEvent"][];
@@ -4309,6 +4754,12 @@ export interface components {
             drafts: components["schemas"]["Draft"][];
             /** @description Empty on the last page. */
             nextPageToken: string;
+        };
+        ListHoldersResponse: {
+            /** @description The armed stations of the caller's lines, by line and name. Empty on a node without a shared database. */
+            holders: components["schemas"]["StationHolder"][];
+            /** @description The other nodes that are alive: host:port. */
+            peers: string[];
         };
         ListKeysResponse: {
             keys: components["schemas"]["Key"][];
@@ -4831,6 +5282,18 @@ export interface components {
             /** @description The serial that a tool read from an image. */
             readSerial: string;
         };
+        /** @description A request of the handshake. */
+        PartRequest: {
+            /**
+             * Format: int64
+             * @description 1 to 65535. Repeating the last number with its serial is harmless. 0: the holder takes a number, so each call announces another part. Its numbers count up from a random one.
+             */
+            number?: number;
+            /** @description Empty: the part has none. */
+            serial?: string;
+            /** @description Fires the station's software-triggered cameras once it is armed. If that fails, the request is withdrawn. */
+            trigger?: boolean;
+        };
         PartView: {
             /** @description Empty where the frames state none. */
             view: string;
@@ -4911,6 +5374,84 @@ export interface components {
             /** Format: int64 */
             recipeNumber: number;
             lot: string;
+        };
+        ProfileModelRequest: {
+            /** @description Empty: the active version. */
+            version?: string;
+            /** @description Measure again even if a profile exists. */
+            measure?: boolean;
+        };
+        ProfileModelResponse: {
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description The device that it was measured on: cpu, cuda:0, ... */
+            device: string;
+            points: components["schemas"]["ProfilePoint"][];
+            /** @description The configuration used when frames are queued. */
+            throughput: components["schemas"]["ProfilePoint"] | null;
+            /** @description The configuration used for a single frame on an idle node. Absent: intra-op parallelism is no faster. */
+            idle: components["schemas"]["ProfilePoint"] | null;
+            /** Format: date-time */
+            measured: string | null;
+            /**
+             * @description How long measuring took.
+             * @example 1.5s
+             */
+            elapsed: string | null;
+            /** @description The figures are from an earlier start of the node. */
+            cached: boolean;
+            /** @description Every configuration was measured. Incomplete profiles are not cached. */
+            complete: boolean;
+            /** @description The model is loaded with a plan, and the fields below are valid. */
+            loaded: boolean;
+            /** @description The chosen plan takes effect only when the model is next loaded. */
+            reloadPending: boolean;
+            /**
+             * Format: double
+             * @description Running mean of actual over profiled run time. 0: too few runs.
+             */
+            driftRatio: number;
+            /** @description The ratio has been off by more than a fifth for half a minute. */
+            drifted: boolean;
+            /** @description Single-threaded runs since loading. */
+            singleThreaded: components["schemas"]["RunEstimate"] | null;
+            /** @description Runs with intra-op parallelism since loading. */
+            multiThreaded: components["schemas"]["RunEstimate"] | null;
+            /** @description Variants that failed the golden check here and were not measured, each with reason and remedy. */
+            rejectedVariants: string[];
+        };
+        /** @description One execution configuration and its measured run time. */
+        ProfilePoint: {
+            /** @description The graph, by its name in the manifest; default is model.onnx. */
+            variant: string;
+            /**
+             * Format: int32
+             * @description Native threads of one run.
+             */
+            threads: number;
+            /**
+             * Format: int32
+             * @description Concurrent runs.
+             */
+            concurrency: number;
+            /**
+             * Format: int32
+             * @description Samples of one run.
+             */
+            batch: number;
+            /** @example 1.5s */
+            median: string | null;
+            /** @example 1.5s */
+            p99: string | null;
+            /**
+             * Format: double
+             * @description Samples per second of all concurrent runs together.
+             */
+            samplesPerSecond: number;
+            /**
+             * Format: int32
+             * @description Runs that were timed.
+             */
+            runs: number;
         };
         PushModelResponse: {
             /** @description The version with its digest, as results will name it. */
@@ -5158,7 +5699,6 @@ export interface components {
              */
             score: number;
         };
-        /** @description Its fields carry no information. */
         ReleaseClaimResponse: Record<string, never>;
         ReleaseDraftRequest: {
             /** @description The name of the caller's credential takes its place. */
@@ -5202,6 +5742,12 @@ export interface components {
             reason?: string;
         };
         RemoveAccountResponse: Record<string, never>;
+        RemoveModelRequest: {
+            /** @description The requester's name, for the audit log. */
+            by?: string;
+            /** @description For the audit log. */
+            reason?: string;
+        };
         RemoveModelResponse: Record<string, never>;
         RemoveStationRequest: {
             line?: string;
@@ -5221,6 +5767,15 @@ export interface components {
             /** Format: int32 */
             removed: number;
         };
+        RemoveTestSetRequest: {
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            reason?: string;
+        };
+        RemoveTestSetResponse: {
+            /** Format: int32 */
+            removed: number;
+        };
         Repair: {
             id: string;
             /** @description Who repaired the part. */
@@ -5235,6 +5790,16 @@ export interface components {
              */
             at: string;
         };
+        ReplaceCARequest: {
+            /**
+             * @description Required: how long the old CA stays valid. With 0, all callers are refused until they have new credentials.
+             * @example 1.5s
+             */
+            overlap?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        ReplaceCAResponse: Record<string, never>;
         /** @description One recipe with a draft and without it, on some images. */
         Replay: {
             id: string;
@@ -5411,6 +5976,21 @@ export interface components {
         };
         /** @enum {string} */
         ReplayState: "REPLAY_STATE_UNSPECIFIED" | "REPLAY_STATE_RUNNING" | "REPLAY_STATE_DONE" | "REPLAY_STATE_FAILED" | "REPLAY_STATE_CANCELLED";
+        ReportEvictionRequest: {
+            /** @description User and address of the client that has lost the session. */
+            caller?: string;
+            /**
+             * Format: int64
+             * @description How many it held.
+             */
+            sessions?: number;
+        };
+        ReportEvictionResponse: Record<string, never>;
+        ReportWaitingRequest: {
+            /** @description Replaces the station's previous report. An empty reason clears it. */
+            board?: components["schemas"]["WaitingBoard"];
+        };
+        ReportWaitingResponse: Record<string, never>;
         /** @description One frame's result. */
         Result: {
             id: string;
@@ -5560,6 +6140,13 @@ export interface components {
             /** @description Only in the response to a change: names the nodes that have not got it. */
             warning: string;
         };
+        RevokeCertificateRequest: {
+            /** @description A serial number, or a name: then all certificates of that name. */
+            certificate?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        RevokeCertificateResponse: Record<string, never>;
         RevokeKeyRequest: {
             name?: string;
             /** @description Why, for the audit log. Optional. */
@@ -5650,6 +6237,21 @@ export interface components {
             /** @description The rule is renamed to "*", so that it covers the classes that the version names. */
             widen: boolean;
         };
+        /** @description Observed run times. */
+        RunEstimate: {
+            /** @example 17 */
+            runs: string;
+            /**
+             * @description Running mean.
+             * @example 1.5s
+             */
+            mean: string | null;
+            /**
+             * @description Of the last 256 runs.
+             * @example 1.5s
+             */
+            p99: string | null;
+        };
         SaveDraftRequest: {
             /** @description One with yaml begins a recipe, and one without adds templates to the last. Their by and reason are not used. */
             recipes?: components["schemas"]["ApplyRecipeRequest"][];
@@ -5734,6 +6336,29 @@ export interface components {
             /** Format: int32 */
             heatmapWidth: number;
         };
+        SelectProductRequest: {
+            /** @description Both are required. */
+            line?: string;
+            station?: string;
+            /**
+             * Format: int64
+             * @description The PLC's selection number, 1 to 65535: the same number is carried out once, also across restarts. 0: each call is carried out.
+             */
+            number?: number;
+            /** @description The recipe's name, its `number`, or both. */
+            recipe?: string;
+            /** Format: int64 */
+            recipeNumber?: number;
+            /** @description Empty: no lot. */
+            lot?: string;
+            /** @description For whom the caller acts. The job order and the audit log have it beside the credential's name. */
+            by?: string;
+            /** @description Answers only when the status is no longer busy. Otherwise the call answers once the job order is stored or refused. */
+            wait?: boolean;
+        };
+        SelectProductResponse: {
+            selection: components["schemas"]["ProductSelection"] | null;
+        };
         /**
          * @description The progress of a selection. The values are those of the Modbus register. From 10 on they are refusals.
          *
@@ -5784,6 +6409,9 @@ export interface components {
          *     }
          */
         SetJobRequest: {
+            /** @description Both are required. */
+            line?: string;
+            station?: string;
             lot?: string;
             workOrder?: string;
             product?: string;
@@ -5839,10 +6467,10 @@ export interface components {
         /**
          * @description Whether a query returns simulated results.
          *
-         *     - `SIMULATED_UNSPECIFIED`: Simulated results are left out.
+         *     - `SIMULATED_EXCLUDE`: Simulated results are left out.
          * @enum {string}
          */
-        Simulated: "SIMULATED_UNSPECIFIED" | "SIMULATED_ONLY" | "SIMULATED_INCLUDE";
+        Simulated: "SIMULATED_EXCLUDE" | "SIMULATED_ONLY" | "SIMULATED_INCLUDE";
         /**
          * @description The origin of a verdict.
          *
@@ -6038,7 +6666,7 @@ export interface components {
             /** @description For failed_share. */
             limits?: components["schemas"]["ControlLimits"];
         };
-        /** @description Its times are in the plant's time zone. */
+        /** @description Over HTTP, its times are in the plant's time zone. */
         StatsReport: {
             /** Format: date-time */
             from: string;
@@ -6103,7 +6731,7 @@ export interface components {
             /** @description Describes the wrong run. Empty in an event. */
             failure: string;
         };
-        /** @description The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with. */
+        /** @description An image that the model was taught as good, to compare with. */
         TaughtImageResponse: {
             /** @description The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part. */
             key: string;
@@ -6490,6 +7118,34 @@ export interface components {
             /** @description Pass it in a new request to resume after these parts. */
             cursor: string;
         };
+        WithdrawBulkDecisionRequest: {
+            /** @description Required without a credential. With one, its name or empty. */
+            operator?: string;
+        };
+        WriteHandshakeRequest: {
+            /** @description Both are required. */
+            line?: string;
+            station?: string;
+            /** @description Names the PLC, and must survive its reconnects. Another controller is refused until this one has been silent for 5 s. */
+            controller?: string;
+            /** @description Announces a part. */
+            request?: components["schemas"]["PartRequest"];
+            /**
+             * Format: int64
+             * @description Makes the request with this number UNDETERMINED. NOT_FOUND if no slot has it.
+             */
+            withdraw?: number;
+            /** @description Does so for the newest request with this serial. */
+            withdrawSerial?: string;
+            /** @description Cancels all requests and empties the slots, as request number 0 does on Modbus. The next selection number then counts as new. */
+            resetSlots?: boolean;
+        };
+        WriteHandshakeResponse: {
+            /** @description The request that was made or withdrawn. Its run id tells it from a later one with the same number. */
+            slot: components["schemas"]["HandshakeSlot"] | null;
+            /** @description HandshakeState.term. */
+            term: string;
+        };
         /** @description What a region has too few or too many of. */
         WrongCount: {
             /** @description The model's label. */
@@ -6605,6 +7261,8 @@ export type ApplyRecipeRequest = components['schemas']['ApplyRecipeRequest'];
 export type ApplyRecipeResponse = components['schemas']['ApplyRecipeResponse'];
 export type ApplySettingsRequest = components['schemas']['ApplySettingsRequest'];
 export type ApplySettingsResponse = components['schemas']['ApplySettingsResponse'];
+export type ArmPhase = components['schemas']['ArmPhase'];
+export type ArmedStation = components['schemas']['ArmedStation'];
 export type AuditEntry = components['schemas']['AuditEntry'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
@@ -6619,6 +7277,7 @@ export type CameraPreview = components['schemas']['CameraPreview'];
 export type CameraSettings = components['schemas']['CameraSettings'];
 export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
+export type Certificate = components['schemas']['Certificate'];
 export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
 export type ChangeCameraRequest = components['schemas']['ChangeCameraRequest'];
@@ -6629,7 +7288,10 @@ export type CheckInterlockResponse = components['schemas']['CheckInterlockRespon
 export type CheckRecipeForm = components['schemas']['CheckRecipeForm'];
 export type CheckRecipeRequest = components['schemas']['CheckRecipeRequest'];
 export type CheckRecipeResponse = components['schemas']['CheckRecipeResponse'];
+export type CheckUserRequest = components['schemas']['CheckUserRequest'];
+export type CheckUserResponse = components['schemas']['CheckUserResponse'];
 export type Claim = components['schemas']['Claim'];
+export type ClaimRequest = components['schemas']['ClaimRequest'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
@@ -6656,8 +7318,6 @@ export type CreateStationRequest = components['schemas']['CreateStationRequest']
 export type CreateStationResponse = components['schemas']['CreateStationResponse'];
 export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
-export type DeleteTestSetRequest = components['schemas']['DeleteTestSetRequest'];
-export type DeleteTestSetResponse = components['schemas']['DeleteTestSetResponse'];
 export type Delivery = components['schemas']['Delivery'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
@@ -6677,6 +7337,8 @@ export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
 export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse'];
+export type ForgetRequest = components['schemas']['ForgetRequest'];
+export type ForgetResponse = components['schemas']['ForgetResponse'];
 export type FoundDevice = components['schemas']['FoundDevice'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
@@ -6698,6 +7360,7 @@ export type GetStatusResponse = components['schemas']['GetStatusResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type Handshake = components['schemas']['Handshake'];
 export type HandshakeRequest = components['schemas']['HandshakeRequest'];
+export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
@@ -6708,6 +7371,10 @@ export type ImageStats = components['schemas']['ImageStats'];
 export type ImageWarning = components['schemas']['ImageWarning'];
 export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
+export type InviteRequest = components['schemas']['InviteRequest'];
+export type InviteResponse = components['schemas']['InviteResponse'];
+export type IssueCertificateRequest = components['schemas']['IssueCertificateRequest'];
+export type IssueCertificateResponse = components['schemas']['IssueCertificateResponse'];
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
@@ -6721,7 +7388,9 @@ export type ListActivationsResponse = components['schemas']['ListActivationsResp
 export type ListAgentsResponse = components['schemas']['ListAgentsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
+export type ListArmedStationsResponse = components['schemas']['ListArmedStationsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
+export type ListCertificatesResponse = components['schemas']['ListCertificatesResponse'];
 export type ListChallengeEventsResponse = components['schemas']['ListChallengeEventsResponse'];
 export type ListChallengesResponse = components['schemas']['ListChallengesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
@@ -6729,6 +7398,7 @@ export type ListContainmentsResponse = components['schemas']['ListContainmentsRe
 export type ListDeliveriesResponse = components['schemas']['ListDeliveriesResponse'];
 export type ListDevicesResponse = components['schemas']['ListDevicesResponse'];
 export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
+export type ListHoldersResponse = components['schemas']['ListHoldersResponse'];
 export type ListKeysResponse = components['schemas']['ListKeysResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
@@ -6767,12 +7437,16 @@ export type PartCounts = components['schemas']['PartCounts'];
 export type PartDefect = components['schemas']['PartDefect'];
 export type PartDetails = components['schemas']['PartDetails'];
 export type PartFindings = components['schemas']['PartFindings'];
+export type PartRequest = components['schemas']['PartRequest'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
 export type ProductSelection = components['schemas']['ProductSelection'];
+export type ProfileModelRequest = components['schemas']['ProfileModelRequest'];
+export type ProfileModelResponse = components['schemas']['ProfileModelResponse'];
+export type ProfilePoint = components['schemas']['ProfilePoint'];
 export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
@@ -6799,12 +7473,17 @@ export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse']
 export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
 export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
+export type RemoveModelRequest = components['schemas']['RemoveModelRequest'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type RemoveStationRequest = components['schemas']['RemoveStationRequest'];
 export type RemoveStationResponse = components['schemas']['RemoveStationResponse'];
 export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsRequest'];
 export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
+export type RemoveTestSetRequest = components['schemas']['RemoveTestSetRequest'];
+export type RemoveTestSetResponse = components['schemas']['RemoveTestSetResponse'];
 export type Repair = components['schemas']['Repair'];
+export type ReplaceCaRequest = components['schemas']['ReplaceCARequest'];
+export type ReplaceCaResponse = components['schemas']['ReplaceCAResponse'];
 export type Replay = components['schemas']['Replay'];
 export type ReplayComparison = components['schemas']['ReplayComparison'];
 export type ReplayFilter = components['schemas']['ReplayFilter'];
@@ -6815,6 +7494,10 @@ export type ReplayReport = components['schemas']['ReplayReport'];
 export type ReplayScore = components['schemas']['ReplayScore'];
 export type ReplaySide = components['schemas']['ReplaySide'];
 export type ReplayState = components['schemas']['ReplayState'];
+export type ReportEvictionRequest = components['schemas']['ReportEvictionRequest'];
+export type ReportEvictionResponse = components['schemas']['ReportEvictionResponse'];
+export type ReportWaitingRequest = components['schemas']['ReportWaitingRequest'];
+export type ReportWaitingResponse = components['schemas']['ReportWaitingResponse'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type ResultFilter = components['schemas']['ResultFilter'];
@@ -6824,6 +7507,8 @@ export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
 export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
 export type ReviewedFrames = components['schemas']['ReviewedFrames'];
 export type Revision = components['schemas']['Revision'];
+export type RevokeCertificateRequest = components['schemas']['RevokeCertificateRequest'];
+export type RevokeCertificateResponse = components['schemas']['RevokeCertificateResponse'];
 export type RevokeKeyRequest = components['schemas']['RevokeKeyRequest'];
 export type RevokeKeyResponse = components['schemas']['RevokeKeyResponse'];
 export type Role = components['schemas']['Role'];
@@ -6834,12 +7519,15 @@ export type RollbackRecipeResponse = components['schemas']['RollbackRecipeRespon
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
+export type RunEstimate = components['schemas']['RunEstimate'];
 export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
+export type SelectProductRequest = components['schemas']['SelectProductRequest'];
+export type SelectProductResponse = components['schemas']['SelectProductResponse'];
 export type SelectionStatus = components['schemas']['SelectionStatus'];
 export type SetAlarmRulesRequest = components['schemas']['SetAlarmRulesRequest'];
 export type SetAlarmRulesResponse = components['schemas']['SetAlarmRulesResponse'];
@@ -6896,6 +7584,9 @@ export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WaitingBoard = components['schemas']['WaitingBoard'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
+export type WithdrawBulkDecisionRequest = components['schemas']['WithdrawBulkDecisionRequest'];
+export type WriteHandshakeRequest = components['schemas']['WriteHandshakeRequest'];
+export type WriteHandshakeResponse = components['schemas']['WriteHandshakeResponse'];
 export type WrongCount = components['schemas']['WrongCount'];
 export type ResponseBadRequest = components['responses']['BadRequest'];
 export type ResponseUnauthorized = components['responses']['Unauthorized'];
@@ -6907,46 +7598,34 @@ export type ResponseUnavailable = components['responses']['Unavailable'];
 export type ResponseDiskFull = components['responses']['DiskFull'];
 export type $defs = Record<string, never>;
 export interface operations {
-    checkInterlock: {
+    getPart: {
         parameters: {
-            query: {
-                /** @description The serial of the part. */
-                serial: string;
-                line: string;
-                /** @description The station that the part leaves. */
-                station: string;
-                /** @description Refuse the part unless this recipe, and no other one, judged it. */
-                recipe?: string;
-                /** @description Refuse the part unless its run began after this time. */
-                since?: string;
+            query?: {
+                /** @description Set Part.details. */
+                details?: boolean;
             };
             header?: never;
-            path?: never;
+            path: {
+                /** @description The result id of any frame of the part. */
+                id: string;
+            };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description The part may pass. */
+            /** @description OK */
             200: {
                 headers: {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["CheckInterlockResponse"];
+                    "application/json": components["schemas"]["GetPartResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
-            /** @description The part may not pass. `refusal` and `detail` say why. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CheckInterlockResponse"];
-                };
-            };
+            404: components["responses"]["NotFound"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -6963,15 +7642,16 @@ export interface operations {
                 product?: string;
                 recipe?: string;
                 run_id?: string;
-                /** @description Repeat it for several verdicts. */
+                /** @description Empty means all. */
                 verdict?: components["schemas"]["Verdict"][];
-                /** @description Runs whose first frame was received at this time or later. */
+                /** @description By the receipt of the run's first frame: from inclusive, to exclusive. */
                 from?: string;
-                /** @description Runs whose first frame was received before this time. */
                 to?: string;
+                /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+                lines?: string[];
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
-                /** @description The previous page's nextPageToken. The filter must stay the same. */
+                /** @description The previous page's next_page_token. The filter must stay the same. */
                 page_token?: string;
             };
             header?: never;
@@ -7014,12 +7694,13 @@ export interface operations {
                 product?: string;
                 recipe?: string;
                 run_id?: string;
-                /** @description Repeat it for several verdicts. */
+                /** @description Empty means all. */
                 verdict?: components["schemas"]["Verdict"][];
-                /** @description Runs whose first frame was received at this time or later. */
+                /** @description By the receipt of the run's first frame: from inclusive, to exclusive. */
                 from?: string;
-                /** @description Runs whose first frame was received before this time. */
                 to?: string;
+                /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+                lines?: string[];
                 /** @description Set each part's details, as in the messages of consumers. A response then has at most 100 parts. */
                 details?: boolean;
             };
@@ -7046,12 +7727,9 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    getPart: {
+    setSerial: {
         parameters: {
-            query?: {
-                /** @description Set Part.details. */
-                details?: boolean;
-            };
+            query?: never;
             header?: never;
             path: {
                 /** @description The result id of any frame of the part. */
@@ -7059,7 +7737,11 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetSerialRequest"];
+            };
+        };
         responses: {
             /** @description OK */
             200: {
@@ -7067,16 +7749,26 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["GetPartResponse"];
+                    "application/json": components["schemas"]["SetSerialResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            /** @description The part has another serial. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     recordPartDispositions: {
@@ -7119,50 +7811,6 @@ export interface operations {
             };
             /** @description The revision is stale, or is needed to overrule another person. Read the current state, and decide again. */
             412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    setSerial: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The result id of any frame of the part. */
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["SetSerialRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["SetSerialResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The part has another serial. */
-            409: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -7258,9 +7906,115 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    listDeliveries: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListDeliveriesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    redeliver: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RedeliverRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RedeliverResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    checkInterlock: {
+        parameters: {
+            query: {
+                /** @description All three are required. */
+                serial: string;
+                line: string;
+                station: string;
+                /** @description Only when it was judged by this recipe and no other one. */
+                recipe?: string;
+                /** @description Only when the run began after this time: the part was reworked and measured again. */
+                since?: string;
+                /** @description Also answer for each unit that the recipe names. */
+                units?: boolean;
+                /** @description Also sum up the part's defects, as a slot of the PLC handshake does. */
+                findings?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The part may pass. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckInterlockResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            /** @description The part may not pass. `refusal` and `detail` say why. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckInterlockResponse"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     getJob: {
         parameters: {
             query: {
+                /** @description Both are required. */
                 line: string;
                 station: string;
             };
@@ -7289,10 +8043,7 @@ export interface operations {
     };
     setJob: {
         parameters: {
-            query: {
-                line: string;
-                station: string;
-            };
+            query?: never;
             header?: never;
             path?: never;
             cookie?: never;
@@ -7331,6 +8082,39 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    getResult: {
+        parameters: {
+            query?: {
+                /** @description Include the image's bytes. */
+                with_image?: boolean;
+            };
+            header?: never;
+            path: {
+                /** @description Either the id or the key. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetResultResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     listResults: {
         parameters: {
             query?: {
@@ -7347,31 +8131,31 @@ export interface operations {
                 /** @description A model's name. */
                 model?: string;
                 model_version?: string;
-                /** @description Repeat it for several verdicts. */
+                /** @description Effective verdicts; empty means all. */
                 verdict?: components["schemas"]["Verdict"][];
-                /** @description Results with a called defect of this class. */
+                /** @description A defect of this class, called in any judgement or named so by an operator. */
                 defect_class?: string;
-                /** @description Results received at this time or later. */
+                /** @description By time of receipt: from inclusive, to exclusive. */
                 from?: string;
-                /** @description Results received before this time. */
                 to?: string;
-                /** @description Whether to return simulated results. Default: exclude. */
-                simulated?: "exclude" | "only" | "include";
-                /** @description Only results that await review. */
+                simulated?: components["schemas"]["Simulated"];
+                /** @description Only results that await review: the whole frame has no disposition, and either a called defect has none, or the verdict is neither PASS nor an operator's. Superseded runs are left out. */
                 open?: boolean;
-                /** @description Only results that are held for an engineer. */
+                /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+                lines?: string[];
+                /** @description Only results that wait for an engineer: their last whole-frame disposition is inconclusive. */
                 held?: boolean;
                 /** @description Only results with a disposition that was not withdrawn. */
                 decided?: boolean;
-                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
                 flagged?: boolean;
                 /** @description No results of master parts. */
                 products?: boolean;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
-                /** @description The previous page's nextPageToken. The filter must stay the same. */
+                /** @description The previous page's next_page_token. The filter must stay the same. */
                 page_token?: string;
-                /** @description Oldest first. */
+                /** @description Oldest first; newest first otherwise. */
                 ascending?: boolean;
                 /** @description Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case. The answer is one page, of the most recent serials. Never use it to decide whether a part may pass. */
                 search?: string;
@@ -7394,103 +8178,6 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    watchResults: {
-        parameters: {
-            query?: {
-                /** @description The id of the last event. 0: from the first result. Empty: from now on. */
-                cursor?: string;
-                /** @description Also send status events. */
-                status?: boolean;
-                serial?: string;
-                run_id?: string;
-                lot?: string;
-                work_order?: string;
-                line?: string;
-                station?: string;
-                camera?: string;
-                session?: string;
-                product?: string;
-                recipe?: string;
-                /** @description A model's name. */
-                model?: string;
-                model_version?: string;
-                /** @description Repeat it for several verdicts. */
-                verdict?: components["schemas"]["Verdict"][];
-                /** @description Results with a called defect of this class. */
-                defect_class?: string;
-                /** @description Results received at this time or later. */
-                from?: string;
-                /** @description Results received before this time. */
-                to?: string;
-                /** @description Whether to return simulated results. Default: exclude. */
-                simulated?: "exclude" | "only" | "include";
-                /** @description Only results that await review. */
-                open?: boolean;
-                /** @description Only results that are held for an engineer. */
-                held?: boolean;
-                /** @description Only results with a disposition that was not withdrawn. */
-                decided?: boolean;
-                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
-                flagged?: boolean;
-                /** @description No results of master parts. */
-                products?: boolean;
-            };
-            header?: {
-                /** @description It replaces `cursor`. */
-                "Last-Event-ID"?: string;
-            };
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "text/event-stream": string;
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    getResult: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The result id: 32 hexadecimal digits. */
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetResultResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -7547,6 +8234,103 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    findTaughtImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The result id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TaughtImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    watchResults: {
+        parameters: {
+            query?: {
+                /** @description The id of the last event. 0: from the first result. Empty: from now on. */
+                cursor?: string;
+                /** @description Also send status events. */
+                status?: boolean;
+                serial?: string;
+                run_id?: string;
+                lot?: string;
+                work_order?: string;
+                line?: string;
+                station?: string;
+                camera?: string;
+                session?: string;
+                product?: string;
+                recipe?: string;
+                /** @description A model's name. */
+                model?: string;
+                model_version?: string;
+                /** @description Effective verdicts; empty means all. */
+                verdict?: components["schemas"]["Verdict"][];
+                /** @description A defect of this class, called in any judgement or named so by an operator. */
+                defect_class?: string;
+                /** @description By time of receipt: from inclusive, to exclusive. */
+                from?: string;
+                to?: string;
+                simulated?: components["schemas"]["Simulated"];
+                /** @description Only results that await review: the whole frame has no disposition, and either a called defect has none, or the verdict is neither PASS nor an operator's. Superseded runs are left out. */
+                open?: boolean;
+                /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+                lines?: string[];
+                /** @description Only results that wait for an engineer: their last whole-frame disposition is inconclusive. */
+                held?: boolean;
+                /** @description Only results with a disposition that was not withdrawn. */
+                decided?: boolean;
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
+                flagged?: boolean;
+                /** @description No results of master parts. */
+                products?: boolean;
+            };
+            header?: {
+                /** @description It replaces `cursor`. */
+                "Last-Event-ID"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/event-stream": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getImage: {
@@ -7821,36 +8605,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    findTaughtImage: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The result id: 32 hexadecimal digits. */
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TaughtImageResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     getTaughtImageView: {
         parameters: {
             query?: {
@@ -8091,12 +8845,7 @@ export interface operations {
     };
     releaseClaim: {
         parameters: {
-            query?: {
-                /** @description Required without a credential. With one, its name or empty. */
-                operator?: string;
-                /** @description Distinguishes the screens of one operator. */
-                client?: string;
-            };
+            query?: never;
             header?: never;
             path: {
                 /** @description The result id: 32 hexadecimal digits. */
@@ -8104,7 +8853,11 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ClaimRequest"];
+            };
+        };
         responses: {
             /** @description OK */
             200: {
@@ -8130,7 +8883,7 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description From the path. Chosen by the client, such as a random UUID. Calls with the same id add to one decision. */
+                /** @description Chosen by the client, such as a random UUID. Calls with the same id add to one decision. */
                 id: string;
             };
             cookie?: never;
@@ -8171,10 +8924,7 @@ export interface operations {
     };
     withdrawBulkDecision: {
         parameters: {
-            query?: {
-                /** @description Required without a credential. With one, its name or empty. */
-                operator?: string;
-            };
+            query?: never;
             header?: never;
             path: {
                 /** @description The id of the bulk decision. */
@@ -8182,7 +8932,11 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: never;
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WithdrawBulkDecisionRequest"];
+            };
+        };
         responses: {
             /** @description OK */
             200: {
@@ -8753,6 +9507,182 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    reportWaiting: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportWaitingRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReportWaitingResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listHolders: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListHoldersResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listArmedStations: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListArmedStationsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    writeHandshake: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WriteHandshakeRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WriteHandshakeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    selectProduct: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SelectProductRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SelectProductResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    reportEviction: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportEvictionRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReportEvictionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listStations: {
         parameters: {
             query?: {
@@ -9044,7 +9974,7 @@ export interface operations {
                 period?: "shift" | "day" | "week" | "last_shift" | "last_day" | "last_week";
                 /** @description A time within the period. Default: now. */
                 at?: string;
-                /** @description Widened to a whole quarter hour. Without seconds and zone, as in 2026-01-31T08:00, from and to are read on the plant's clock. */
+                /** @description A time in RFC 3339, which is widened to a whole quarter hour. Without seconds and zone, as in 2026-01-31T08:00, from and to are read on the plant's clock. */
                 from?: string;
                 /** @description Exclusive. Default: now. */
                 to?: string;
@@ -9079,7 +10009,7 @@ export interface operations {
     export: {
         parameters: {
             query?: {
-                /** @description Default: csv. For labels it must be coco or yolo, which give a ZIP archive. */
+                /** @description csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive. */
                 format?: "csv" | "ndjson" | "parquet" | "coco" | "yolo";
                 serial?: string;
                 run_id?: string;
@@ -9094,29 +10024,30 @@ export interface operations {
                 /** @description A model's name. */
                 model?: string;
                 model_version?: string;
-                /** @description Repeat it for several verdicts. */
+                /** @description Effective verdicts; empty means all. */
                 verdict?: components["schemas"]["Verdict"][];
-                /** @description Results with a called defect of this class. */
+                /** @description A defect of this class, called in any judgement or named so by an operator. */
                 defect_class?: string;
-                /** @description Results received at this time or later. */
+                /** @description By time of receipt: from inclusive, to exclusive. */
                 from?: string;
-                /** @description Results received before this time. */
                 to?: string;
-                /** @description Whether to return simulated results. Default: exclude. */
-                simulated?: "exclude" | "only" | "include";
-                /** @description Only results that await review. */
+                simulated?: components["schemas"]["Simulated"];
+                /** @description Only results that await review: the whole frame has no disposition, and either a called defect has none, or the verdict is neither PASS nor an operator's. Superseded runs are left out. */
                 open?: boolean;
-                /** @description Only results that are held for an engineer. */
+                /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+                lines?: string[];
+                /** @description Only results that wait for an engineer: their last whole-frame disposition is inconclusive. */
                 held?: boolean;
                 /** @description Only results with a disposition that was not withdrawn. */
                 decided?: boolean;
-                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
                 flagged?: boolean;
                 /** @description No results of master parts. */
                 products?: boolean;
             };
             header?: never;
             path: {
+                /** @description parts, results, defects or labels. */
                 table: "parts" | "results" | "defects" | "labels";
             };
             cookie?: never;
@@ -9327,7 +10258,7 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    listDeliveries: {
+    listKeys: {
         parameters: {
             query?: never;
             header?: never;
@@ -9342,7 +10273,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ListDeliveriesResponse"];
+                    "application/json": components["schemas"]["ListKeysResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -9353,7 +10284,7 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    redeliver: {
+    createKey: {
         parameters: {
             query?: never;
             header?: never;
@@ -9362,7 +10293,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["RedeliverRequest"];
+                "application/json": components["schemas"]["CreateKeyRequest"];
             };
         };
         responses: {
@@ -9372,7 +10303,38 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["RedeliverResponse"];
+                    "application/json": components["schemas"]["CreateKeyResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    revokeKey: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RevokeKeyRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RevokeKeyResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -9472,7 +10434,69 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    listKeys: {
+    checkUser: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CheckUserRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckUserResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    invite: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["InviteRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["InviteResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listCertificates: {
         parameters: {
             query?: never;
             header?: never;
@@ -9487,7 +10511,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ListKeysResponse"];
+                    "application/json": components["schemas"]["ListCertificatesResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -9498,7 +10522,7 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    createKey: {
+    issueCertificate: {
         parameters: {
             query?: never;
             header?: never;
@@ -9507,7 +10531,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["CreateKeyRequest"];
+                "application/json": components["schemas"]["IssueCertificateRequest"];
             };
         };
         responses: {
@@ -9517,7 +10541,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["CreateKeyResponse"];
+                    "application/json": components["schemas"]["IssueCertificateResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -9529,7 +10553,7 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    revokeKey: {
+    revokeCertificate: {
         parameters: {
             query?: never;
             header?: never;
@@ -9538,7 +10562,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["RevokeKeyRequest"];
+                "application/json": components["schemas"]["RevokeCertificateRequest"];
             };
         };
         responses: {
@@ -9548,7 +10572,38 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["RevokeKeyResponse"];
+                    "application/json": components["schemas"]["RevokeCertificateResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    replaceCA: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReplaceCARequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReplaceCAResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -9918,32 +10973,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    listAllRecipeRevisions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     listRecipeRevisions: {
         parameters: {
             query?: never;
@@ -9969,6 +10998,32 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listAllRecipeRevisions: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -10267,64 +11322,18 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    removeModel: {
-        parameters: {
-            query?: {
-                /** @description The requester's name, for the audit log. */
-                by?: "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location";
-                /** @description For the audit log. */
-                reason?: string;
-            };
-            header?: never;
-            path: {
-                name: string;
-                version: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RemoveModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The version is active, named by a recipe, judging, or was not pushed. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    importModel: {
+    profileModel: {
         parameters: {
             query?: never;
             header?: never;
             path: {
-                /** @description The model's name. It is part of the path. */
                 name: string;
             };
             cookie?: never;
         };
         requestBody: {
             content: {
-                "multipart/form-data": components["schemas"]["ImportModelForm"];
+                "application/json": components["schemas"]["ProfileModelRequest"];
             };
         };
         responses: {
@@ -10334,7 +11343,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ImportModelResponse"];
+                    "application/json": components["schemas"]["ProfileModelResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -10433,6 +11442,50 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    removeModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+                version: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveModelRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The version is active, named by a recipe, judging, or was not pushed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listActivations: {
         parameters: {
             query?: {
@@ -10466,6 +11519,41 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    importModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The model's name. It is part of the path. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["ImportModelForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ImportModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     checkRecipe: {
@@ -10882,6 +11970,117 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    addTestResults: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AddTestResultsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AddTestResultsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The set would be too large. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeTestItems: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveTestItemsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveTestItemsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeTestSet: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveTestSetRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveTestSetResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     getTestImage: {
         parameters: {
             query?: never;
@@ -11076,49 +12275,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    addTestResults: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["AddTestResultsRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["AddTestResultsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The set would be too large. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
     addTestFiles: {
         parameters: {
             query?: never;
@@ -11157,74 +12313,6 @@ export interface operations {
                     "application/json": components["schemas"]["Error"];
                 };
             };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    removeTestItems: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["RemoveTestItemsRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RemoveTestItemsResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    deleteTestSet: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["DeleteTestSetRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["DeleteTestSetResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -11319,38 +12407,6 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    getSample: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description good or bad. */
-                kind: string;
-                /** @description 0 to 65535. The same number gives the same image. Bad parts have four kinds of defect in turn. */
-                number: number;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "image/jpeg": string;
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     learn: {
         parameters: {
             query?: never;
@@ -11435,6 +12491,38 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    getSample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description good or bad. */
+                kind: string;
+                /** @description 0 to 65535. The same number gives the same image. Bad parts have four kinds of defect in turn. */
+                number: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getFirstAdmin: {
@@ -11616,139 +12704,6 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    listReplays: {
-        parameters: {
-            query?: {
-                recipe?: string;
-                /** @description The id of a draft. */
-                draft?: string;
-                /** @description 1 to 1000; 0 means 100. */
-                page_size?: number;
-                /** @description The previous page's next_page_token. */
-                page_token?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListReplaysResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    startReplay: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["StartReplayRequest"];
-            };
-        };
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["StartReplayResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    getReplay: {
-        parameters: {
-            query?: {
-                /** @description How long to wait for the end, such as 30s; at most 60s. */
-                wait?: string;
-            };
-            header?: never;
-            path: {
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GetReplayResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
-    listReplayImages: {
-        parameters: {
-            query?: {
-                /** @description Only the images in this state. Default: all. */
-                state?: components["schemas"]["ReplayImageState"];
-                /** @description 1 to 1000; 0 means 100. */
-                page_size?: number;
-                /** @description The previous page's next_page_token. */
-                page_token?: string;
-            };
-            header?: never;
-            path: {
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["ListReplayImagesResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-        };
-    };
     getReplayImage: {
         parameters: {
             query?: never;
@@ -11887,6 +12842,103 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    listReplays: {
+        parameters: {
+            query?: {
+                recipe?: string;
+                /** @description The id of a draft. */
+                draft?: string;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReplaysResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    startReplay: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["StartReplayRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StartReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getReplay: {
+        parameters: {
+            query?: {
+                /** @description How long to wait for the end, such as 30s; at most 60s. */
+                wait?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     cancelReplay: {
         parameters: {
             query?: never;
@@ -11928,6 +12980,42 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    listReplayImages: {
+        parameters: {
+            query?: {
+                /** @description Only the images in this state. Default: all. */
+                state?: components["schemas"]["ReplayImageState"];
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReplayImagesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getReadiness: {
@@ -11988,6 +13076,37 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    forget: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ForgetRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ForgetResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getStatus: {

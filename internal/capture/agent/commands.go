@@ -97,7 +97,7 @@ func (l *link) dispatch(ctx context.Context, c *assayv1.AgentCommand, reply *ass
 func (a *Agent) preview(
 	ctx context.Context,
 	r *runner,
-	request *assayv1.GetPreviewRequest,
+	request *assayv1.PreviewCommand,
 ) (*assayv1.CameraPreview, error) {
 	im := r.tap.latestImage()
 	im.Data.Release()

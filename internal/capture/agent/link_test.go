@@ -69,7 +69,7 @@ func change(c *assayv1.CameraChange) *assayv1.AgentCommand {
 }
 
 func largestPreview() *assayv1.AgentCommand {
-	request := &assayv1.GetPreviewRequest{Zoom: &assayv1.PixelRect{Width: 9999, Height: 9999}}
+	request := &assayv1.PreviewCommand{Zoom: &assayv1.PixelRect{Width: 9999, Height: 9999}}
 	return &assayv1.AgentCommand{Action: &assayv1.AgentCommand_Preview{Preview: request}}
 }
 
@@ -283,7 +283,7 @@ func BenchmarkFramesBesidePreviews(b *testing.B) {
 		go func() {
 			defer close(done)
 			scaled := &assayv1.AgentCommand{
-				Action: &assayv1.AgentCommand_Preview{Preview: &assayv1.GetPreviewRequest{}},
+				Action: &assayv1.AgentCommand_Preview{Preview: &assayv1.PreviewCommand{}},
 			}
 			for open := 0; !stop.Load() || open > 0; open-- {
 				for ; open < viewers && !stop.Load(); open++ {

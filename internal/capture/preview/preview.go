@@ -19,7 +19,7 @@ const maxSide = 1024
 
 // Render measures and encodes an image. It leaves the preview's id and age empty. The error is that of an image that
 // cannot be decoded.
-func Render(im inspection.Image, r *assayv1.GetPreviewRequest) (*assayv1.CameraPreview, error) {
+func Render(im inspection.Image, r *assayv1.PreviewCommand) (*assayv1.CameraPreview, error) {
 	view, err := imagefile.View(im)
 	if err != nil {
 		return nil, err

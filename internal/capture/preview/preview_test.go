@@ -39,7 +39,7 @@ func TestRenderMeasuresAndShowsTruePixels(t *testing.T) {
 		{X: 40, Width: 900, Height: 900}:    0,
 	} {
 		zoom := &assayv1.PixelRect{X: 30, Y: -5, Width: 4, Height: 2}
-		p, err := Render(chart(), &assayv1.GetPreviewRequest{Region: region, Zoom: zoom})
+		p, err := Render(chart(), &assayv1.PreviewCommand{Region: region, Zoom: zoom})
 		if err != nil || p.Focus != want || p.Black != 0.25 || p.White != 0.5 || p.Mean != 152.5 ||
 			p.Histogram[100] != 512 {
 			t.Fatalf("region %v: got %v, %v, want a focus of %v", region, p, err, want)
@@ -61,7 +61,7 @@ func FuzzRender(f *testing.F) {
 	f.Fuzz(func(t *testing.T, x, y, w, h int32, width uint16, height uint8) {
 		r := &assayv1.PixelRect{X: x, Y: y, Width: w, Height: h}
 		im := raw(inspection.BayerGB8, int(width), int(height), make([]byte, int(width)*int(height)))
-		p, _ := Render(im, &assayv1.GetPreviewRequest{Region: r, Zoom: r})
+		p, _ := Render(im, &assayv1.PreviewCommand{Region: r, Zoom: r})
 		if math.IsNaN(p.GetFocus() + p.GetMean()) {
 			t.Errorf("got %v", p)
 		}

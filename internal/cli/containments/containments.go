@@ -41,7 +41,7 @@ func Command(a *cli.App) *cobra.Command {
 					func(ctx context.Context, c client) error { return list(ctx, a, c) })
 			}
 			get := func(ctx context.Context, c client) (*assayv1.Containment, error) {
-				return unwrap(c.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: args[0]}))
+				return c.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: args[0]})
 			}
 			if all {
 				return run(cmd.Context(), a, "show containment", allItems, get)
@@ -100,15 +100,15 @@ func HoldAndApply(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScop
 		shownItems,
 		func(ctx context.Context, c client) (*assayv1.Containment, error) {
 			planned, err := c.CreateContainment(ctx, &assayv1.CreateContainmentRequest{Scope: scope, By: req.GetBy()})
-			req.Id = planned.GetContainment().GetId()
-			return unwrap(planned, err)
+			req.Id = planned.GetId()
+			return planned, err
 		},
 	)
 	if err != nil {
 		return err
 	}
 	return decide(a, cmd, reason, func(ctx context.Context, c client) (*assayv1.Containment, error) {
-		return unwrap(c.ApplyContainment(ctx, req))
+		return c.ApplyContainment(ctx, req)
 	})
 }
 
@@ -119,7 +119,7 @@ func Plan(ctx context.Context, a *cli.App, replays []string, by string) error {
 
 func plan(ctx context.Context, a *cli.App, req *assayv1.CreateContainmentRequest) error {
 	return run(ctx, a, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
-		return unwrap(c.CreateContainment(ctx, req))
+		return c.CreateContainment(ctx, req)
 	})
 }
 
@@ -137,7 +137,7 @@ func applyCommand(a *cli.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Id = args[0]
 			return decide(a, cmd, req.GetReason(), func(ctx context.Context, c client) (*assayv1.Containment, error) {
-				return unwrap(c.ApplyContainment(ctx, req))
+				return c.ApplyContainment(ctx, req)
 			})
 		},
 	}
@@ -159,7 +159,7 @@ func undoCommand(a *cli.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Id = args[0]
 			return decide(a, cmd, req.GetReason(), func(ctx context.Context, c client) (*assayv1.Containment, error) {
-				return unwrap(c.UndoContainment(ctx, req))
+				return c.UndoContainment(ctx, req)
 			})
 		},
 	}
@@ -171,9 +171,6 @@ func undoCommand(a *cli.App) *cobra.Command {
 // call is a request that answers with a containment.
 type call func(context.Context, client) (*assayv1.Containment, error)
 
-func unwrap(resp interface{ GetContainment() *assayv1.Containment }, err error) (*assayv1.Containment, error) {
-	return resp.GetContainment(), err
-}
 
 func decide(a *cli.App, cmd *cobra.Command, reason string, first call) error {
 	if reason == "" {
@@ -222,7 +219,7 @@ func await(ctx context.Context, conn *grpc.ClientConn, next call) (*assayv1.Cont
 			return nil, ctx.Err()
 		}
 		next = func(ctx context.Context, service client) (*assayv1.Containment, error) {
-			return unwrap(service.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: c.GetId()}))
+			return service.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: c.GetId()})
 		}
 	}
 }

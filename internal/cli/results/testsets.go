@@ -216,7 +216,7 @@ func removeTestItemsCommand(a *cli.App) *cobra.Command {
 }
 
 func deleteTestSetCommand(a *cli.App) *cobra.Command {
-	req := &assayv1.DeleteTestSetRequest{}
+	req := &assayv1.RemoveTestSetRequest{}
 	cmd := &cobra.Command{
 		Use:   "delete SET",
 		Short: "Remove all images of a test set",
@@ -229,7 +229,7 @@ func deleteTestSetCommand(a *cli.App) *cobra.Command {
 			req.Name = args[0]
 			return cli.Call(a, cmd, "delete the test set", assayv1.NewTestSetServiceClient,
 				func(ctx context.Context, client testSetClient) error {
-					resp, err := client.DeleteTestSet(ctx, req)
+					resp, err := client.RemoveTestSet(ctx, req)
 					if err != nil {
 						return err
 					}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -67,30 +66,17 @@ type AccessService struct {
 	Node        string // this node's name
 	Cluster     Directory
 	Endpoints   Endpoints
-	Errors      *apierror.Reporter
 	Audit       inspection.Auditor
 }
 
-// Register adds the service and its REST routes.
-func (s *AccessService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *AccessService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterAccessServiceServer(server, s)
-	mux.Handle("GET /v1/accounts", withoutParams(s.Errors, s.listAccounts))
-	mux.Handle("POST /v1/accounts", overHTTP(s.Errors, "account and password", s.createAccount))
-	mux.Handle("POST /v1/accounts/remove", overHTTP(s.Errors, "name", s.removeAccount))
-	mux.Handle("GET /v1/keys", withoutParams(s.Errors, s.listKeys))
-	mux.Handle("POST /v1/keys", overHTTP(s.Errors, "key", s.createKey))
-	mux.Handle("POST /v1/keys/revoke", overHTTP(s.Errors, "name", s.revokeKey))
 }
+
 
 // CreateKey implements assayv1.AccessServiceServer.
 func (s *AccessService) CreateKey(
-	ctx context.Context,
-	r *assayv1.CreateKeyRequest,
-) (*assayv1.CreateKeyResponse, error) {
-	return overGRPC(ctx, s.Errors, "CreateKey", s.createKey, r)
-}
-
-func (s *AccessService) createKey(
 	ctx context.Context,
 	r *assayv1.CreateKeyRequest,
 ) (*assayv1.CreateKeyResponse, error) {
@@ -136,15 +122,9 @@ func appendNew(list, more []string) []string {
 	return list
 }
 
-// ListKeys implements assayv1.AccessServiceServer.
-func (s *AccessService) ListKeys(
-	ctx context.Context,
-	r *assayv1.ListKeysRequest,
-) (*assayv1.ListKeysResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListKeys", s.listKeys, r)
-}
 
-func (s *AccessService) listKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
+// ListKeys implements assayv1.AccessServiceServer.
+func (s *AccessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
 	resp := &assayv1.ListKeysResponse{}
 	for _, k := range s.Credentials.Keys() {
 		resp.Keys = append(resp.Keys, &assayv1.Key{
@@ -163,15 +143,9 @@ func (s *AccessService) listKeys(context.Context, *assayv1.ListKeysRequest) (*as
 	return resp, nil
 }
 
+
 // RevokeKey implements assayv1.AccessServiceServer.
 func (s *AccessService) RevokeKey(
-	ctx context.Context,
-	r *assayv1.RevokeKeyRequest,
-) (*assayv1.RevokeKeyResponse, error) {
-	return overGRPC(ctx, s.Errors, "RevokeKey", s.revokeKey, r)
-}
-
-func (s *AccessService) revokeKey(
 	ctx context.Context,
 	r *assayv1.RevokeKeyRequest,
 ) (*assayv1.RevokeKeyResponse, error) {
@@ -225,15 +199,9 @@ func (e Endpoints) advertisedAddresses(address string) []string {
 	return hosts
 }
 
+
 // CreateAccount implements assayv1.AccessServiceServer.
 func (s *AccessService) CreateAccount(
-	ctx context.Context,
-	r *assayv1.CreateAccountRequest,
-) (*assayv1.CreateAccountResponse, error) {
-	return overGRPC(ctx, s.Errors, "CreateAccount", s.createAccount, r)
-}
-
-func (s *AccessService) createAccount(
 	ctx context.Context,
 	r *assayv1.CreateAccountRequest,
 ) (*assayv1.CreateAccountResponse, error) {
@@ -249,15 +217,9 @@ func (s *AccessService) createAccount(
 	return &assayv1.CreateAccountResponse{}, nil
 }
 
+
 // ListAccounts implements assayv1.AccessServiceServer.
 func (s *AccessService) ListAccounts(
-	ctx context.Context,
-	r *assayv1.ListAccountsRequest,
-) (*assayv1.ListAccountsResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListAccounts", s.listAccounts, r)
-}
-
-func (s *AccessService) listAccounts(
 	context.Context,
 	*assayv1.ListAccountsRequest,
 ) (*assayv1.ListAccountsResponse, error) {
@@ -274,15 +236,9 @@ func (s *AccessService) listAccounts(
 	return resp, nil
 }
 
+
 // RemoveAccount implements assayv1.AccessServiceServer.
 func (s *AccessService) RemoveAccount(
-	ctx context.Context,
-	r *assayv1.RemoveAccountRequest,
-) (*assayv1.RemoveAccountResponse, error) {
-	return overGRPC(ctx, s.Errors, "RemoveAccount", s.removeAccount, r)
-}
-
-func (s *AccessService) removeAccount(
 	ctx context.Context,
 	r *assayv1.RemoveAccountRequest,
 ) (*assayv1.RemoveAccountResponse, error) {
@@ -303,7 +259,7 @@ func (s *AccessService) ChangePassword(
 ) (*assayv1.ChangePasswordResponse, error) {
 	from := inspection.ActorOf(ctx).From
 	if err := s.Credentials.ChangePassword(ctx, from, r.GetName(), r.GetOldPassword(), r.GetNewPassword()); err != nil {
-		return nil, s.Errors.Status(ctx, "ChangePassword", err)
+		return nil, err
 	}
 	return &assayv1.ChangePasswordResponse{}, nil
 }
@@ -322,7 +278,7 @@ func (s *AccessService) CheckUser(
 		who, ticket, err = s.Credentials.CheckUser(ctx, inspection.ActorOf(ctx).From, r.GetName(), r.GetPassword())
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "CheckUser", err)
+		return nil, err
 	}
 	return &assayv1.CheckUserResponse{Name: who.Name, Role: string(who.Role), Lines: who.Lines, Ticket: ticket}, nil
 }

@@ -32,6 +32,7 @@ const (
 // AgentService takes the links of camera agents, and lets the console reach an agent at any node.
 type AgentService struct {
 	assayv1.UnsafeAgentServiceServer
+	assayv1.UnsafeCameraServiceServer
 	Node    string
 	Cluster Cluster
 	Connect func(node string) (grpc.ClientConnInterface, error) // nil: there are no other nodes
@@ -43,10 +44,10 @@ type AgentService struct {
 	hub agents.Hub
 }
 
-// Register adds the service and its REST routes.
-func (s *AgentService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the services.
+func (s *AgentService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterAgentServiceServer(server, s)
-	s.registerRoutes(mux)
+	assayv1.RegisterCameraServiceServer(server, s)
 }
 
 // Attach implements assayv1.AgentServiceServer.
@@ -112,7 +113,7 @@ func (s *AgentService) ForwardCommand(
 ) (*assayv1.ForwardCommandResponse, error) {
 	reply, err := s.hub.Call(ctx, r.GetAgent(), cmp.Or(r.GetCommand(), &assayv1.AgentCommand{}))
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ForwardCommand", err)
+		return nil, err
 	}
 	return &assayv1.ForwardCommandResponse{Reply: reply}, nil
 }

@@ -3,14 +3,12 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -38,13 +36,11 @@ type Alarms interface {
 type AlarmService struct {
 	assayv1.UnsafeAlarmServiceServer
 	Alarms Alarms
-	Errors *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *AlarmService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *AlarmService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterAlarmServiceServer(server, s)
-	s.registerRoutes(mux)
 }
 
 // ListAlarms implements assayv1.AlarmServiceServer.
@@ -55,17 +51,6 @@ func (s *AlarmService) ListAlarms(
 	return &assayv1.ListAlarmsResponse{Alarms: activeAlarms(ctx, s.Alarms, r.GetLine(), r.GetStation())}, nil
 }
 
-// ListAlarmEvents implements assayv1.AlarmServiceServer.
-func (s *AlarmService) ListAlarmEvents(
-	ctx context.Context,
-	r *assayv1.ListAlarmEventsRequest,
-) (*assayv1.ListAlarmEventsResponse, error) {
-	resp, err := s.listAlarmEvents(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListAlarmEvents", err)
-	}
-	return resp, nil
-}
 
 // alarmQuery confines a request to the caller's lines.
 func alarmQuery(ctx context.Context, line, station string) inspection.AlarmQuery {
@@ -85,7 +70,8 @@ func activeAlarms(ctx context.Context, alarms Alarms, line, station string) []*a
 	)
 }
 
-func (s *AlarmService) listAlarmEvents(
+// ListAlarmEvents implements assayv1.AlarmServiceServer.
+func (s *AlarmService) ListAlarmEvents(
 	ctx context.Context,
 	r *assayv1.ListAlarmEventsRequest,
 ) (*assayv1.ListAlarmEventsResponse, error) {
@@ -108,45 +94,3 @@ func (s *AlarmService) listAlarmEvents(
 	return resp, nil
 }
 
-// registerRoutes adds the REST endpoints of AlarmService.
-func (s *AlarmService) registerRoutes(mux transport.Router) {
-	mux.Handle("POST /v1/alarms/acknowledge", overHTTP(s.Errors, "ids and by", s.acknowledge))
-	mux.Handle("POST /v1/alarms/forget-camera", overHTTP(s.Errors, "line, station, camera and by", s.forgetCamera))
-	mux.Handle("GET /v1/alarms/rules", withoutParams(s.Errors, s.getRules))
-	mux.Handle("POST /v1/alarms/rules", overHTTP(s.Errors, "rules, base and reason", s.setRules))
-	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
-		var line, station string
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"line":    textField(&line),
-			"station": textField(&station),
-		})
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(
-			s.Errors,
-			w,
-			r,
-			&assayv1.ListAlarmsResponse{Alarms: activeAlarms(r.Context(), s.Alarms, line, station)},
-		)
-	})
-	mux.HandleFunc("GET /v1/alarms/events", func(w http.ResponseWriter, r *http.Request) {
-		req := &assayv1.ListAlarmEventsRequest{}
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"line":       textField(&req.Line),
-			"station":    textField(&req.Station),
-			"page_size":  numberField(&req.PageSize),
-			"page_token": textField(&req.PageToken),
-		})
-		var resp *assayv1.ListAlarmEventsResponse
-		if err == nil {
-			resp, err = s.listAlarmEvents(r.Context(), req)
-		}
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, resp)
-	})
-}

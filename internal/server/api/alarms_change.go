@@ -17,39 +17,12 @@ import (
 // maxAcknowledged bounds the alarms of one call, which are written in one transaction.
 const maxAcknowledged = 200
 
+
+
+
+
 // AcknowledgeAlarms implements assayv1.AlarmServiceServer.
 func (s *AlarmService) AcknowledgeAlarms(
-	ctx context.Context,
-	r *assayv1.AcknowledgeAlarmsRequest,
-) (*assayv1.AcknowledgeAlarmsResponse, error) {
-	return overGRPC(ctx, s.Errors, "AcknowledgeAlarms", s.acknowledge, r)
-}
-
-// ForgetCamera implements assayv1.AlarmServiceServer.
-func (s *AlarmService) ForgetCamera(
-	ctx context.Context,
-	r *assayv1.ForgetCameraRequest,
-) (*assayv1.ForgetCameraResponse, error) {
-	return overGRPC(ctx, s.Errors, "ForgetCamera", s.forgetCamera, r)
-}
-
-// GetAlarmRules implements assayv1.AlarmServiceServer.
-func (s *AlarmService) GetAlarmRules(
-	ctx context.Context,
-	r *assayv1.GetAlarmRulesRequest,
-) (*assayv1.GetAlarmRulesResponse, error) {
-	return overGRPC(ctx, s.Errors, "GetAlarmRules", s.getRules, r)
-}
-
-// SetAlarmRules implements assayv1.AlarmServiceServer.
-func (s *AlarmService) SetAlarmRules(
-	ctx context.Context,
-	r *assayv1.SetAlarmRulesRequest,
-) (*assayv1.SetAlarmRulesResponse, error) {
-	return overGRPC(ctx, s.Errors, "SetAlarmRules", s.setRules, r)
-}
-
-func (s *AlarmService) acknowledge(
 	ctx context.Context,
 	r *assayv1.AcknowledgeAlarmsRequest,
 ) (*assayv1.AcknowledgeAlarmsResponse, error) {
@@ -91,7 +64,8 @@ func (s *AlarmService) acknowledgeable(who access.Principal, ids []string) ([]st
 	return own, nil
 }
 
-func (s *AlarmService) forgetCamera(
+// ForgetCamera implements assayv1.AlarmServiceServer.
+func (s *AlarmService) ForgetCamera(
 	ctx context.Context,
 	r *assayv1.ForgetCameraRequest,
 ) (*assayv1.ForgetCameraResponse, error) {
@@ -116,7 +90,8 @@ func (s *AlarmService) forgetCamera(
 	return &assayv1.ForgetCameraResponse{}, s.Alarms.ForgetCamera(ctx, name, by)
 }
 
-func (s *AlarmService) getRules(
+// GetAlarmRules implements assayv1.AlarmServiceServer.
+func (s *AlarmService) GetAlarmRules(
 	ctx context.Context,
 	_ *assayv1.GetAlarmRulesRequest,
 ) (*assayv1.GetAlarmRulesResponse, error) {
@@ -136,7 +111,8 @@ func (s *AlarmService) getRules(
 	}, nil
 }
 
-func (s *AlarmService) setRules(
+// SetAlarmRules implements assayv1.AlarmServiceServer.
+func (s *AlarmService) SetAlarmRules(
 	ctx context.Context,
 	r *assayv1.SetAlarmRulesRequest,
 ) (*assayv1.SetAlarmRulesResponse, error) {

@@ -8,7 +8,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/aymanbagabas/go-udiff"
 	"google.golang.org/grpc"
@@ -16,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/audit"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -36,46 +36,16 @@ type AuditService struct {
 	Errors *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *AuditService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterAuditServiceServer(server, s)
-	mux.Handle("GET /v1/audit", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/audit/entries/{seq}", withoutBody(s.Errors, s.handleGet))
-	mux.Handle("GET /v1/audit/verify", longRunning(s.Errors, withoutBody(s.Errors, s.handleVerify)))
-	mux.Handle("GET /v1/audit/export", longRunning(s.Errors, http.HandlerFunc(s.handleExport)))
+	mux.Handle("GET /v1/audit/export", httpjson.LongRunning(s.Errors, http.HandlerFunc(s.handleExport)))
 }
+
+
 
 // ListAuditEntries implements assayv1.AuditServiceServer.
 func (s *AuditService) ListAuditEntries(
-	ctx context.Context,
-	r *assayv1.ListAuditEntriesRequest,
-) (*assayv1.ListAuditEntriesResponse, error) {
-	resp, err := s.list(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListAuditEntries", err)
-	}
-	return resp, nil
-}
-
-func (s *AuditService) handleList(r *http.Request) (*assayv1.ListAuditEntriesResponse, error) {
-	req := &assayv1.ListAuditEntriesRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"action":     textField(&req.Action),
-		"actor":      textField(&req.Actor),
-		"subject":    textField(&req.Subject),
-		"from":       timeField(&req.From),
-		"to":         timeField(&req.To),
-		"overrides":  boolField(&req.Overrides),
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
-
-func (s *AuditService) list(
 	ctx context.Context,
 	r *assayv1.ListAuditEntriesRequest,
 ) (*assayv1.ListAuditEntriesResponse, error) {
@@ -107,27 +77,14 @@ func (s *AuditService) list(
 	return resp, nil
 }
 
+
+
 // GetAuditEntry implements assayv1.AuditServiceServer.
 func (s *AuditService) GetAuditEntry(
 	ctx context.Context,
 	r *assayv1.GetAuditEntryRequest,
 ) (*assayv1.GetAuditEntryResponse, error) {
-	resp, err := s.get(ctx, r.GetSeq())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetAuditEntry", err)
-	}
-	return resp, nil
-}
-
-func (s *AuditService) handleGet(r *http.Request) (*assayv1.GetAuditEntryResponse, error) {
-	var seq uint64
-	if err := seqField(&seq)(r.PathValue("seq")); err != nil {
-		return nil, err
-	}
-	return s.get(r.Context(), seq)
-}
-
-func (s *AuditService) get(ctx context.Context, seq uint64) (*assayv1.GetAuditEntryResponse, error) {
+	seq := r.GetSeq()
 	found, err := s.Log.Entries(ctx, inspection.AuditQuery{After: max(seq, 1) - 1, OldestFirst: true, Limit: 1})
 	if err != nil {
 		return nil, err
@@ -144,31 +101,10 @@ func (s *AuditService) get(ctx context.Context, seq uint64) (*assayv1.GetAuditEn
 	}, nil
 }
 
+
+
 // VerifyAudit implements assayv1.AuditServiceServer.
 func (s *AuditService) VerifyAudit(
-	ctx context.Context,
-	r *assayv1.VerifyAuditRequest,
-) (*assayv1.VerifyAuditResponse, error) {
-	resp, err := s.verify(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "VerifyAudit", err)
-	}
-	return resp, nil
-}
-
-func (s *AuditService) handleVerify(r *http.Request) (*assayv1.VerifyAuditResponse, error) {
-	req := &assayv1.VerifyAuditRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"head":  textField(&req.Head),
-		"after": seqField(&req.After),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.verify(r.Context(), req)
-}
-
-func (s *AuditService) verify(
 	ctx context.Context,
 	r *assayv1.VerifyAuditRequest,
 ) (*assayv1.VerifyAuditResponse, error) {
@@ -197,11 +133,11 @@ func (s *AuditService) ExportAudit(
 }
 
 func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
-	var after uint64
-	err := cmp.Or(checkChunked(r), readQuery(r.URL.RawQuery, map[string]func(string) error{"after": seqField(&after)}))
+	req := &assayv1.ExportAuditRequest{}
+	err := cmp.Or(checkChunked(r), httpjson.ParametersOf(req).Read(r.URL.RawQuery))
 	begun := false
 	if err == nil {
-		err = s.export(r.Context(), after, func(chunk []byte) error {
+		err = s.export(r.Context(), req.GetAfter(), func(chunk []byte) error {
 			begun = true
 			w.Header().Set("Content-Type", "application/x-ndjson")
 			w.Header().Set("Content-Disposition", `attachment; filename="assay-audit.jsonl"`)
@@ -225,14 +161,6 @@ func (s *AuditService) export(ctx context.Context, after uint64, w chunkWriter) 
 	return err
 }
 
-func seqField(field *uint64) func(string) error {
-	return func(v string) (err error) {
-		if *field, err = strconv.ParseUint(v, 10, 64); err != nil {
-			return fmt.Errorf("%w: %.40q is not the number of an entry", inspection.ErrInvalid, v)
-		}
-		return nil
-	}
-}
 
 func fromAuditEntry(e inspection.AuditEntry) *assayv1.AuditEntry {
 	return &assayv1.AuditEntry{

@@ -40,15 +40,3 @@ func validateAuthor(by, reason string) error {
 	return nil
 }
 
-// WithReason gives the reason of a request, if it has one, to the audit entries that the call causes.
-func WithReason(ctx context.Context, request any) (context.Context, error) {
-	r, ok := request.(interface{ GetReason() string })
-	if !ok {
-		return ctx, nil
-	}
-	if size := len(r.GetReason()); size > inspection.MaxReason {
-		return ctx, fmt.Errorf("%w: reason has %d bytes: write at most %d",
-			inspection.ErrInvalid, size, inspection.MaxReason)
-	}
-	return inspection.WithReason(ctx, r.GetReason()), nil
-}

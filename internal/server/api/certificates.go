@@ -10,7 +10,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -36,7 +35,6 @@ type Issuer interface {
 type CertificateService struct {
 	assayv1.UnsafeCertificateServiceServer
 	Issuer Issuer // nil: the node has no TLS
-	Errors *apierror.Reporter
 	Audit  inspection.Auditor
 }
 
@@ -64,7 +62,7 @@ func (s *CertificateService) ListCertificates(
 ) (*assayv1.ListCertificatesResponse, error) {
 	issuer, err := s.requireIssuer()
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListCertificates", err)
+		return nil, err
 	}
 	resp := &assayv1.ListCertificatesResponse{Ca: string(issuer.TrustAnchors()), Node: string(issuer.CertificatePEM())}
 	for _, i := range issuer.ListIssued() {
@@ -83,23 +81,13 @@ func (s *CertificateService) ListCertificates(
 	return resp, nil
 }
 
+
 // IssueCertificate implements assayv1.CertificateServiceServer.
 func (s *CertificateService) IssueCertificate(
 	ctx context.Context,
 	r *assayv1.IssueCertificateRequest,
 ) (*assayv1.IssueCertificateResponse, error) {
-	resp, err := s.issue(ctx, r.GetCertificate(), r.GetHosts())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "IssueCertificate", err)
-	}
-	return resp, nil
-}
-
-func (s *CertificateService) issue(
-	ctx context.Context,
-	c *assayv1.Certificate,
-	hosts []string,
-) (*assayv1.IssueCertificateResponse, error) {
+	c := r.GetCertificate()
 	issuer, err := s.requireIssuer()
 	if err != nil {
 		return nil, err
@@ -124,7 +112,7 @@ func (s *CertificateService) issue(
 		Station: c.GetStation(),
 		Camera:  c.GetCamera(),
 	}
-	certPEM, keyPEM, err := issuer.Issue(who, lifetime, hosts...)
+	certPEM, keyPEM, err := issuer.Issue(who, lifetime, r.GetHosts()...)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +140,7 @@ func (s *CertificateService) RevokeCertificate(
 		err = issuer.Revoke(r.GetCertificate())
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "RevokeCertificate", err)
+		return nil, err
 	}
 	s.Audit.Record(ctx, inspection.AuditEntry{Action: "certificate.revoke", Subject: r.GetCertificate()})
 	return &assayv1.RevokeCertificateResponse{}, nil
@@ -172,7 +160,7 @@ func (s *CertificateService) ReplaceCA(
 		err = issuer.ReplaceCA(r.GetOverlap().AsDuration())
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ReplaceCA", err)
+		return nil, err
 	}
 	s.Audit.Record(ctx, inspection.AuditEntry{
 		Action:  "certificate.replace_ca",

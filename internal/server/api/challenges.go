@@ -3,13 +3,11 @@ package api
 import (
 	"context"
 	"math"
-	"net/http"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -27,81 +25,18 @@ type Challenges interface {
 type ChallengeService struct {
 	assayv1.UnsafeChallengeServiceServer
 	Challenges Challenges
-	Errors     *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *ChallengeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *ChallengeService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterChallengeServiceServer(server, s)
-	mux.Handle("GET /v1/challenges", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/challenges/events", withoutBody(s.Errors, s.handleEvents))
-	mux.Handle("POST /v1/challenges/resume", withBody(s.Errors, "line, station, reason and by",
-		func(r *http.Request, body *assayv1.ResumeStationRequest) (*assayv1.ResumeStationResponse, error) {
-			return s.resume(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/challenges/free", withBody(s.Errors, "line, station, id, reason and by",
-		func(r *http.Request, body *assayv1.FreeSuspectsRequest) (*assayv1.FreeSuspectsResponse, error) {
-			return s.free(r.Context(), body)
-		}))
 }
 
-func (s *ChallengeService) handleList(r *http.Request) (*assayv1.ListChallengesResponse, error) {
-	req := &assayv1.ListChallengesRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"line":    textField(&req.Line),
-		"station": textField(&req.Station),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
 
-func (s *ChallengeService) handleEvents(r *http.Request) (*assayv1.ListChallengeEventsResponse, error) {
-	req := &assayv1.ListChallengeEventsRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"line":       textField(&req.Line),
-		"station":    textField(&req.Station),
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.events(r.Context(), req)
-}
 
-// ListChallenges implements assayv1.ChallengeServiceServer.
-func (s *ChallengeService) ListChallenges(
-	ctx context.Context,
-	r *assayv1.ListChallengesRequest,
-) (*assayv1.ListChallengesResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListChallenges", s.list, r)
-}
 
-// ListChallengeEvents implements assayv1.ChallengeServiceServer.
-func (s *ChallengeService) ListChallengeEvents(
-	ctx context.Context,
-	r *assayv1.ListChallengeEventsRequest,
-) (*assayv1.ListChallengeEventsResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListChallengeEvents", s.events, r)
-}
 
-// ResumeStation implements assayv1.ChallengeServiceServer.
-func (s *ChallengeService) ResumeStation(
-	ctx context.Context,
-	r *assayv1.ResumeStationRequest,
-) (*assayv1.ResumeStationResponse, error) {
-	return overGRPC(ctx, s.Errors, "ResumeStation", s.resume, r)
-}
 
-// FreeSuspects implements assayv1.ChallengeServiceServer.
-func (s *ChallengeService) FreeSuspects(
-	ctx context.Context,
-	r *assayv1.FreeSuspectsRequest,
-) (*assayv1.FreeSuspectsResponse, error) {
-	return overGRPC(ctx, s.Errors, "FreeSuspects", s.free, r)
-}
 
 // challengeQuery confines a request to the caller's lines.
 func challengeQuery(ctx context.Context, line, station string) inspection.ChallengeQuery {
@@ -112,7 +47,8 @@ func challengeQuery(ctx context.Context, line, station string) inspection.Challe
 	}
 }
 
-func (s *ChallengeService) list(
+// ListChallenges implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ListChallenges(
 	ctx context.Context,
 	r *assayv1.ListChallengesRequest,
 ) (*assayv1.ListChallengesResponse, error) {
@@ -123,7 +59,8 @@ func (s *ChallengeService) list(
 	return &assayv1.ListChallengesResponse{Challenges: proto.FromChallenges(all)}, nil
 }
 
-func (s *ChallengeService) events(
+// ListChallengeEvents implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ListChallengeEvents(
 	ctx context.Context,
 	r *assayv1.ListChallengeEventsRequest,
 ) (*assayv1.ListChallengeEventsResponse, error) {
@@ -145,7 +82,8 @@ func (s *ChallengeService) events(
 	return resp, nil
 }
 
-func (s *ChallengeService) resume(
+// ResumeStation implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ResumeStation(
 	ctx context.Context,
 	r *assayv1.ResumeStationRequest,
 ) (*assayv1.ResumeStationResponse, error) {
@@ -156,7 +94,8 @@ func (s *ChallengeService) resume(
 	return &assayv1.ResumeStationResponse{Challenges: after}, err
 }
 
-func (s *ChallengeService) free(
+// FreeSuspects implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) FreeSuspects(
 	ctx context.Context,
 	r *assayv1.FreeSuspectsRequest,
 ) (*assayv1.FreeSuspectsResponse, error) {

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"time"
 
 	"google.golang.org/grpc"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -38,16 +36,12 @@ type ClusterService struct {
 	assayv1.UnsafeClusterServiceServer
 	Cluster Cluster
 	Leases  Leases // nil: the interlock waits for no node
-	Errors  *apierror.Reporter
 	Audit   inspection.Auditor
 }
 
-// Register adds the service and its REST route.
-func (s *ClusterService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *ClusterService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterClusterServiceServer(server, s)
-	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, r *http.Request) {
-		writeMessage(s.Errors, w, r, s.listMembers(r.Context()))
-	})
 }
 
 // ListMembers implements assayv1.ClusterServiceServer.
@@ -95,7 +89,7 @@ func (s *ClusterService) Forget(ctx context.Context, r *assayv1.ForgetRequest) (
 		err = s.Leases.Forget(ctx, r.GetName(), by)
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "Forget", err)
+		return nil, err
 	}
 	s.Audit.Record(ctx, inspection.AuditEntry{
 		Action:   "cluster.forget",

@@ -3,15 +3,11 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"strings"
 
 	"google.golang.org/grpc"
-	pb "google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -38,132 +34,21 @@ type Containments interface {
 type ContainmentService struct {
 	assayv1.UnsafeContainmentServiceServer
 	Containments Containments
-	Errors       *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *ContainmentService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *ContainmentService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterContainmentServiceServer(server, s)
-	mux.Handle("POST /v1/containments", withBody(s.Errors, "replay_ids or scope, and by",
-		func(r *http.Request, body *assayv1.CreateContainmentRequest) (*assayv1.Containment, error) {
-			return s.create(r.Context(), body)
-		}))
-	mux.Handle("GET /v1/containments", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/containments/{id}", withoutBody(s.Errors, func(r *http.Request) (*assayv1.Containment, error) {
-		return s.get(r.Context(), &assayv1.GetContainmentRequest{Id: r.PathValue("id")})
-	}))
-	mux.Handle("GET /v1/containments/{id}/items", withoutBody(s.Errors, s.handleItems))
-	mux.Handle("POST /v1/containments/{id}/apply", withBody(s.Errors, "unjudged, reason and by",
-		func(r *http.Request, body *assayv1.ApplyContainmentRequest) (*assayv1.Containment, error) {
-			body.Id = r.PathValue("id")
-			return s.apply(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/containments/{id}/undo", withBody(s.Errors, "reason and by",
-		func(r *http.Request, body *assayv1.UndoContainmentRequest) (*assayv1.Containment, error) {
-			body.Id = r.PathValue("id")
-			return s.undo(r.Context(), body)
-		}))
 }
 
-func (s *ContainmentService) handleList(r *http.Request) (*assayv1.ListContainmentsResponse, error) {
-	req := &assayv1.ListContainmentsRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
 
-func (s *ContainmentService) handleItems(r *http.Request) (*assayv1.ListContainmentItemsResponse, error) {
-	req := &assayv1.ListContainmentItemsRequest{Id: r.PathValue("id")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-		"kind": func(v string) error {
-			const prefix = "CONTAINMENT_KIND_"
-			kind, ok := assayv1.ContainmentKind_value[prefix+strings.TrimPrefix(strings.ToUpper(v), prefix)]
-			if !ok {
-				return fmt.Errorf("%w: kind %.40q: give affected, unjudged or pending", inspection.ErrInvalid, v)
-			}
-			req.Kind = assayv1.ContainmentKind(kind)
-			return nil
-		},
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.items(r.Context(), req)
-}
 
-// overGRPC turns the error of a call that both protocols share into a status.
-func overGRPC[Q, A pb.Message](
-	ctx context.Context,
-	errs *apierror.Reporter,
-	method string,
-	call func(context.Context, Q) (A, error),
-	r Q,
-) (A, error) {
-	answer, err := call(ctx, r)
-	if err != nil {
-		return answer, errs.Status(ctx, method, err)
-	}
-	return answer, nil
-}
 
-// CreateContainment implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) CreateContainment(
-	ctx context.Context,
-	r *assayv1.CreateContainmentRequest,
-) (*assayv1.CreateContainmentResponse, error) {
-	c, err := overGRPC(ctx, s.Errors, "CreateContainment", s.create, r)
-	return &assayv1.CreateContainmentResponse{Containment: c}, err
-}
 
-// GetContainment implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) GetContainment(
-	ctx context.Context,
-	r *assayv1.GetContainmentRequest,
-) (*assayv1.GetContainmentResponse, error) {
-	c, err := overGRPC(ctx, s.Errors, "GetContainment", s.get, r)
-	return &assayv1.GetContainmentResponse{Containment: c}, err
-}
 
-// ListContainments implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) ListContainments(
-	ctx context.Context,
-	r *assayv1.ListContainmentsRequest,
-) (*assayv1.ListContainmentsResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListContainments", s.list, r)
-}
 
-// ListContainmentItems implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) ListContainmentItems(
-	ctx context.Context,
-	r *assayv1.ListContainmentItemsRequest,
-) (*assayv1.ListContainmentItemsResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListContainmentItems", s.items, r)
-}
 
-// ApplyContainment implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) ApplyContainment(
-	ctx context.Context,
-	r *assayv1.ApplyContainmentRequest,
-) (*assayv1.ApplyContainmentResponse, error) {
-	c, err := overGRPC(ctx, s.Errors, "ApplyContainment", s.apply, r)
-	return &assayv1.ApplyContainmentResponse{Containment: c}, err
-}
 
-// UndoContainment implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) UndoContainment(
-	ctx context.Context,
-	r *assayv1.UndoContainmentRequest,
-) (*assayv1.UndoContainmentResponse, error) {
-	c, err := overGRPC(ctx, s.Errors, "UndoContainment", s.undo, r)
-	return &assayv1.UndoContainmentResponse{Containment: c}, err
-}
 
 func containmentAnswer(c inspection.Containment, err error) (*assayv1.Containment, error) {
 	if err != nil {
@@ -172,7 +57,8 @@ func containmentAnswer(c inspection.Containment, err error) (*assayv1.Containmen
 	return proto.FromContainment(c), nil
 }
 
-func (s *ContainmentService) create(
+// CreateContainment implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) CreateContainment(
 	ctx context.Context,
 	r *assayv1.CreateContainmentRequest,
 ) (_ *assayv1.Containment, err error) {
@@ -196,7 +82,8 @@ func (s *ContainmentService) create(
 	return containmentAnswer(s.Containments.PlanHold(ctx, scope, by))
 }
 
-func (s *ContainmentService) get(ctx context.Context, r *assayv1.GetContainmentRequest) (*assayv1.Containment, error) {
+// GetContainment implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) GetContainment(ctx context.Context, r *assayv1.GetContainmentRequest) (*assayv1.Containment, error) {
 	c, err := s.Containments.Get(ctx, r.GetId())
 	if err == nil && !c.Scope.Within(access.Caller(ctx).Lines) {
 		err = fmt.Errorf("containment %q: %w", r.GetId(), inspection.ErrOtherLine)
@@ -204,11 +91,12 @@ func (s *ContainmentService) get(ctx context.Context, r *assayv1.GetContainmentR
 	return containmentAnswer(c, err)
 }
 
-func (s *ContainmentService) apply(
+// ApplyContainment implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) ApplyContainment(
 	ctx context.Context,
 	r *assayv1.ApplyContainmentRequest,
 ) (*assayv1.Containment, error) {
-	if _, err := s.get(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
+	if _, err := s.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
 	by := authorName(ctx, r.GetBy())
@@ -218,11 +106,12 @@ func (s *ContainmentService) apply(
 	return containmentAnswer(s.Containments.Apply(ctx, r.GetId(), r.GetUnjudged(), by, r.GetReason()))
 }
 
-func (s *ContainmentService) undo(
+// UndoContainment implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) UndoContainment(
 	ctx context.Context,
 	r *assayv1.UndoContainmentRequest,
 ) (*assayv1.Containment, error) {
-	if _, err := s.get(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
+	if _, err := s.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
 	by := authorName(ctx, r.GetBy())
@@ -232,7 +121,8 @@ func (s *ContainmentService) undo(
 	return containmentAnswer(s.Containments.Undo(ctx, r.GetId(), by, r.GetReason()))
 }
 
-func (s *ContainmentService) list(
+// ListContainments implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) ListContainments(
 	ctx context.Context,
 	r *assayv1.ListContainmentsRequest,
 ) (*assayv1.ListContainmentsResponse, error) {
@@ -254,7 +144,8 @@ func (s *ContainmentService) list(
 	return resp, nil
 }
 
-func (s *ContainmentService) items(
+// ListContainmentItems implements assayv1.ContainmentServiceServer.
+func (s *ContainmentService) ListContainmentItems(
 	ctx context.Context,
 	r *assayv1.ListContainmentItemsRequest,
 ) (*assayv1.ListContainmentItemsResponse, error) {
@@ -262,7 +153,7 @@ func (s *ContainmentService) items(
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.get(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
+	if _, err := s.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
 	kind := inspection.ContainmentKind(proto.EnumName(r.GetKind()))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -76,7 +75,6 @@ func (w *WaitingBoards) list(who access.Principal) (boards []*assayv1.WaitingBoa
 type ConveyorService struct {
 	assayv1.UnsafeConveyorServiceServer
 	Waiting *WaitingBoards
-	Errors  *apierror.Reporter
 }
 
 // Register adds the service.
@@ -110,7 +108,7 @@ func (s *ConveyorService) ReportWaiting(
 		err = s.Waiting.set(b)
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ReportWaiting", err)
+		return nil, err
 	}
 	return &assayv1.ReportWaitingResponse{}, nil
 }

@@ -17,15 +17,9 @@ type Deliveries interface {
 	Redeliver(ctx context.Context, name string, from time.Time) error
 }
 
+
 // ListDeliveries implements assayv1.PartServiceServer.
 func (s *PartService) ListDeliveries(
-	ctx context.Context,
-	r *assayv1.ListDeliveriesRequest,
-) (*assayv1.ListDeliveriesResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListDeliveries", s.listDeliveries, r)
-}
-
-func (s *PartService) listDeliveries(
 	ctx context.Context,
 	_ *assayv1.ListDeliveriesRequest,
 ) (*assayv1.ListDeliveriesResponse, error) {
@@ -59,15 +53,9 @@ func (s *PartService) listDeliveries(
 	return resp, nil
 }
 
-// Redeliver implements assayv1.PartServiceServer.
-func (s *PartService) Redeliver(
-	ctx context.Context,
-	r *assayv1.RedeliverRequest,
-) (*assayv1.RedeliverResponse, error) {
-	return overGRPC(ctx, s.Errors, "Redeliver", s.redeliver, r)
-}
 
-func (s *PartService) redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
+// Redeliver implements assayv1.PartServiceServer.
+func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
 	err := proto.ValidTime("from", r.GetFrom())
 	if err == nil && r.GetFrom() == nil {
 		err = fmt.Errorf("%w: from is missing: give the start time of the redelivery", inspection.ErrInvalid)

@@ -3,27 +3,15 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+
 // RecordDispositions implements assayv1.ResultServiceServer.
 func (s *ResultService) RecordDispositions(
-	ctx context.Context,
-	r *assayv1.RecordDispositionsRequest,
-) (*assayv1.RecordDispositionsResponse, error) {
-	resp, err := s.recordDispositions(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RecordDispositions", err)
-	}
-	return resp, nil
-}
-
-// recordDispositions serves gRPC and HTTP.
-func (s *ResultService) recordDispositions(
 	ctx context.Context,
 	r *assayv1.RecordDispositionsRequest,
 ) (*assayv1.RecordDispositionsResponse, error) {
@@ -80,11 +68,3 @@ func resolveOperator(ctx context.Context, operator string) (string, error) {
 	return by, nil
 }
 
-// handleRecordDispositions reads {operator, dispositions: [{id, kind, ...}]}, the fields of RecordDispositionsRequest
-// without the result's id.
-func (s *ResultService) handleRecordDispositions(
-	r *http.Request,
-	body *assayv1.RecordDispositionsRequest,
-) (*assayv1.RecordDispositionsResponse, error) {
-	return s.recordDispositions(r.Context(), body)
-}

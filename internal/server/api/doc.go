@@ -1,6 +1,7 @@
-// Package api implements the services of assay.v1 that the MES, the command line and the review station call, each
-// with its REST routes. A service is a struct of its dependencies, which are required unless their comment says what
-// nil means. Its Register method adds it to a server.
+// Package api implements the services of assay.v1 that the MES, the command line and the review station call.
+// A service is a struct of its dependencies, which are required unless their comment says what
+// nil means. Its Register method adds it to a server, which also serves the routes that its calls declare.
+// A unary handler returns plain errors: the server turns them into gRPC or HTTP codes.
 //
 // A service embeds the generated Unsafe interface instead of the Unimplemented struct, so that a missing or misnamed
 // handler does not compile.

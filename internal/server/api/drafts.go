@@ -47,44 +47,22 @@ type DraftService struct {
 	Errors   *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *DraftService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterDraftServiceServer(server, s)
-	mux.Handle("GET /v1/drafts", withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListDraftsResponse, error) {
-		req := &assayv1.ListDraftsRequest{}
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"all":        boolField(&req.All),
-			"page_size":  numberField(&req.PageSize),
-			"page_token": textField(&req.PageToken),
-		})
-		if err != nil {
-			return nil, err
-		}
-		return s.list(r.Context(), req)
-	}))
-	mux.Handle("GET /v1/drafts/{id}", withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetDraftResponse, error) {
-		return s.get(r.Context(), r.PathValue("id"))
-	}))
-	mux.Handle("GET /v1/drafts/{id}/check",
-		withoutBody(s.Errors, func(r *http.Request) (*assayv1.CheckDraftResponse, error) {
-			return s.check(r.Context(), r.PathValue("id"))
-		}))
-	mux.Handle("POST /v1/drafts", withForm(s.Errors, "recipes or models", 0,
-		func(r *http.Request, body *assayv1.SaveDraftRequest, f formFiles) (*assayv1.SaveDraftResponse, error) {
-			upload, err := f.draft(body)
-			if err != nil {
-				return nil, err
-			}
-			return s.save(r.Context(), upload)
-		}))
-	mux.Handle("POST /v1/drafts/{id}/discard", withBody(s.Errors, "by and reason",
-		func(r *http.Request, body *assayv1.DiscardDraftRequest) (*assayv1.DiscardDraftResponse, error) {
-			return s.discard(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/drafts/{id}/release", longRunning(s.Errors, withBody(s.Errors, "by and reason",
-		func(r *http.Request, body *assayv1.ReleaseDraftRequest) (*assayv1.ReleaseDraftResponse, error) {
-			return s.release(r.Context(), body)
-		})))
+	mux.Handle("POST /v1/drafts", withForm(s.Errors, 0, s.handleSave))
+}
+
+func (s *DraftService) handleSave(
+	r *http.Request,
+	body *assayv1.SaveDraftRequest,
+	files formFiles,
+) (*assayv1.SaveDraftResponse, error) {
+	upload, err := files.draft(body)
+	if err != nil {
+		return nil, err
+	}
+	return s.save(r.Context(), upload)
 }
 
 // SaveDraft implements assayv1.DraftServiceServer.
@@ -154,19 +132,9 @@ func (s *DraftService) save(ctx context.Context, u draftUpload) (*assayv1.SaveDr
 	return &assayv1.SaveDraftResponse{Draft: s.message(d, false)}, err
 }
 
-// ListDrafts implements assayv1.DraftServiceServer.
-func (s *DraftService) ListDrafts(
-	ctx context.Context,
-	r *assayv1.ListDraftsRequest,
-) (*assayv1.ListDraftsResponse, error) {
-	resp, err := s.list(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListDrafts", err)
-	}
-	return resp, nil
-}
 
-func (s *DraftService) list(ctx context.Context, r *assayv1.ListDraftsRequest) (*assayv1.ListDraftsResponse, error) {
+// ListDrafts implements assayv1.DraftServiceServer.
+func (s *DraftService) ListDrafts(ctx context.Context, r *assayv1.ListDraftsRequest) (*assayv1.ListDraftsResponse, error) {
 	size, before, err := parsePage(r)
 	if err != nil {
 		return nil, err
@@ -183,14 +151,6 @@ func (s *DraftService) list(ctx context.Context, r *assayv1.ListDraftsRequest) (
 	return resp, err
 }
 
-// GetDraft implements assayv1.DraftServiceServer.
-func (s *DraftService) GetDraft(ctx context.Context, r *assayv1.GetDraftRequest) (*assayv1.GetDraftResponse, error) {
-	resp, err := s.get(ctx, r.GetId())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetDraft", err)
-	}
-	return resp, nil
-}
 
 func validateDraftID(id string) error {
 	if inspection.IsDraftID(id) {
@@ -206,20 +166,13 @@ func (s *DraftService) find(ctx context.Context, id string) (inspection.Draft, e
 	return s.Drafts.Draft(ctx, id)
 }
 
+
 // CheckDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) CheckDraft(
 	ctx context.Context,
 	r *assayv1.CheckDraftRequest,
 ) (*assayv1.CheckDraftResponse, error) {
-	resp, err := s.check(ctx, r.GetId())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "CheckDraft", err)
-	}
-	return resp, nil
-}
-
-func (s *DraftService) check(ctx context.Context, id string) (*assayv1.CheckDraftResponse, error) {
-	d, err := s.find(ctx, id)
+	d, err := s.find(ctx, r.GetId())
 	if err != nil {
 		return nil, err
 	}
@@ -227,8 +180,12 @@ func (s *DraftService) check(ctx context.Context, id string) (*assayv1.CheckDraf
 	return proto.FromAssessment(a), err
 }
 
-func (s *DraftService) get(ctx context.Context, id string) (*assayv1.GetDraftResponse, error) {
-	d, err := s.find(ctx, id)
+// GetDraft implements assayv1.DraftServiceServer.
+func (s *DraftService) GetDraft(
+	ctx context.Context,
+	r *assayv1.GetDraftRequest,
+) (*assayv1.GetDraftResponse, error) {
+	d, err := s.find(ctx, r.GetId())
 	if err != nil {
 		return nil, err
 	}
@@ -295,19 +252,9 @@ func comparableText(r inspection.Revision) string {
 	return string(text)
 }
 
+
 // DiscardDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) DiscardDraft(
-	ctx context.Context,
-	r *assayv1.DiscardDraftRequest,
-) (*assayv1.DiscardDraftResponse, error) {
-	resp, err := s.discard(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "DiscardDraft", err)
-	}
-	return resp, nil
-}
-
-func (s *DraftService) discard(
 	ctx context.Context,
 	r *assayv1.DiscardDraftRequest,
 ) (*assayv1.DiscardDraftResponse, error) {
@@ -319,19 +266,9 @@ func (s *DraftService) discard(
 	return &assayv1.DiscardDraftResponse{Draft: s.message(d, false)}, err
 }
 
+
 // ReleaseDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) ReleaseDraft(
-	ctx context.Context,
-	r *assayv1.ReleaseDraftRequest,
-) (*assayv1.ReleaseDraftResponse, error) {
-	resp, err := s.release(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ReleaseDraft", err)
-	}
-	return resp, nil
-}
-
-func (s *DraftService) release(
 	ctx context.Context,
 	r *assayv1.ReleaseDraftRequest,
 ) (*assayv1.ReleaseDraftResponse, error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -170,14 +171,10 @@ func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
 	req := &assayv1.ExportRequest{
 		Table:  r.PathValue("table"),
 		Format: "csv",
-		Filter: &assayv1.ResultFilter{},
 	}
-	fields := queryFields(&assayv1.ListResultsRequest{Filter: req.Filter})
-	for _, paging := range []string{"page_token", "page_size", "ascending"} {
-		delete(fields, paging)
-	}
-	fields["format"] = textField(&req.Format)
-	return req, readQuery(r.URL.RawQuery, fields)
+	params := httpjson.ParametersOf(req)
+	delete(params, "table")
+	return req, params.Read(r.URL.RawQuery)
 }
 
 func setDownloadHeaders(h http.Header, req *assayv1.ExportRequest) {

@@ -15,47 +15,41 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // formFiles are the files that come with a request. They can be read until its handler returns.
 type formFiles struct{ templates, images []inspection.ImageFile }
 
-// withForm is withBody for a request that may have files. Its body is then a multipart form: the JSON in the field
-// request, and the files in template and, with at most maxImage bytes each, in image.
+// withForm serves a request that may have files. Its body is then a multipart form: the JSON in the field request, and
+// the files in template and, with at most maxImage bytes each, in image. Otherwise the body is the JSON.
 func withForm[T any, Q interface {
 	*T
 	pb.Message
 }, A pb.Message](
 	errs *apierror.Reporter,
-	fields string,
 	maxImage int64,
 	call func(r *http.Request, body Q, files formFiles) (A, error),
 ) http.Handler {
-	plain := withBody(errs, fields, func(r *http.Request, body Q) (A, error) { return call(r, body, formFiles{}) })
-	form := withoutBody(errs, func(r *http.Request) (none A, _ error) {
-		if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded below
-			return none, fmt.Errorf(
-				"%w: the body is no multipart form of at most 1 GiB: %w",
-				inspection.ErrInvalid,
-				err,
-			)
+	return httpjson.Answer(errs, func(w http.ResponseWriter, r *http.Request) (none A, _ error) {
+		body := Q(new(T))
+		if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "multipart/form-data" {
+			if err := httpjson.ReadBody(w, r, body); err != nil {
+				return none, err
+			}
+			return call(r, body, formFiles{})
+		}
+		r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
+		if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
+			return none, fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err)
 		}
 		defer func() { _ = r.MultipartForm.RemoveAll() }()
-		body := Q(new(T))
 		files, err := readForm(r.MultipartForm, body, maxImage)
 		if err != nil {
 			return none, err
 		}
 		return call(r, body, files)
-	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if media, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media != "multipart/form-data" {
-			plain.ServeHTTP(w, r)
-			return
-		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
-		form.ServeHTTP(w, r)
 	})
 }
 

@@ -33,13 +33,12 @@ func (s *StationService) ListArmedStations(
 // serveStation is serve for a call that names a station. It cleans the names, and checks the caller's lines.
 func (s *StationService) serveStation(
 	ctx context.Context,
-	method string,
 	line, station *string,
 	run func(context.Context) error,
 ) error {
 	*line = inspection.CleanName(*line)
 	*station = inspection.CleanName(*station)
-	return s.serve(ctx, method, func(ctx context.Context) error {
+	return s.serve(ctx, func(ctx context.Context) error {
 		if _, err := allowedLines(ctx, []string{*line}); err != nil {
 			return err
 		}
@@ -62,11 +61,12 @@ func (s *StationService) WatchHandshake(
 	r *assayv1.WatchHandshakeRequest,
 	stream grpc.ServerStreamingServer[assayv1.WatchHandshakeResponse],
 ) error {
-	return s.serveStation(stream.Context(), "WatchHandshake", &r.Line, &r.Station, func(ctx context.Context) error {
+	err := s.serveStation(stream.Context(), &r.Line, &r.Station, func(ctx context.Context) error {
 		return s.Router.Watch(ctx, r, func(state *assayv1.HandshakeState) error {
 			return leftOnError(stream.Send(&assayv1.WatchHandshakeResponse{State: state}))
 		})
 	})
+	return s.Errors.Status(stream.Context(), "WatchHandshake", err)
 }
 
 // WriteHandshake implements assayv1.HandshakeServiceServer.
@@ -74,7 +74,7 @@ func (s *StationService) WriteHandshake(
 	ctx context.Context,
 	r *assayv1.WriteHandshakeRequest,
 ) (resp *assayv1.WriteHandshakeResponse, err error) {
-	err = s.serveStation(ctx, "WriteHandshake", &r.Line, &r.Station, func(ctx context.Context) (err error) {
+	err = s.serveStation(ctx, &r.Line, &r.Station, func(ctx context.Context) (err error) {
 		if r.Controller, err = actingFor(ctx, r.GetController()); err == nil {
 			resp, err = s.Router.Write(ctx, r)
 		}
@@ -94,7 +94,7 @@ func (s *StationService) SelectProduct(
 		Peer:    transport.PeerAddress(ctx),
 		Role:    inspection.ActorOf(ctx).Role,
 	}
-	err := s.serveStation(ctx, "SelectProduct", &r.Line, &r.Station, func(ctx context.Context) (err error) {
+	err := s.serveStation(ctx, &r.Line, &r.Station, func(ctx context.Context) (err error) {
 		if r.By, err = actingFor(ctx, r.GetBy()); err == nil {
 			resp.Selection, err = s.Router.Select(ctx, call)
 		}
@@ -108,7 +108,7 @@ func (s *StationService) ReportEviction(
 	ctx context.Context,
 	r *assayv1.ReportEvictionRequest,
 ) (*assayv1.ReportEvictionResponse, error) {
-	return &assayv1.ReportEvictionResponse{}, s.serve(ctx, "ReportEviction", func(context.Context) error {
+	return &assayv1.ReportEvictionResponse{}, s.serve(ctx, func(context.Context) error {
 		if err := inspection.ValidName("caller", r.GetCaller()); err != nil {
 			return err
 		}
@@ -126,11 +126,12 @@ func (s *StationService) ForwardWatch(
 	r *assayv1.ForwardWatchRequest,
 	stream grpc.ServerStreamingServer[assayv1.ForwardWatchResponse],
 ) error {
-	return s.serve(stream.Context(), "ForwardWatch", func(ctx context.Context) error {
+	err := s.serve(stream.Context(), func(ctx context.Context) error {
 		return s.Router.WatchHere(ctx, r.GetRequest(), func(state *assayv1.HandshakeState) error {
 			return leftOnError(stream.Send(&assayv1.ForwardWatchResponse{State: state}))
 		})
 	})
+	return s.Errors.Status(stream.Context(), "ForwardWatch", err)
 }
 
 // ForwardWrite implements assayv1.HandshakeHolderServiceServer.
@@ -139,7 +140,7 @@ func (s *StationService) ForwardWrite(
 	r *assayv1.ForwardWriteRequest,
 ) (*assayv1.ForwardWriteResponse, error) {
 	resp := &assayv1.ForwardWriteResponse{}
-	err := s.serve(ctx, "ForwardWrite", func(ctx context.Context) (err error) {
+	err := s.serve(ctx, func(ctx context.Context) (err error) {
 		resp.Response, err = s.Router.WriteHere(ctx, access.Caller(ctx).Name, r.GetRequest())
 		return err
 	})
@@ -152,7 +153,7 @@ func (s *StationService) ForwardSelect(
 	r *assayv1.ForwardSelectRequest,
 ) (*assayv1.ForwardSelectResponse, error) {
 	resp := &assayv1.ForwardSelectResponse{}
-	err := s.serve(ctx, "ForwardSelect", func(ctx context.Context) (err error) {
+	err := s.serve(ctx, func(ctx context.Context) (err error) {
 		resp.Selection, err = s.Router.SelectHere(ctx, access.Caller(ctx).Name, r)
 		return err
 	})

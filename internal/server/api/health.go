@@ -52,7 +52,7 @@ func (s *HealthService) Check(
 	r *healthgrpc.HealthCheckRequest,
 ) (*healthgrpc.HealthCheckResponse, error) {
 	if err := authorizeHealth(ctx, r.GetService()); err != nil {
-		return nil, s.Errors.Status(ctx, "Check", err)
+		return nil, err
 	}
 	st := s.servingStatus(ctx, r.GetService())
 	if st == healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN {

@@ -148,10 +148,13 @@ func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *ResultService) resultSource(r *http.Request) (imageSource, error) {
-	id := inspection.ResultID(r.PathValue("id"))
+	return s.imageOf(r.Context(), inspection.ResultID(r.PathValue("id")))
+}
+
+func (s *ResultService) imageOf(ctx context.Context, id inspection.ResultID) (imageSource, error) {
 	err := validateID(id)
 	if err == nil { // another caller may have put the image in the cache
-		err = checkVisible(r.Context(), s.Results, id)
+		err = checkVisible(ctx, s.Results, id)
 	}
 	return imageSource{
 		key: string(id),

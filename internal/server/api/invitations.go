@@ -17,7 +17,7 @@ import (
 func (s *AccessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*assayv1.InviteResponse, error) {
 	a, err := s.Cluster.Admission(ctx)
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "Invite", err)
+		return nil, err
 	}
 	key, expires := s.Credentials.Invite()
 	s.Audit.Record(ctx, inspection.AuditEntry{
@@ -48,7 +48,7 @@ func (s *AccessService) JoinCluster(
 		err = s.Credentials.RedeemInvitation(who.Name)
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "JoinCluster", err)
+		return nil, err
 	}
 	resp := &assayv1.JoinClusterResponse{
 		Cluster:   a.Cluster,

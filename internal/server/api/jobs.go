@@ -3,12 +3,10 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -45,34 +43,17 @@ type JobService struct {
 	JobOrders JobOrders
 	Catalog   RecipeResolver
 	Cameras   StationCameras
-	Errors    *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *JobService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *JobService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterJobServiceServer(server, s)
-	s.registerRoutes(mux)
 }
+
+
 
 // GetJob implements assayv1.JobServiceServer.
 func (s *JobService) GetJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
-	resp, err := s.getJob(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetJob", err)
-	}
-	return resp, nil
-}
-
-// SetJob implements assayv1.JobServiceServer.
-func (s *JobService) SetJob(ctx context.Context, r *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
-	resp, err := s.setJob(ctx, r, transport.PeerAddress(ctx))
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "SetJob", err)
-	}
-	return resp, nil
-}
-
-func (s *JobService) getJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
 	at := inspection.JobOrder{Line: r.GetLine(), Station: r.GetStation()}
 	at.CleanNames()
 	if err := at.Validate(); err != nil {
@@ -93,10 +74,10 @@ func (s *JobService) getJob(ctx context.Context, r *assayv1.GetJobRequest) (*ass
 	return resp, nil
 }
 
-func (s *JobService) setJob(
+// SetJob implements assayv1.JobServiceServer.
+func (s *JobService) SetJob(
 	ctx context.Context,
 	r *assayv1.SetJobRequest,
-	from string,
 ) (*assayv1.SetJobResponse, error) {
 	o := inspection.JobOrder{
 		Line:      r.GetLine(),
@@ -107,7 +88,7 @@ func (s *JobService) setJob(
 		Recipe:    r.GetRecipe(),
 		Expected:  int(r.GetExpected()),
 		By:        authorName(ctx, r.GetBy()),
-		Peer:      from,
+		Peer:      transport.PeerAddress(ctx),
 	}
 	o.CleanNames()
 	err := o.Validate()
@@ -155,45 +136,3 @@ func (s *JobService) checkCameras(o inspection.JobOrder) error {
 	return nil
 }
 
-// registerRoutes adds the REST endpoints of JobService. Line and station are parameters, because a name may hold any
-// character.
-func (s *JobService) registerRoutes(mux transport.Router) {
-	mux.HandleFunc("GET /v1/job", func(w http.ResponseWriter, r *http.Request) {
-		req := &assayv1.GetJobRequest{}
-		err := readQuery(
-			r.URL.RawQuery,
-			map[string]func(string) error{"line": textField(&req.Line), "station": textField(&req.Station)},
-		)
-		var resp *assayv1.GetJobResponse
-		if err == nil {
-			resp, err = s.getJob(r.Context(), req)
-		}
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, resp)
-	})
-	mux.Handle(
-		"PUT /v1/job",
-		withBody(s.Errors,
-			"lot, work_order, product, recipe, expected and by",
-			func(r *http.Request, body *assayv1.SetJobRequest) (*assayv1.SetJobResponse, error) {
-				if body.GetLine() != "" || body.GetStation() != "" {
-					return nil, fmt.Errorf(
-						"%w: line and station are query parameters: leave them out of the body",
-						inspection.ErrInvalid,
-					)
-				}
-				err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-					"line":    textField(&body.Line),
-					"station": textField(&body.Station),
-				})
-				if err != nil {
-					return nil, err
-				}
-				return s.setJob(r.Context(), body, r.RemoteAddr)
-			},
-		),
-	)
-}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -60,10 +61,12 @@ type ModelService struct {
 	graphMemory sync.Mutex // held while a form's graph is in memory, which may take 1 GiB
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *ModelService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterModelServiceServer(server, s)
-	s.registerRoutes(mux)
+	mux.Handle("POST /v1/models/{name}/import", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleImport)))
+	upload := httpjson.Answer(s.Errors, s.handleUpload)
+	mux.Handle("PUT /v1/models/{name}/versions/{version}", httpjson.LongRunning(s.Errors, upload))
 }
 
 // ListModels implements assayv1.ModelServiceServer.
@@ -75,16 +78,14 @@ func (s *ModelService) ListModels(context.Context, *assayv1.ListModelsRequest) (
 	return resp, nil
 }
 
-// GetModel implements assayv1.ModelServiceServer.
-func (s *ModelService) GetModel(ctx context.Context, r *assayv1.GetModelRequest) (*assayv1.GetModelResponse, error) {
-	resp, err := s.get(r.GetName(), r.GetVersion())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetModel", err)
-	}
-	return resp, nil
-}
 
-func (s *ModelService) get(name, version string) (*assayv1.GetModelResponse, error) {
+// GetModel implements assayv1.ModelServiceServer.
+func (s *ModelService) GetModel(
+	_ context.Context,
+	r *assayv1.GetModelRequest,
+) (*assayv1.GetModelResponse, error) {
+	name := r.GetName()
+	version := r.GetVersion()
 	if err := validateName(name, version); err != nil {
 		return nil, err
 	}
@@ -101,11 +102,11 @@ func (s *ModelService) ProfileModel(
 	r *assayv1.ProfileModelRequest,
 ) (*assayv1.ProfileModelResponse, error) {
 	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
-		return nil, s.Errors.Status(ctx, "ProfileModel", err)
+		return nil, err
 	}
 	p, err := s.Catalog.ProfileModel(ctx, r.GetName(), r.GetVersion(), r.GetMeasure())
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ProfileModel", fmt.Errorf("model %q: %w", r.GetName(), err))
+		return nil, fmt.Errorf("model %q: %w", r.GetName(), err)
 	}
 	out := &assayv1.ProfileModelResponse{
 		Model:            proto.FromModelRef(p.Model),

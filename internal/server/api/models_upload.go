@@ -156,7 +156,7 @@ func (f *modelForm) writeTo(up inspection.ModelUpload) error {
 }
 
 // handleImport proposes a manifest for a graph, or checks one.
-func (s *ModelService) handleImport(r *http.Request) (*assayv1.ImportModelResponse, error) {
+func (s *ModelService) handleImport(_ http.ResponseWriter, r *http.Request) (*assayv1.ImportModelResponse, error) {
 	name := r.PathValue("name")
 	if !models.ValidName(name) {
 		return nil, fmt.Errorf("%w: model name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
@@ -245,14 +245,14 @@ func separateErrors(err error) (texts []string) {
 }
 
 // handleUpload adds a version. It refuses a manifest that does not fit its graph, which no node could load.
-func (s *ModelService) handleUpload(r *http.Request) (*assayv1.PushModelResponse, error) {
+func (s *ModelService) handleUpload(_ http.ResponseWriter, r *http.Request) (*assayv1.PushModelResponse, error) {
 	h := &assayv1.PushHeader{Name: r.PathValue("name"), Version: r.PathValue("version")}
 	form, err := readModelForm(r, s.MaxUploadBytes, map[string]*string{"by": &h.By, "reason": &h.Reason})
 	if err != nil {
 		return nil, err
 	}
 	defer form.close()
-	by, err := versionChange(r.Context(), h, r.RemoteAddr)
+	by, err := versionChange(r.Context(), h)
 	if err != nil {
 		return nil, err
 	}

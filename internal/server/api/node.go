@@ -9,7 +9,6 @@ import (
 
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -32,14 +31,11 @@ type NodeService struct {
 	Stations  *arming.Stations // nil: no station is armed
 	Members   *ClusterService
 	Peers     Peers
-	Errors    *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *NodeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *NodeService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterNodeServiceServer(server, s)
-	mux.Handle("GET /v1/status", withoutParams(s.Errors, s.GetStatus))
-	mux.Handle("GET /v1/nodes", withoutParams(s.Errors, s.ListNodes))
 }
 
 // GetStatus implements assayv1.NodeServiceServer.

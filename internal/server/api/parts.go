@@ -13,12 +13,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxLongPoll bounds how long an answer may wait for a change. It must end before http.Server.WriteTimeout does.
+// maxLongPoll bounds how long an answer may wait for a change.
 const maxLongPoll = time.Minute
 
 // Parts queries parts, and records late serials and dispositions.
@@ -80,31 +81,13 @@ type PartService struct {
 	Log        *slog.Logger
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *PartService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterPartServiceServer(server, s)
-	s.registerRoutes(mux)
-	mux.Handle("GET /v1/deliveries", withoutParams(s.Errors, s.listDeliveries))
-	mux.Handle("POST /v1/deliveries/redeliver", overHTTP(s.Errors, "name and from", s.redeliver))
+	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
 }
 
-// GetPart implements assayv1.PartServiceServer.
-func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
-	resp, err := s.getPart(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetPart", err)
-	}
-	return resp, nil
-}
 
-// ListParts implements assayv1.PartServiceServer.
-func (s *PartService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
-	resp, err := s.listParts(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListParts", err)
-	}
-	return resp, nil
-}
 
 // WatchParts sends changes until the watcher disconnects or the node shuts down.
 func (s *PartService) WatchParts(
@@ -130,19 +113,9 @@ func (s *PartService) WatchParts(
 	}
 }
 
-// CheckInterlock implements assayv1.PartServiceServer.
-func (s *PartService) CheckInterlock(
-	ctx context.Context,
-	r *assayv1.CheckInterlockRequest,
-) (*assayv1.CheckInterlockResponse, error) {
-	resp, err := s.checkInterlock(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "CheckInterlock", err)
-	}
-	return resp, nil
-}
 
-func (s *PartService) getPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
+// GetPart implements assayv1.PartServiceServer.
+func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	if err := validateID(id); err != nil {
 		return nil, err
@@ -170,7 +143,8 @@ func (s *PartService) messages(ctx context.Context, details bool, parts ...inspe
 	return messages, nil
 }
 
-func (s *PartService) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
+// ListParts implements assayv1.PartServiceServer.
+func (s *PartService) ListParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
 	q, err := parsePartQuery(r.GetFilter(), r.GetPageSize(), r.GetPageToken())
 	if err != nil {
 		return nil, err
@@ -245,8 +219,8 @@ func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspe
 	})
 }
 
-// checkInterlock is the interlock. An error never lets a part pass.
-func (s *PartService) checkInterlock(
+// CheckInterlock is the interlock. An error never lets a part pass.
+func (s *PartService) CheckInterlock(
 	ctx context.Context,
 	r *assayv1.CheckInterlockRequest,
 ) (*assayv1.CheckInterlockResponse, error) {
@@ -311,146 +285,32 @@ func fromInterlockResult(p inspection.InterlockResult) *assayv1.CheckInterlockRe
 	}
 }
 
-// registerRoutes adds the REST endpoints of PartService.
-func (s *PartService) registerRoutes(mux transport.Router) {
-	mux.Handle(
-		"POST /v1/parts/{id}/serial",
-		withBody(s.Errors,
-			"serial",
-			func(r *http.Request, body *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
-				return s.setSerial(r.Context(), body, r.RemoteAddr)
-			},
-		),
-	)
-	mux.Handle(
-		"POST /v1/parts/{id}/dispositions",
-		withBody(
-			s.Errors,
-			"operator and dispositions",
-			func(
-				r *http.Request,
-				body *assayv1.RecordPartDispositionsRequest,
-			) (*assayv1.RecordPartDispositionsResponse, error) {
-				return s.recordPartDispositions(r.Context(), body)
-			},
-		),
-	)
-	mux.Handle("POST /v1/repairs", withBody(s.Errors, "serial, by, code and note", s.handleRepair))
-	mux.Handle(
-		"POST /v1/releases",
-		withBody(s.Errors,
-			"reason, and serials or all",
-			func(r *http.Request, body *assayv1.ReleasePartsRequest) (*assayv1.ReleasePartsResponse, error) {
-				return s.releaseParts(r.Context(), body)
-			},
-		),
-	)
-	mux.HandleFunc("GET /v1/parts", s.handleListParts)
-	mux.HandleFunc("GET /v1/parts/changes", s.handlePartChanges)
-	mux.HandleFunc("GET /v1/parts/{id}", s.handleGetPart)
-	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
-}
 
-// partFilterFields maps each parameter of a part filter to a setter on f.
-func partFilterFields(f *assayv1.PartFilter) map[string]func(string) error {
-	return map[string]func(string) error{
-		"serial":     textField(&f.Serial),
-		"line":       textField(&f.Line),
-		"station":    textField(&f.Station),
-		"lot":        textField(&f.Lot),
-		"work_order": textField(&f.WorkOrder),
-		"product":    textField(&f.Product),
-		"recipe":     textField(&f.Recipe),
-		"run_id":     textField(&f.RunId),
-		"verdict":    verdictField(&f.Verdicts),
-		"from":       timeField(&f.From),
-		"to":         timeField(&f.To),
-	}
-}
 
-func (s *PartService) handleGetPart(w http.ResponseWriter, r *http.Request) {
-	req := &assayv1.GetPartRequest{Id: r.PathValue("id")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"details": boolField(&req.Details)})
-	var resp *assayv1.GetPartResponse
-	if err == nil {
-		resp, err = s.getPart(r.Context(), req)
-	}
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}
 
-// handleListParts returns a page of parts.
-func (s *PartService) handleListParts(w http.ResponseWriter, r *http.Request) {
-	req := &assayv1.ListPartsRequest{Filter: &assayv1.PartFilter{}}
-	fields := partFilterFields(req.Filter)
-	fields["page_size"] = numberField(&req.PageSize)
-	fields["page_token"] = textField(&req.PageToken)
-	if err := readQuery(r.URL.RawQuery, fields); err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
 
-	resp, err := s.listParts(r.Context(), req)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
+// ListPartChanges is the long-polling form of WatchParts.
+func (s *PartService) ListPartChanges(
+	ctx context.Context,
+	r *assayv1.ListPartChangesRequest,
+) (*assayv1.WatchPartsResponse, error) {
+	wait := r.GetWait().AsDuration()
+	if wait < 0 || wait > maxLongPoll {
+		return nil, fmt.Errorf("%w: wait is %v: give a time such as 30s, at most %v", inspection.ErrInvalid, wait, maxLongPoll)
 	}
-	writeMessage(s.Errors, w, r, resp)
-}
-
-// handlePartChanges is the long-polling form of WatchParts: it returns the changes after a cursor.
-func (s *PartService) handlePartChanges(w http.ResponseWriter, r *http.Request) {
-	req := &assayv1.WatchPartsRequest{Filter: &assayv1.PartFilter{}}
-	var wait time.Duration
-	fields := partFilterFields(req.Filter)
-	fields["page_size"] = numberField(&req.PageSize)
-	fields["cursor"] = textField(&req.Cursor)
-	fields["details"] = boolField(&req.Details)
-	fields["wait"] = func(v string) (err error) {
-		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxLongPoll {
-			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxLongPoll)
-		}
-		return nil
-	}
-	if err := readQuery(r.URL.RawQuery, fields); err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-
-	// The read timeout would cancel the long poll.
-	if err := http.NewResponseController(w).SetReadDeadline(time.Time{}); err != nil {
-		s.Errors.WriteHTTP(w, r, fmt.Errorf("clear the read deadline: %w", err))
-		return
-	}
-	ctx, cancel := s.Drain.Context(r.Context())
-	defer cancel()
-	resp, err := s.listPartChanges(ctx, req, req.GetCursor(), wait)
-	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
-		err = inspection.ErrClosed
-	}
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
+	watch := &assayv1.WatchPartsRequest{Filter: r.GetFilter(), PageSize: r.GetPageSize(), Details: r.GetDetails()}
+	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.WatchPartsResponse, error) {
+		return s.listPartChanges(ctx, watch, r.GetCursor(), wait)
+	})
 }
 
 // handleInterlock answers 200 for yes, and for nothing else.
 func (s *PartService) handleInterlock(w http.ResponseWriter, r *http.Request) {
 	req := &assayv1.CheckInterlockRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"serial":  textField(&req.Serial),
-		"line":    textField(&req.Line),
-		"station": textField(&req.Station),
-		"recipe":  textField(&req.Recipe),
-		"since":   timeField(&req.Since),
-	})
+	err := httpjson.ParametersOf(req).Read(r.URL.RawQuery)
 	var resp *assayv1.CheckInterlockResponse
 	if err == nil {
-		resp, err = s.checkInterlock(r.Context(), req)
+		resp, err = s.CheckInterlock(r.Context(), req)
 	}
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
@@ -460,5 +320,5 @@ func (s *PartService) handleInterlock(w http.ResponseWriter, r *http.Request) {
 	if resp.GetAllowed() {
 		httpStatus = http.StatusOK
 	}
-	writeMessageAs(s.Errors, w, r, httpStatus, resp)
+	httpjson.Write(s.Errors, w, r, httpStatus, resp)
 }

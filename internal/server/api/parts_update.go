@@ -10,31 +10,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+
+
 // SetSerial implements assayv1.PartServiceServer.
-func (s *PartService) SetSerial(ctx context.Context, r *assayv1.SetSerialRequest) (*assayv1.SetSerialResponse, error) {
-	resp, err := s.setSerial(ctx, r, transport.PeerAddress(ctx))
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "SetSerial", err)
-	}
-	return resp, nil
-}
-
-// RecordPartDispositions implements assayv1.PartServiceServer.
-func (s *PartService) RecordPartDispositions(
-	ctx context.Context,
-	r *assayv1.RecordPartDispositionsRequest,
-) (*assayv1.RecordPartDispositionsResponse, error) {
-	resp, err := s.recordPartDispositions(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RecordPartDispositions", err)
-	}
-	return resp, nil
-}
-
-func (s *PartService) setSerial(
+func (s *PartService) SetSerial(
 	ctx context.Context,
 	r *assayv1.SetSerialRequest,
-	from string,
 ) (*assayv1.SetSerialResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	serial := inspection.CleanName(r.GetSerial())
@@ -51,11 +32,12 @@ func (s *PartService) setSerial(
 	if err != nil {
 		return nil, err // it already names the part
 	}
-	s.Log.InfoContext(ctx, "a serial was bound to a part", "part", string(p.ID), "serial", serial, "peer", from)
+	s.Log.InfoContext(ctx, "a serial was bound to a part", "part", string(p.ID), "serial", serial, "peer", transport.PeerAddress(ctx))
 	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
 }
 
-func (s *PartService) recordPartDispositions(
+// RecordPartDispositions implements assayv1.PartServiceServer.
+func (s *PartService) RecordPartDispositions(
 	ctx context.Context,
 	r *assayv1.RecordPartDispositionsRequest,
 ) (*assayv1.RecordPartDispositionsResponse, error) {

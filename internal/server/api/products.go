@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -35,46 +36,25 @@ type ProductService struct {
 	Errors        *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *ProductService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterProductServiceServer(server, s)
-	s.registerRoutes(mux)
+	mux.HandleFunc("GET /v1/sample/{kind}/{number}", s.handleSample)
+	mux.Handle("POST /v1/products", httpjson.LongRunning(s.Errors, http.HandlerFunc(s.handleCreateProduct)))
 }
+
+
+// Learn implements assayv1.ProductServiceServer.
+func (s *ProductService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+	return s.learn(ctx, r, nil)
+}
+
 
 // ListProducts implements assayv1.ProductServiceServer.
 func (s *ProductService) ListProducts(
 	ctx context.Context,
 	r *assayv1.ListProductsRequest,
 ) (*assayv1.ListProductsResponse, error) {
-	resp, err := s.listProducts(ctx, r.GetRatesOf())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListProducts", err)
-	}
-	return resp, nil
-}
-
-// Learn implements assayv1.ProductServiceServer.
-func (s *ProductService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
-	resp, err := s.learn(ctx, r, nil)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "Learn", err)
-	}
-	return resp, nil
-}
-
-// ActivateProposal implements assayv1.ProductServiceServer.
-func (s *ProductService) ActivateProposal(
-	ctx context.Context,
-	r *assayv1.ActivateProposalRequest,
-) (*assayv1.ActivateProposalResponse, error) {
-	resp, err := s.activateProposal(ctx, r, transport.PeerAddress(ctx))
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ActivateProposal", err)
-	}
-	return resp, nil
-}
-
-func (s *ProductService) listProducts(ctx context.Context, ratesOf string) (*assayv1.ListProductsResponse, error) {
 	all, err := s.Products.Products(ctx)
 	if err != nil {
 		return nil, err
@@ -83,10 +63,10 @@ func (s *ProductService) listProducts(ctx context.Context, ratesOf string) (*ass
 	for _, p := range all {
 		m := proto.FromProduct(p)
 		resp.Products = append(resp.Products, m)
-		if p.Model.Name != ratesOf {
+		if p.Model.Name != r.GetRatesOf() {
 			continue
 		}
-		rates, err := s.Products.LineRates(ctx, ratesOf)
+		rates, err := s.Products.LineRates(ctx, r.GetRatesOf())
 		if err != nil {
 			return nil, err
 		}
@@ -120,10 +100,10 @@ func (s *ProductService) learn(
 	return &assayv1.LearnResponse{Report: proto.FromLearningReport(report)}, nil
 }
 
-func (s *ProductService) activateProposal(
+// ActivateProposal implements assayv1.ProductServiceServer.
+func (s *ProductService) ActivateProposal(
 	ctx context.Context,
 	r *assayv1.ActivateProposalRequest,
-	from string,
 ) (*assayv1.ActivateProposalResponse, error) {
 	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
@@ -138,7 +118,7 @@ func (s *ProductService) activateProposal(
 				Reason:   r.GetReason(),
 				Override: r.GetOverride(),
 				By:       by,
-				Peer:     from,
+				Peer:     transport.PeerAddress(ctx),
 			},
 		)
 	})
@@ -148,33 +128,3 @@ func (s *ProductService) activateProposal(
 	return &assayv1.ActivateProposalResponse{Activation: s.Behind.activation(ctx, a)}, nil
 }
 
-func (s *ProductService) registerRoutes(mux transport.Router) {
-	mux.HandleFunc("GET /v1/products", func(w http.ResponseWriter, r *http.Request) {
-		var ratesOf string
-		var resp *assayv1.ListProductsResponse
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{"rates_of": func(name string) error {
-			ratesOf = name
-			return nil
-		}})
-		if err == nil {
-			resp, err = s.listProducts(r.Context(), ratesOf)
-		}
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, resp)
-	})
-	mux.HandleFunc("GET /v1/sample/{kind}/{number}", s.handleSample)
-	mux.Handle("POST /v1/products", longRunning(s.Errors, http.HandlerFunc(s.handleCreateProduct)))
-	mux.Handle("POST /v1/products/{name}/learn", longRunning(s.Errors, withBody(s.Errors, "by",
-		func(r *http.Request, body *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.learn(r.Context(), body, nil)
-		})))
-	mux.Handle("POST /v1/products/{name}/activate", longRunning(s.Errors, withBody(s.Errors, "version and by",
-		func(r *http.Request, body *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.activateProposal(r.Context(), body, r.RemoteAddr)
-		})))
-}

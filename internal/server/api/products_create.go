@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -56,12 +57,12 @@ func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Requ
 	case err != nil:
 		s.Errors.WriteHTTP(w, r, err)
 	case form.DryRun:
-		writeMessage(s.Errors, w, r, proto.FromTaughtProduct(created))
+		httpjson.Write(s.Errors, w, r, http.StatusOK, proto.FromTaughtProduct(created))
 	default:
 		if err := s.assignStation(r.Context(), form); err != nil {
 			created.Notes = append(created.Notes, "The station was not changed: "+apierror.From(err).Message)
 		}
-		writeMessageAs(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(created))
+		httpjson.Write(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(created))
 	}
 }
 
@@ -75,7 +76,7 @@ func (s *ProductService) assignStation(ctx context.Context, f productForm) error
 		return fmt.Errorf("%w: its job order names the recipe %s: change over in the MES, or with 'assay job'",
 			inspection.ErrRefused, o.Recipe)
 	}
-	_, err := s.Jobs.setJob(ctx, &assayv1.SetJobRequest{
+	_, err := s.Jobs.SetJob(ctx, &assayv1.SetJobRequest{
 		Line:      f.station.Line,
 		Station:   f.station.Station,
 		Recipe:    f.Name,
@@ -84,7 +85,7 @@ func (s *ProductService) assignStation(ctx context.Context, f productForm) error
 		WorkOrder: o.WorkOrder,
 		Product:   o.Product,
 		Expected:  int32(o.Expected),
-	}, f.Peer)
+	})
 	return err
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -50,10 +49,11 @@ type ResultLister interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 }
 
-// QueueService serves the review queue: claims, bulk decisions and the event stream. It has no gRPC form.
+// QueueService serves the review queue: claims, bulk decisions and the event stream.
 type QueueService struct {
+	assayv1.UnsafeReviewServiceServer
 	Node      string
-	Queue     Queue        // nil: all routes answer 404
+	Queue     Queue
 	Results   ResultLister // see ScopeResults
 	Readiness *Readiness
 	Drain     *transport.Drain
@@ -61,41 +61,24 @@ type QueueService struct {
 	Log       *slog.Logger
 }
 
-// Register adds the REST routes.
-func (s *QueueService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
-	s.registerRoutes(mux)
+// Register adds the service, and the routes that are written by hand.
+func (s *QueueService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterReviewServiceServer(server, s)
+	mux.HandleFunc("GET /v1/results/watch", s.handleWatch)
 }
 
-// registerRoutes adds the calls of docs/reference/review-api.md.
-func (s *QueueService) registerRoutes(mux transport.Router) {
-	for pattern, handler := range map[string]http.Handler{
-		"GET /v1/results/watch":          http.HandlerFunc(s.handleWatch),
-		"PUT /v1/results/{id}/claim":     withoutBody(s.Errors, s.handleClaim),
-		"DELETE /v1/results/{id}/claim":  withoutBody(s.Errors, s.handleReleaseClaim),
-		"POST /v1/bulk-decisions/{id}":   withBody(s.Errors, "kind and results", s.handleBulk),
-		"DELETE /v1/bulk-decisions/{id}": withoutBody(s.Errors, s.handleWithdrawBulk),
-	} {
-		if s.Queue == nil {
-			handler = http.NotFoundHandler()
-		}
-		mux.Handle(pattern, handler)
-	}
-}
 
-// parseClaim reads the result from the path, and operator and client from the query.
-func (s *QueueService) parseClaim(r *http.Request) (c inspection.Claim, err error) {
-	c.Result = inspection.ResultID(r.PathValue("id"))
-	fields := map[string]func(string) error{"operator": textField(&c.Operator), "client": textField(&c.Client)}
-	if err := readQuery(r.URL.RawQuery, fields); err != nil {
-		return c, err
-	}
+// parseClaim validates a request, and checks that the caller may see its result.
+func (s *QueueService) parseClaim(ctx context.Context, r *assayv1.ClaimRequest) (c inspection.Claim, err error) {
+	c.Result = inspection.ResultID(r.GetId())
+	c.Client = r.GetClient()
 	if err := errors.Join(validateID(c.Result), inspection.ValidName("client", c.Client)); err != nil {
 		return c, err
 	}
-	if c.Operator, err = requireOperator(r.Context(), c.Operator); err != nil {
+	if c.Operator, err = requireOperator(ctx, r.GetOperator()); err != nil {
 		return c, err
 	}
-	return c, checkVisible(r.Context(), s.Results, c.Result)
+	return c, checkVisible(ctx, s.Results, c.Result)
 }
 
 // requireOperator is resolveOperator for a call that needs a name.
@@ -110,12 +93,16 @@ func requireOperator(ctx context.Context, stated string) (string, error) {
 	return by, inspection.ValidName("operator", by)
 }
 
-func (s *QueueService) handleClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
-	c, err := s.parseClaim(r)
+// ClaimResult implements assayv1.ReviewServiceServer.
+func (s *QueueService) ClaimResult(
+	ctx context.Context,
+	r *assayv1.ClaimRequest,
+) (*assayv1.ClaimResponse, error) {
+	c, err := s.parseClaim(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	holder, res, err := s.Queue.Claim(r.Context(), c)
+	holder, res, err := s.Queue.Claim(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -127,12 +114,16 @@ func (s *QueueService) handleClaim(r *http.Request) (*assayv1.ClaimResponse, err
 	}, nil
 }
 
-func (s *QueueService) handleReleaseClaim(r *http.Request) (*assayv1.ClaimResponse, error) {
-	c, err := s.parseClaim(r)
+// ReleaseClaim implements assayv1.ReviewServiceServer.
+func (s *QueueService) ReleaseClaim(
+	ctx context.Context,
+	r *assayv1.ClaimRequest,
+) (*assayv1.ReleaseClaimResponse, error) {
+	c, err := s.parseClaim(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &assayv1.ClaimResponse{}, s.Queue.ReleaseClaim(r.Context(), c)
+	return &assayv1.ReleaseClaimResponse{}, s.Queue.ReleaseClaim(ctx, c)
 }
 
 func fromClaim(c inspection.Claim) *assayv1.Claim {
@@ -144,11 +135,11 @@ func fromClaim(c inspection.Claim) *assayv1.Claim {
 	}
 }
 
-func (s *QueueService) handleBulk(
-	r *http.Request,
+// RecordBulkDecision implements assayv1.ReviewServiceServer.
+func (s *QueueService) RecordBulkDecision(
+	ctx context.Context,
 	body *assayv1.BulkDecisionRequest,
 ) (*assayv1.BulkDecisionResponse, error) {
-	ctx := r.Context()
 	by, err := requireOperator(ctx, body.GetOperator())
 	if err == nil {
 		err = checkBulk(access.Caller(ctx), body)
@@ -222,19 +213,19 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	return nil
 }
 
-func (s *QueueService) handleWithdrawBulk(r *http.Request) (*assayv1.BulkDecisionResponse, error) {
-	var by string
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"operator": textField(&by)})
-	if err == nil {
-		by, err = requireOperator(r.Context(), by)
-	}
+// WithdrawBulkDecision implements assayv1.ReviewServiceServer.
+func (s *QueueService) WithdrawBulkDecision(
+	ctx context.Context,
+	r *assayv1.WithdrawBulkDecisionRequest,
+) (*assayv1.BulkDecisionResponse, error) {
+	by, err := requireOperator(ctx, r.GetOperator())
 	if err != nil {
 		return nil, err
 	}
 	// A browser that is closed meanwhile must not leave half of the parts passed.
-	ctx, cancel := s.Drain.Context(context.WithoutCancel(r.Context()))
+	ctx, cancel := s.Drain.Context(context.WithoutCancel(ctx))
 	defer cancel()
-	out, err := s.Queue.WithdrawBulk(ctx, r.PathValue("id"), by, access.Caller(ctx).Lines)
+	out, err := s.Queue.WithdrawBulk(ctx, r.GetId(), by, access.Caller(ctx).Lines)
 	return fromBulkOutcome(out), err
 }
 

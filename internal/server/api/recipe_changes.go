@@ -14,7 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -50,19 +50,13 @@ type RecipeChanges interface {
 	) (active inspection.Revision, changed bool, err error)
 }
 
+
 // ListRecipeRevisions implements assayv1.RecipeServiceServer.
 func (s *RecipeService) ListRecipeRevisions(
-	ctx context.Context,
+	_ context.Context,
 	r *assayv1.ListRecipeRevisionsRequest,
 ) (*assayv1.ListRecipeRevisionsResponse, error) {
-	resp, err := s.listRevisions(r.GetName())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListRecipeRevisions", err)
-	}
-	return resp, nil
-}
-
-func (s *RecipeService) listRevisions(name string) (*assayv1.ListRecipeRevisionsResponse, error) {
+	name := r.GetName()
 	if err := inspection.ValidName("name", name); err != nil {
 		return nil, err
 	}
@@ -71,6 +65,14 @@ func (s *RecipeService) listRevisions(name string) (*assayv1.ListRecipeRevisions
 		return nil, err
 	}
 	return &assayv1.ListRecipeRevisionsResponse{Revisions: proto.FromHistory(history)}, nil
+}
+
+// ListAllRecipeRevisions implements assayv1.RecipeServiceServer.
+func (s *RecipeService) ListAllRecipeRevisions(
+	ctx context.Context,
+	_ *assayv1.ListAllRecipeRevisionsRequest,
+) (*assayv1.ListRecipeRevisionsResponse, error) {
+	return s.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{})
 }
 
 // ExportRecipe implements assayv1.RecipeServiceServer.
@@ -133,6 +135,19 @@ func (s *RecipeService) ApplyRecipe(
 		return s.Errors.Status(ctx, "ApplyRecipe", err)
 	}
 	return stream.SendAndClose(resp)
+}
+
+// handleApply is ApplyRecipe with one message.
+func (s *RecipeService) handleApply(w http.ResponseWriter, r *http.Request) (*assayv1.ApplyRecipeResponse, error) {
+	body := &assayv1.ApplyRecipeRequest{}
+	if err := httpjson.ReadBody(w, r, body); err != nil {
+		return nil, err
+	}
+	var upload recipeUpload
+	if err := upload.add(body); err != nil {
+		return nil, err
+	}
+	return s.apply(r.Context(), upload.RecipeChange)
 }
 
 // recipeUpload joins the messages of an ApplyRecipe.
@@ -211,19 +226,9 @@ func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeReq
 	return r, errors.Join(validateName(r.Name, ""), validateChange(r.By, r.Reason))
 }
 
+
 // RollbackRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) RollbackRecipe(
-	ctx context.Context,
-	m *assayv1.RollbackRecipeRequest,
-) (*assayv1.RollbackRecipeResponse, error) {
-	resp, err := s.rollback(ctx, m)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RollbackRecipe", err)
-	}
-	return resp, nil
-}
-
-func (s *RecipeService) rollback(
 	ctx context.Context,
 	m *assayv1.RollbackRecipeRequest,
 ) (*assayv1.RollbackRecipeResponse, error) {
@@ -238,19 +243,9 @@ func (s *RecipeService) rollback(
 	})
 }
 
+
 // RetireRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) RetireRecipe(
-	ctx context.Context,
-	m *assayv1.RetireRecipeRequest,
-) (*assayv1.RetireRecipeResponse, error) {
-	resp, err := s.retire(ctx, m)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RetireRecipe", err)
-	}
-	return resp, nil
-}
-
-func (s *RecipeService) retire(
 	ctx context.Context,
 	m *assayv1.RetireRecipeRequest,
 ) (*assayv1.RetireRecipeResponse, error) {
@@ -262,28 +257,3 @@ func (s *RecipeService) retire(
 	return &assayv1.RetireRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 }
 
-func (s *RecipeService) registerChangeRoutes(mux transport.Router) {
-	revisions := withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListRecipeRevisionsResponse, error) {
-		return s.listRevisions(r.PathValue("name"))
-	})
-	mux.Handle("GET /v1/recipes/revisions", revisions)
-	mux.Handle("GET /v1/recipes/{name}/revisions", revisions)
-	mux.Handle("POST /v1/recipes", longRunning(s.Errors, withBody(s.Errors, "yaml, by and reason",
-		func(r *http.Request, body *assayv1.ApplyRecipeRequest) (*assayv1.ApplyRecipeResponse, error) {
-			var upload recipeUpload
-			if err := upload.add(body); err != nil {
-				return nil, err
-			}
-			return s.apply(r.Context(), upload.RecipeChange)
-		})))
-	mux.Handle("POST /v1/recipes/{name}/rollback", longRunning(s.Errors, withBody(s.Errors, "base, by and reason",
-		func(r *http.Request, body *assayv1.RollbackRecipeRequest) (*assayv1.RollbackRecipeResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.rollback(r.Context(), body)
-		})))
-	mux.Handle("POST /v1/recipes/{name}/retire", withBody(s.Errors, "base, by and reason",
-		func(r *http.Request, body *assayv1.RetireRecipeRequest) (*assayv1.RetireRecipeResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.retire(r.Context(), body)
-		}))
-}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -43,12 +44,13 @@ type RecipeService struct {
 	Errors  *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *RecipeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterRecipeServiceServer(server, s)
-	s.registerRoutes(mux)
-	s.registerChangeRoutes(mux)
-	s.Viewer.registerRoutes(mux, "GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.referenceSource)
+	const reference = "GET /v1/recipes/{name}/revisions/{revision}/references/{key}"
+	mux.HandleFunc(reference, s.handleReference)
+	s.Viewer.registerRoutes(mux, reference, s.referenceSource)
+	mux.Handle("POST /v1/recipes", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleApply)))
 }
 
 // ListRecipes implements assayv1.RecipeServiceServer.
@@ -63,20 +65,9 @@ func (s *RecipeService) ListRecipes(
 	return resp, nil
 }
 
+
 // GetRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) GetRecipe(
-	ctx context.Context,
-	r *assayv1.GetRecipeRequest,
-) (*assayv1.GetRecipeResponse, error) {
-	resp, err := s.getRecipe(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetRecipe", err)
-	}
-	return resp, nil
-}
-
-// getRecipe serves gRPC and HTTP.
-func (s *RecipeService) getRecipe(
 	ctx context.Context,
 	r *assayv1.GetRecipeRequest,
 ) (*assayv1.GetRecipeResponse, error) {
@@ -184,29 +175,6 @@ func fromClasses(rules map[string]inspection.ClassRule) map[string]*assayv1.Clas
 	return out
 }
 
-// registerRoutes adds the REST endpoints of RecipeService, and the templates.
-func (s *RecipeService) registerRoutes(mux transport.Router) {
-	mux.HandleFunc("GET /v1/recipes", func(w http.ResponseWriter, r *http.Request) {
-		resp, _ := s.ListRecipes(r.Context(), &assayv1.ListRecipesRequest{}) // never fails
-		writeMessage(s.Errors, w, r, resp)
-	})
-	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}", func(w http.ResponseWriter, r *http.Request) {
-		revision, err := parseRevision(r)
-		var resp *assayv1.GetRecipeResponse
-		if err == nil {
-			resp, err = s.getRecipe(
-				r.Context(),
-				&assayv1.GetRecipeRequest{Name: r.PathValue("name"), Revision: revision},
-			)
-		}
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, resp)
-	})
-	mux.HandleFunc("GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.handleReference)
-}
 
 func parseRevision(r *http.Request) (int32, error) {
 	text := r.PathValue("revision")

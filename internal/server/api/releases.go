@@ -14,19 +14,9 @@ type Releases interface {
 	ReleaseParts(ctx context.Context, r inspection.Release) error
 }
 
+
 // ReleaseParts implements assayv1.PartServiceServer.
 func (s *PartService) ReleaseParts(
-	ctx context.Context,
-	r *assayv1.ReleasePartsRequest,
-) (*assayv1.ReleasePartsResponse, error) {
-	resp, err := s.releaseParts(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ReleaseParts", err)
-	}
-	return resp, nil
-}
-
-func (s *PartService) releaseParts(
 	ctx context.Context,
 	r *assayv1.ReleasePartsRequest,
 ) (*assayv1.ReleasePartsResponse, error) {

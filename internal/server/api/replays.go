@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -60,85 +59,20 @@ type ReplayService struct {
 	MaxPixels int64 // of an image that a browser is given to decode
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *ReplayService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterReplayServiceServer(server, s)
-	mux.Handle("POST /v1/replays", longRunning(s.Errors, withBody(s.Errors, "draft or recipe, and by",
-		func(r *http.Request, body *assayv1.StartReplayRequest) (*assayv1.StartReplayResponse, error) {
-			return s.start(r.Context(), body)
-		})))
-	mux.Handle("POST /v1/replays/{id}/cancel", withBody(s.Errors, "by",
-		func(r *http.Request, body *assayv1.CancelReplayRequest) (*assayv1.CancelReplayResponse, error) {
-			return s.cancel(r.Context(), body)
-		}))
-	mux.Handle("GET /v1/replays", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/replays/{id}", longRunning(s.Errors, withoutBody(s.Errors, s.handleGet)))
-	mux.Handle("GET /v1/replays/{id}/images", withoutBody(s.Errors, s.handleImages))
 	mux.HandleFunc("GET /v1/replays/{id}/images/{result}", s.handleImage)
 	mux.HandleFunc("GET /v1/replays/{id}/images/{result}/view", s.Viewer.handleView(s.imageSource, parseBoxCrop))
 }
 
+
+
+
+
+
 // StartReplay implements assayv1.ReplayServiceServer.
 func (s *ReplayService) StartReplay(
-	ctx context.Context,
-	r *assayv1.StartReplayRequest,
-) (*assayv1.StartReplayResponse, error) {
-	resp, err := s.start(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "StartReplay", err)
-	}
-	return resp, nil
-}
-
-// GetReplay implements assayv1.ReplayServiceServer.
-func (s *ReplayService) GetReplay(
-	ctx context.Context,
-	r *assayv1.GetReplayRequest,
-) (*assayv1.GetReplayResponse, error) {
-	resp, err := s.get(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetReplay", err)
-	}
-	return resp, nil
-}
-
-// ListReplays implements assayv1.ReplayServiceServer.
-func (s *ReplayService) ListReplays(
-	ctx context.Context,
-	r *assayv1.ListReplaysRequest,
-) (*assayv1.ListReplaysResponse, error) {
-	resp, err := s.list(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListReplays", err)
-	}
-	return resp, nil
-}
-
-// CancelReplay implements assayv1.ReplayServiceServer.
-func (s *ReplayService) CancelReplay(
-	ctx context.Context,
-	r *assayv1.CancelReplayRequest,
-) (*assayv1.CancelReplayResponse, error) {
-	resp, err := s.cancel(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "CancelReplay", err)
-	}
-	return resp, nil
-}
-
-// ListReplayImages implements assayv1.ReplayServiceServer.
-func (s *ReplayService) ListReplayImages(
-	ctx context.Context,
-	r *assayv1.ListReplayImagesRequest,
-) (*assayv1.ListReplayImagesResponse, error) {
-	resp, err := s.images(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListReplayImages", err)
-	}
-	return resp, nil
-}
-
-func (s *ReplayService) start(
 	ctx context.Context,
 	r *assayv1.StartReplayRequest,
 ) (*assayv1.StartReplayResponse, error) {
@@ -187,7 +121,8 @@ func (s *ReplayService) start(
 	})
 }
 
-func (s *ReplayService) get(ctx context.Context, r *assayv1.GetReplayRequest) (*assayv1.GetReplayResponse, error) {
+// GetReplay implements assayv1.ReplayServiceServer.
+func (s *ReplayService) GetReplay(ctx context.Context, r *assayv1.GetReplayRequest) (*assayv1.GetReplayResponse, error) {
 	if err := inspection.ValidName("id", r.GetId()); err != nil {
 		return nil, err
 	}
@@ -205,7 +140,8 @@ func (s *ReplayService) get(ctx context.Context, r *assayv1.GetReplayRequest) (*
 	return &assayv1.GetReplayResponse{Replay: proto.FromReplay(replay)}, err
 }
 
-func (s *ReplayService) list(ctx context.Context, r *assayv1.ListReplaysRequest) (*assayv1.ListReplaysResponse, error) {
+// ListReplays implements assayv1.ReplayServiceServer.
+func (s *ReplayService) ListReplays(ctx context.Context, r *assayv1.ListReplaysRequest) (*assayv1.ListReplaysResponse, error) {
 	q := inspection.ReplayQuery{Recipe: r.GetRecipe(), DraftID: r.GetDraft(), After: r.GetPageToken()}
 	var err error
 	q.Limit, _, err = parsePage(&assayv1.ListReplaysRequest{PageSize: r.GetPageSize()}) // the token is an id
@@ -225,7 +161,8 @@ func (s *ReplayService) list(ctx context.Context, r *assayv1.ListReplaysRequest)
 	return resp, err
 }
 
-func (s *ReplayService) cancel(
+// CancelReplay implements assayv1.ReplayServiceServer.
+func (s *ReplayService) CancelReplay(
 	ctx context.Context,
 	r *assayv1.CancelReplayRequest,
 ) (*assayv1.CancelReplayResponse, error) {
@@ -237,7 +174,8 @@ func (s *ReplayService) cancel(
 	return &assayv1.CancelReplayResponse{Replay: proto.FromReplay(replay)}, err
 }
 
-func (s *ReplayService) images(
+// ListReplayImages implements assayv1.ReplayServiceServer.
+func (s *ReplayService) ListReplayImages(
 	ctx context.Context,
 	r *assayv1.ListReplayImagesRequest,
 ) (*assayv1.ListReplayImagesResponse, error) {
@@ -287,50 +225,5 @@ func replayImagePath(r inspection.Replay, im inspection.ReplayImage) string {
 	return ""
 }
 
-func (s *ReplayService) handleGet(r *http.Request) (*assayv1.GetReplayResponse, error) {
-	req := &assayv1.GetReplayRequest{Id: r.PathValue("id")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"wait": func(v string) error {
-		wait, err := time.ParseDuration(v)
-		if err != nil {
-			return fmt.Errorf("%w: %q is not a duration such as 30s", inspection.ErrInvalid, v)
-		}
-		req.Wait = proto.FromDuration(wait)
-		return nil
-	}})
-	if err != nil {
-		return nil, err
-	}
-	return s.get(r.Context(), req)
-}
 
-func (s *ReplayService) handleList(r *http.Request) (*assayv1.ListReplaysResponse, error) {
-	req := &assayv1.ListReplaysRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"recipe":     textField(&req.Recipe),
-		"draft":      textField(&req.Draft),
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
 
-func (s *ReplayService) handleImages(r *http.Request) (*assayv1.ListReplayImagesResponse, error) {
-	req := &assayv1.ListReplayImagesRequest{Id: r.PathValue("id")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-		"state": func(v string) error {
-			if req.State = proto.ParseReplayImageState(v); req.GetState() == 0 {
-				return fmt.Errorf("%w: %q: give open, same, changed, missing or unjudged", inspection.ErrInvalid, v)
-			}
-			return nil
-		},
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.images(r.Context(), req)
-}

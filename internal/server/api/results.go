@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -61,45 +61,17 @@ type ResultService struct {
 	Errors    *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterResultServiceServer(server, s)
-	mux.HandleFunc("GET /v1/results", s.handleListResults)
-	mux.HandleFunc("GET /v1/results/{id}", s.handleGetResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	mux.HandleFunc("GET /v1/results/{id}/png", s.handlePNG)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
-	mux.Handle(
-		"POST /v1/results/{id}/dispositions",
-		withBody(s.Errors, "operator and dispositions", s.handleRecordDispositions),
-	)
 	s.Viewer.registerRoutes(mux, "GET /v1/results/{id}", s.resultSource)
-	mux.Handle("GET /v1/results/{id}/taught", withoutBody(s.Errors, s.handleTaughtImage))
 	mux.HandleFunc("GET /v1/results/{id}/taught/{key}/view", s.Viewer.handleView(s.taughtSource, parseBoxCrop))
 }
 
-func (s *ResultService) handleListResults(w http.ResponseWriter, r *http.Request) {
-	req, err := parseQuery(r.URL.RawQuery)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	resp, err := s.listResults(r.Context(), req)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}
 
-func (s *ResultService) handleGetResult(w http.ResponseWriter, r *http.Request) {
-	resp, err := s.getResult(r.Context(), &assayv1.GetResultRequest{Id: r.PathValue("id")})
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}
 
 const (
 	maxPageSize    = 1000
@@ -108,32 +80,10 @@ const (
 	resultIDLength = 32 // hexadecimal digits
 )
 
+
+
 // GetResult implements assayv1.ResultServiceServer.
 func (s *ResultService) GetResult(
-	ctx context.Context,
-	r *assayv1.GetResultRequest,
-) (*assayv1.GetResultResponse, error) {
-	resp, err := s.getResult(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetResult", err)
-	}
-	return resp, nil
-}
-
-// ListResults implements assayv1.ResultServiceServer.
-func (s *ResultService) ListResults(
-	ctx context.Context,
-	r *assayv1.ListResultsRequest,
-) (*assayv1.ListResultsResponse, error) {
-	resp, err := s.listResults(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListResults", err)
-	}
-	return resp, nil
-}
-
-// getResult serves gRPC and HTTP.
-func (s *ResultService) getResult(
 	ctx context.Context,
 	r *assayv1.GetResultRequest,
 ) (*assayv1.GetResultResponse, error) {
@@ -185,8 +135,8 @@ func readImage(ctx context.Context, images Images, id inspection.ResultID) ([]by
 	return io.ReadAll(content)
 }
 
-// listResults serves gRPC and HTTP.
-func (s *ResultService) listResults(
+// ListResults implements assayv1.ResultServiceServer.
+func (s *ResultService) ListResults(
 	ctx context.Context,
 	r *assayv1.ListResultsRequest,
 ) (*assayv1.ListResultsResponse, error) {
@@ -296,8 +246,8 @@ func validateQuery(q inspection.Query) error {
 		return fmt.Errorf(
 			"%w: from %s is not before to %s",
 			inspection.ErrInvalid,
-			q.From.Format(timeFormat),
-			q.To.Format(timeFormat),
+			q.From.Format(time.RFC3339Nano),
+			q.To.Format(time.RFC3339Nano),
 		)
 	}
 	return nil

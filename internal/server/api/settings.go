@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -38,91 +36,22 @@ type SettingsService struct {
 	assayv1.UnsafeSettingsServiceServer
 	Behind   NodesBehind
 	Settings Settings
-	Errors   *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *SettingsService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *SettingsService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterSettingsServiceServer(server, s)
-	mux.Handle("GET /v1/settings", withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetSettingsResponse, error) {
-		req := &assayv1.GetSettingsRequest{}
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"section":  textField(&req.Section),
-			"revision": numberField(&req.Revision),
-		})
-		if err != nil {
-			return nil, err
-		}
-		return s.get(req)
-	}))
-	mux.Handle("GET /v1/settings/revisions", withoutBody(s.Errors,
-		func(r *http.Request) (*assayv1.ListSettingsRevisionsResponse, error) {
-			var section string
-			err := readQuery(r.URL.RawQuery, map[string]func(string) error{"section": textField(&section)})
-			if err != nil {
-				return nil, err
-			}
-			return s.listRevisions(section)
-		}))
-	mux.Handle("POST /v1/settings", withBody(s.Errors, "changes and reason",
-		func(r *http.Request, body *assayv1.ApplySettingsRequest) (*assayv1.ApplySettingsResponse, error) {
-			return s.apply(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/settings/rollback", withBody(s.Errors, "section and reason",
-		func(r *http.Request, body *assayv1.RollbackSettingsRequest) (*assayv1.RollbackSettingsResponse, error) {
-			return s.rollback(r.Context(), body)
-		}))
 }
+
+
+
+
 
 // GetSettings implements assayv1.SettingsServiceServer.
 func (s *SettingsService) GetSettings(
-	ctx context.Context,
+	_ context.Context,
 	r *assayv1.GetSettingsRequest,
 ) (*assayv1.GetSettingsResponse, error) {
-	resp, err := s.get(r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetSettings", err)
-	}
-	return resp, nil
-}
-
-// ListSettingsRevisions implements assayv1.SettingsServiceServer.
-func (s *SettingsService) ListSettingsRevisions(
-	ctx context.Context,
-	r *assayv1.ListSettingsRevisionsRequest,
-) (*assayv1.ListSettingsRevisionsResponse, error) {
-	resp, err := s.listRevisions(r.GetSection())
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListSettingsRevisions", err)
-	}
-	return resp, nil
-}
-
-// ApplySettings implements assayv1.SettingsServiceServer.
-func (s *SettingsService) ApplySettings(
-	ctx context.Context,
-	r *assayv1.ApplySettingsRequest,
-) (*assayv1.ApplySettingsResponse, error) {
-	resp, err := s.apply(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ApplySettings", err)
-	}
-	return resp, nil
-}
-
-// RollbackSettings implements assayv1.SettingsServiceServer.
-func (s *SettingsService) RollbackSettings(
-	ctx context.Context,
-	r *assayv1.RollbackSettingsRequest,
-) (*assayv1.RollbackSettingsResponse, error) {
-	resp, err := s.rollback(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RollbackSettings", err)
-	}
-	return resp, nil
-}
-
-func (s *SettingsService) get(r *assayv1.GetSettingsRequest) (*assayv1.GetSettingsResponse, error) {
 	found := s.Settings.Active()
 	if r.GetSection() != "" || r.GetRevision() != 0 {
 		history, err := s.Settings.History(r.GetSection())
@@ -147,7 +76,12 @@ func (s *SettingsService) get(r *assayv1.GetSettingsRequest) (*assayv1.GetSettin
 	return resp, nil
 }
 
-func (s *SettingsService) listRevisions(section string) (*assayv1.ListSettingsRevisionsResponse, error) {
+// ListSettingsRevisions implements assayv1.SettingsServiceServer.
+func (s *SettingsService) ListSettingsRevisions(
+	_ context.Context,
+	r *assayv1.ListSettingsRevisionsRequest,
+) (*assayv1.ListSettingsRevisionsResponse, error) {
+	section := r.GetSection()
 	if section != "" {
 		history, err := s.Settings.History(section)
 		return &assayv1.ListSettingsRevisionsResponse{Revisions: proto.FromHistory(history)}, err
@@ -182,7 +116,8 @@ func toSettingsRequest(ctx context.Context, r settingsRequest) (inspection.Setti
 	return req, validateAuthor(req.Author, req.Reason)
 }
 
-func (s *SettingsService) apply(
+// ApplySettings implements assayv1.SettingsServiceServer.
+func (s *SettingsService) ApplySettings(
 	ctx context.Context,
 	r *assayv1.ApplySettingsRequest,
 ) (*assayv1.ApplySettingsResponse, error) {
@@ -208,7 +143,8 @@ func (s *SettingsService) apply(
 	return resp, nil
 }
 
-func (s *SettingsService) rollback(
+// RollbackSettings implements assayv1.SettingsServiceServer.
+func (s *SettingsService) RollbackSettings(
 	ctx context.Context,
 	r *assayv1.RollbackSettingsRequest,
 ) (*assayv1.RollbackSettingsResponse, error) {

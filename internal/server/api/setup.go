@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -13,7 +12,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/control"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -37,92 +35,19 @@ type SetupService struct {
 	Stations  StationDirectory
 	JobOrders JobOrders
 	Router    *control.Router
-	Errors    *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *SetupService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *SetupService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterSetupServiceServer(server, s)
-	mux.Handle("GET /v1/stations", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/stations/frames", withoutBody(s.Errors, s.handleFrames))
-	mux.Handle("POST /v1/stations", withBody(s.Errors, "line, station and by",
-		func(r *http.Request, body *assayv1.CreateStationRequest) (*assayv1.CreateStationResponse, error) {
-			return s.create(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/stations/mode", withBody(s.Errors, "line, station, mode, reason and by",
-		func(r *http.Request, body *assayv1.SetStationModeRequest) (*assayv1.SetStationModeResponse, error) {
-			return s.setMode(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/stations/remove", withBody(s.Errors, "line, station and by",
-		func(r *http.Request, body *assayv1.RemoveStationRequest) (*assayv1.RemoveStationResponse, error) {
-			return s.remove(r.Context(), body)
-		}))
 }
 
-func (s *SetupService) handleList(r *http.Request) (*assayv1.ListStationsResponse, error) {
-	req := &assayv1.ListStationsRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"line":    textField(&req.Line),
-		"station": textField(&req.Station),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
 
-func (s *SetupService) handleFrames(r *http.Request) (*assayv1.ListSetupFramesResponse, error) {
-	req := &assayv1.ListSetupFramesRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"line":    textField(&req.Line),
-		"station": textField(&req.Station),
-		"limit":   numberField(&req.Limit),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.frames(r.Context(), req)
-}
 
-// ListStations implements assayv1.SetupServiceServer.
-func (s *SetupService) ListStations(
-	ctx context.Context,
-	r *assayv1.ListStationsRequest,
-) (*assayv1.ListStationsResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListStations", s.list, r)
-}
 
-// CreateStation implements assayv1.SetupServiceServer.
-func (s *SetupService) CreateStation(
-	ctx context.Context,
-	r *assayv1.CreateStationRequest,
-) (*assayv1.CreateStationResponse, error) {
-	return overGRPC(ctx, s.Errors, "CreateStation", s.create, r)
-}
 
-// SetStationMode implements assayv1.SetupServiceServer.
-func (s *SetupService) SetStationMode(
-	ctx context.Context,
-	r *assayv1.SetStationModeRequest,
-) (*assayv1.SetStationModeResponse, error) {
-	return overGRPC(ctx, s.Errors, "SetStationMode", s.setMode, r)
-}
 
-// RemoveStation implements assayv1.SetupServiceServer.
-func (s *SetupService) RemoveStation(
-	ctx context.Context,
-	r *assayv1.RemoveStationRequest,
-) (*assayv1.RemoveStationResponse, error) {
-	return overGRPC(ctx, s.Errors, "RemoveStation", s.remove, r)
-}
 
-// ListSetupFrames implements assayv1.SetupServiceServer.
-func (s *SetupService) ListSetupFrames(
-	ctx context.Context,
-	r *assayv1.ListSetupFramesRequest,
-) (*assayv1.ListSetupFramesResponse, error) {
-	return overGRPC(ctx, s.Errors, "ListSetupFrames", s.frames, r)
-}
 
 type stationRequest interface {
 	GetLine() string
@@ -149,7 +74,8 @@ func namedStation(ctx context.Context, r stationRequest) (line, station string, 
 	)
 }
 
-func (s *SetupService) list(
+// ListStations implements assayv1.SetupServiceServer.
+func (s *SetupService) ListStations(
 	ctx context.Context,
 	r *assayv1.ListStationsRequest,
 ) (*assayv1.ListStationsResponse, error) {
@@ -202,7 +128,8 @@ func (s *SetupService) prepare(
 	return s.Stations.Station(ctx, c.Line, c.Station)
 }
 
-func (s *SetupService) create(
+// CreateStation implements assayv1.SetupServiceServer.
+func (s *SetupService) CreateStation(
 	ctx context.Context,
 	r *assayv1.CreateStationRequest,
 ) (*assayv1.CreateStationResponse, error) {
@@ -224,7 +151,8 @@ func (s *SetupService) create(
 	return &assayv1.CreateStationResponse{Station: station}, err
 }
 
-func (s *SetupService) setMode(
+// SetStationMode implements assayv1.SetupServiceServer.
+func (s *SetupService) SetStationMode(
 	ctx context.Context,
 	r *assayv1.SetStationModeRequest,
 ) (*assayv1.SetStationModeResponse, error) {
@@ -239,7 +167,8 @@ func (s *SetupService) setMode(
 	return &assayv1.SetStationModeResponse{Station: station}, err
 }
 
-func (s *SetupService) remove(
+// RemoveStation implements assayv1.SetupServiceServer.
+func (s *SetupService) RemoveStation(
 	ctx context.Context,
 	r *assayv1.RemoveStationRequest,
 ) (*assayv1.RemoveStationResponse, error) {
@@ -260,7 +189,8 @@ func (s *SetupService) remove(
 	return &assayv1.RemoveStationResponse{}, err
 }
 
-func (s *SetupService) frames(
+// ListSetupFrames implements assayv1.SetupServiceServer.
+func (s *SetupService) ListSetupFrames(
 	ctx context.Context,
 	r *assayv1.ListSetupFramesRequest,
 ) (*assayv1.ListSetupFramesResponse, error) {

@@ -43,7 +43,7 @@ func (s *StationService) Register(server grpc.ServiceRegistrar, _ transport.Rout
 
 // Arm sends the states of one request until the caller leaves or the node shuts down.
 func (s *StationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[assayv1.ArmResponse]) error {
-	return s.serveStation(stream.Context(), "Arm", &r.Line, &r.Station, func(ctx context.Context) error {
+	err := s.serveStation(stream.Context(), &r.Line, &r.Station, func(ctx context.Context) error {
 		if r.GetWithdraw() && r.GetRunId() == "" {
 			return fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
 		}
@@ -51,6 +51,7 @@ func (s *StationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingS
 			return leftOnError(stream.Send(m.GetState()))
 		})
 	})
+	return s.Errors.Status(stream.Context(), "Arm", err)
 }
 
 // ForwardArm implements assayv1.HolderServiceServer.
@@ -58,11 +59,12 @@ func (s *StationService) ForwardArm(
 	r *assayv1.ForwardArmRequest,
 	stream grpc.ServerStreamingServer[assayv1.ForwardArmResponse],
 ) error {
-	return s.serve(stream.Context(), "ForwardArm", func(ctx context.Context) error {
+	err := s.serve(stream.Context(), func(ctx context.Context) error {
 		return s.Router.ArmHere(ctx, r, func(m *assayv1.ForwardArmResponse) error {
 			return leftOnError(stream.Send(m))
 		})
 	})
+	return s.Errors.Status(stream.Context(), "ForwardArm", err)
 }
 
 // leftOnError maps the error of a Send, which has ended the stream, to the caller's leaving.
@@ -73,18 +75,15 @@ func leftOnError(err error) error {
 	return nil
 }
 
-// serve runs a call that the node's shutdown ends, and returns its status.
-func (s *StationService) serve(ctx context.Context, method string, run func(context.Context) error) error {
+// serve runs a call that the node's shutdown ends.
+func (s *StationService) serve(ctx context.Context, run func(context.Context) error) error {
 	ctx, cancel := s.Drain.Context(ctx)
 	defer cancel()
 	err := run(ctx)
-	if err == nil {
-		return nil
-	}
-	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
+	if err != nil && errors.Is(context.Cause(ctx), transport.ErrDraining) {
 		return transport.ErrDraining
 	}
-	return s.Errors.Status(ctx, method, err)
+	return err
 }
 
 // ForwardModbus implements assayv1.HolderServiceServer.
@@ -101,10 +100,7 @@ func (s *StationService) ForwardModbus(
 	default:
 		resp.Pdu, err = s.Modbus(access.Caller(ctx).Name, r)
 	}
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ForwardModbus", err)
-	}
-	return resp, nil
+	return resp, err
 }
 
 // GetHandshake implements assayv1.HolderServiceServer.
@@ -114,7 +110,7 @@ func (s *StationService) GetHandshake(
 ) (*assayv1.GetHandshakeResponse, error) {
 	h, err := s.Router.HandshakeHere(ctx, r.GetLine(), r.GetStation())
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetHandshake", err)
+		return nil, err
 	}
 	return &assayv1.GetHandshakeResponse{Handshake: h}, nil
 }

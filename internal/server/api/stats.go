@@ -3,17 +3,22 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Statistics keeps the sums behind GET /v1/stats; see package store.
@@ -24,20 +29,45 @@ type Statistics interface {
 	WallClock() time.Time
 }
 
-// StatsService serves production statistics. It has no gRPC form.
+// StatsService serves production statistics.
 type StatsService struct {
+	assayv1.UnsafeStatsServiceServer
 	Statistics Statistics // nil: the node keeps none
 	Calendar   func() stats.Calendar
 	Errors     *apierror.Reporter
 }
 
-// Register adds the REST route.
-func (s *StatsService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service, and the routes that are written by hand.
+func (s *StatsService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterStatsServiceServer(server, s)
 	mux.HandleFunc("GET /v1/stats", s.handleStats)
 }
 
+// GetStats implements assayv1.StatsServiceServer.
+func (s *StatsService) GetStats(
+	ctx context.Context,
+	r *assayv1.GetStatsRequest,
+) (*assayv1.StatsReport, error) {
+	report, err := s.buildReport(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(report) // the message describes this JSON
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.StatsReport{}
+	return resp, protojson.Unmarshal(text, resp)
+}
+
+// handleStats writes times in the plant's zone, which a Timestamp cannot hold.
 func (s *StatsService) handleStats(w http.ResponseWriter, r *http.Request) {
-	report, err := s.buildReport(r.Context(), r.URL.RawQuery)
+	req := &assayv1.GetStatsRequest{}
+	var report stats.Report
+	err := httpjson.ParametersOf(req).Read(r.URL.RawQuery)
+	if err == nil {
+		report, err = s.buildReport(r.Context(), req)
+	}
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
@@ -45,13 +75,13 @@ func (s *StatsService) handleStats(w http.ResponseWriter, r *http.Request) {
 	transport.WriteJSON(w, http.StatusOK, report)
 }
 
-func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.Report, error) {
+func (s *StatsService) buildReport(ctx context.Context, r *assayv1.GetStatsRequest) (stats.Report, error) {
 	if s.Statistics == nil {
 		return stats.Report{}, fmt.Errorf("%w: this node keeps no statistics", inspection.ErrNotFound)
 	}
 	now := s.Statistics.WallClock()
 	calendar := s.Calendar()
-	q, err := parseStatsQuery(rawQuery, calendar, now)
+	q, err := parseStatsQuery(r, calendar, now)
 	if err != nil {
 		return stats.Report{}, err
 	}
@@ -68,49 +98,39 @@ func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.
 	return calendar.Report(q, sums, now), nil
 }
 
-// parseStatsQuery reads the query string of GET /v1/stats. The error is ErrInvalid.
-func parseStatsQuery(raw string, calendar stats.Calendar, now time.Time) (q stats.Query, err error) {
-	var period string
-	var at, from, to *timestamppb.Timestamp
-	localTimeField := func(field **timestamppb.Timestamp) func(string) error {
-		return func(v string) error {
-			if t, ok := calendar.ParseLocal(v); ok {
-				*field = timestamppb.New(t)
-				return nil
-			}
-			return timeField(field)(v)
+// parseStatsQuery validates a request. The error is ErrInvalid.
+func parseStatsQuery(r *assayv1.GetStatsRequest, calendar stats.Calendar, now time.Time) (q stats.Query, err error) {
+	q = stats.Query{
+		By:      stats.Dimension(r.GetBy()),
+		Line:    inspection.CleanName(r.GetLine()),
+		Station: inspection.CleanName(r.GetStation()),
+		Recipe:  inspection.CleanName(r.GetRecipe()),
+		Lot:     inspection.CleanName(r.GetLot()),
+	}
+	parseTime := func(field, text string) (time.Time, error) {
+		if text == "" {
+			return now, nil
 		}
-	}
-	fields := map[string]func(string) error{
-		"by":     textField((*string)(&q.By)),
-		"period": textField(&period),
-		"at":     timeField(&at),
-		"from":   localTimeField(&from),
-		"to":     localTimeField(&to),
-	}
-	for name, field := range map[string]*string{
-		"line":    &q.Line,
-		"station": &q.Station,
-		"recipe":  &q.Recipe,
-		"lot":     &q.Lot,
-	} {
-		fields[name] = func(v string) error {
-			*field = inspection.CleanName(v)
-			return nil
+		if t, ok := calendar.ParseLocal(text); ok {
+			return t.UTC(), nil
 		}
+		t, err := httpjson.ParseTime(text)
+		if err != nil {
+			return t, fmt.Errorf("parameter %s: %w", field, err)
+		}
+		return t.UTC(), nil
 	}
-	switch err = readQuery(raw, fields); {
-	case err != nil:
-	case from == nil && to == nil:
-		q.From, q.To, err = calendar.Period(cmp.Or(period, "shift"), cmp.Or(at, timestamppb.New(now)).AsTime())
-	case from == nil || period != "" || at != nil:
-		err = fmt.Errorf(
-			"%w: the time range is ambiguous: give either period and at, or from with or without to",
-			inspection.ErrInvalid,
-		)
+	switch {
+	case r.GetFrom() == "" && r.GetTo() == "":
+		at := cmp.Or(r.GetAt(), timestamppb.New(now)).AsTime()
+		q.From, q.To, err = calendar.Period(cmp.Or(r.GetPeriod(), "shift"), at)
+	case r.GetFrom() == "" || r.GetPeriod() != "" || r.GetAt() != nil:
+		err = fmt.Errorf("%w: the time range is ambiguous: give either period and at, or from with or without to",
+			inspection.ErrInvalid)
 	default:
-		q.From = from.AsTime()
-		q.To = cmp.Or(to, timestamppb.New(now)).AsTime()
+		if q.From, err = parseTime("from", r.GetFrom()); err == nil {
+			q.To, err = parseTime("to", r.GetTo())
+		}
 	}
-	return q, cmp.Or(err, q.Validate())
+	return q, cmp.Or(proto.ValidTime("at", r.GetAt()), err, q.Validate())
 }

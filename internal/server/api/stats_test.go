@@ -8,6 +8,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/server/httpjson"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // A query is either refused as invalid, or has a report that can be written.
@@ -16,7 +18,12 @@ func FuzzStatsQuery(f *testing.F) {
 	f.Add("period=last_week&at=2026-01-31T08:00:00Z")
 	f.Fuzz(func(t *testing.T, raw string) {
 		var calendar stats.Calendar
-		q, err := parseStatsQuery(raw, calendar, time.Now())
+		var q stats.Query
+		req := &assayv1.GetStatsRequest{}
+		err := httpjson.ParametersOf(req).Read(raw)
+		if err == nil {
+			q, err = parseStatsQuery(req, calendar, time.Now())
+		}
 		if err == nil {
 			_, err = json.Marshal(calendar.Report(q, stats.Sums{}, time.Now()))
 		}

@@ -25,16 +25,16 @@ type TaughtImages interface {
 	Image(model inspection.ModelRef, key string) (inspection.Template, error)
 }
 
-// taughtJudgement returns the result of a request, and the judgement of the model that saw its whole part.
+// taughtJudgement returns a result, and the judgement of the model that saw its whole part.
 // The models of tools know only crops. ErrNotFound is for the result alone: without such a judgement ok is false.
 func (s *ResultService) taughtJudgement(
-	r *http.Request,
+	ctx context.Context,
+	id inspection.ResultID,
 ) (res inspection.Result, j inspection.Judgement, ok bool, err error) {
-	id := inspection.ResultID(r.PathValue("id"))
 	if err := validateID(id); err != nil {
 		return res, j, false, err
 	}
-	if res, err = s.Results.Get(r.Context(), id); err != nil || s.Taught == nil {
+	if res, err = s.Results.Get(ctx, id); err != nil || s.Taught == nil {
 		return res, j, false, err
 	}
 	for _, j := range res.Judgements {
@@ -45,9 +45,12 @@ func (s *ResultService) taughtJudgement(
 	return res, j, false, nil
 }
 
-// handleTaughtImage names the taught image that looks most like a result's part, and aligns it with that.
-func (s *ResultService) handleTaughtImage(r *http.Request) (*assayv1.TaughtImageResponse, error) {
-	res, j, ok, err := s.taughtJudgement(r)
+// FindTaughtImage names the taught image that looks most like a result's part, and aligns it with that.
+func (s *ResultService) FindTaughtImage(
+	ctx context.Context,
+	r *assayv1.FindTaughtImageRequest,
+) (*assayv1.TaughtImageResponse, error) {
+	res, j, ok, err := s.taughtJudgement(ctx, inspection.ResultID(r.GetId()))
 	if err != nil || !ok {
 		return &assayv1.TaughtImageResponse{}, err
 	}
@@ -55,7 +58,7 @@ func (s *ResultService) handleTaughtImage(r *http.Request) (*assayv1.TaughtImage
 	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment {
 		return &assayv1.TaughtImageResponse{}, nil
 	}
-	seen, err := s.seenArea(r.Context(), res, j)
+	seen, err := s.seenArea(ctx, res, j)
 	if err != nil {
 		return nil, err
 	}
@@ -63,14 +66,14 @@ func (s *ResultService) handleTaughtImage(r *http.Request) (*assayv1.TaughtImage
 	if res.Image.State != inspection.ImageKept || seen.size.X*seen.size.Y == 0 {
 		return resp, nil
 	}
-	source, err := s.resultSource(r)
+	source, err := s.imageOf(ctx, inspection.ResultID(r.GetId()))
 	if err != nil {
 		return nil, err
 	}
 	// The comparison takes its turn on the viewer's thread, which gives way to inspection.
 	var key string
 	var pose inspection.Pose
-	_, err = s.Viewer.submit(viewJob{ctx: r.Context(), from: source, crop: seen.crop, then: func(crop []byte) error {
+	_, err = s.Viewer.submit(viewJob{ctx: ctx, from: source, crop: seen.crop, then: func(crop []byte) error {
 		part, err := seen.upright(crop)
 		if err == nil {
 			key, pose, err = s.Taught.Nearest(j.Model, part)
@@ -158,7 +161,7 @@ func (a *seenArea) toFrame(p inspection.Pose) inspection.Pose {
 }
 
 func (s *ResultService) taughtSource(r *http.Request) (imageSource, error) {
-	res, j, ok, err := s.taughtJudgement(r)
+	res, j, ok, err := s.taughtJudgement(r.Context(), inspection.ResultID(r.PathValue("id")))
 	if err != nil {
 		return imageSource{}, err
 	}

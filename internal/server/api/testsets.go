@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -51,100 +52,22 @@ type TestSetService struct {
 	Errors        *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
+// Register adds the service, and the routes that are written by hand.
 func (s *TestSetService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterTestSetServiceServer(server, s)
-	mux.Handle("GET /v1/testsets", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/testsets/{name}", withoutBody(s.Errors, s.handleGet))
 	mux.HandleFunc("GET /v1/testsets/{name}/items/{id}/image", s.handleImage)
 	s.Viewer.registerRoutes(mux, "GET /v1/testsets/{name}/items/{id}", s.itemSource)
-	mux.Handle("POST /v1/testsets/{name}/files", longRunning(s.Errors, withoutBody(s.Errors, s.handleAddFiles)))
-	mux.Handle("POST /v1/testsets/{name}/results", longRunning(s.Errors, withBody(s.Errors, "results or filter, and by",
-		func(r *http.Request, body *assayv1.AddTestResultsRequest) (*assayv1.AddTestResultsResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.addResults(r.Context(), body)
-		})))
-	mux.Handle("POST /v1/testsets/{name}/remove", withBody(s.Errors, "items, by and reason",
-		func(r *http.Request, body *assayv1.RemoveTestItemsRequest) (*assayv1.RemoveTestItemsResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.remove(r.Context(), body)
-		}))
-	mux.Handle("POST /v1/testsets/{name}/delete", withBody(s.Errors, "by and reason",
-		func(r *http.Request, body *assayv1.DeleteTestSetRequest) (*assayv1.DeleteTestSetResponse, error) {
-			body.Name = r.PathValue("name")
-			return s.deleteSet(r.Context(), body)
-		}))
+	mux.Handle("POST /v1/testsets/{name}/files", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleAddFiles)))
 }
+
+
+
+
+
+
 
 // ListTestSets implements assayv1.TestSetServiceServer.
 func (s *TestSetService) ListTestSets(
-	ctx context.Context,
-	r *assayv1.ListTestSetsRequest,
-) (*assayv1.ListTestSetsResponse, error) {
-	resp, err := s.list(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListTestSets", err)
-	}
-	return resp, nil
-}
-
-// GetTestSet implements assayv1.TestSetServiceServer.
-func (s *TestSetService) GetTestSet(
-	ctx context.Context,
-	r *assayv1.GetTestSetRequest,
-) (*assayv1.GetTestSetResponse, error) {
-	resp, err := s.get(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetTestSet", err)
-	}
-	return resp, nil
-}
-
-// AddTestResults implements assayv1.TestSetServiceServer.
-func (s *TestSetService) AddTestResults(
-	ctx context.Context,
-	r *assayv1.AddTestResultsRequest,
-) (*assayv1.AddTestResultsResponse, error) {
-	resp, err := s.addResults(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "AddTestResults", err)
-	}
-	return resp, nil
-}
-
-// RemoveTestItems implements assayv1.TestSetServiceServer.
-func (s *TestSetService) RemoveTestItems(
-	ctx context.Context,
-	r *assayv1.RemoveTestItemsRequest,
-) (*assayv1.RemoveTestItemsResponse, error) {
-	resp, err := s.remove(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RemoveTestItems", err)
-	}
-	return resp, nil
-}
-
-// DeleteTestSet implements assayv1.TestSetServiceServer.
-func (s *TestSetService) DeleteTestSet(
-	ctx context.Context,
-	r *assayv1.DeleteTestSetRequest,
-) (*assayv1.DeleteTestSetResponse, error) {
-	resp, err := s.deleteSet(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "DeleteTestSet", err)
-	}
-	return resp, nil
-}
-
-func (s *TestSetService) handleList(r *http.Request) (*assayv1.ListTestSetsResponse, error) {
-	req := &assayv1.ListTestSetsRequest{}
-	if err := readQuery(r.URL.RawQuery, map[string]func(string) error{"recipe": textField(&req.Recipe)}); err != nil {
-		return nil, err
-	}
-	return s.list(r.Context(), req)
-}
-
-func (s *TestSetService) list(
 	ctx context.Context,
 	r *assayv1.ListTestSetsRequest,
 ) (*assayv1.ListTestSetsResponse, error) {
@@ -156,21 +79,9 @@ func (s *TestSetService) list(
 	return resp, err
 }
 
-func (s *TestSetService) handleGet(r *http.Request) (*assayv1.GetTestSetResponse, error) {
-	req := &assayv1.GetTestSetRequest{Name: r.PathValue("name")}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"page_size":  numberField(&req.PageSize),
-		"page_token": textField(&req.PageToken),
-		"kind":       textField(&req.Kind),
-		"missing":    boolField(&req.Missing),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return s.get(r.Context(), req)
-}
 
-func (s *TestSetService) get(ctx context.Context, r *assayv1.GetTestSetRequest) (*assayv1.GetTestSetResponse, error) {
+// GetTestSet implements assayv1.TestSetServiceServer.
+func (s *TestSetService) GetTestSet(ctx context.Context, r *assayv1.GetTestSetRequest) (*assayv1.GetTestSetResponse, error) {
 	size, skip, err := parsePage(r)
 	kind := inspection.TestKind(r.GetKind())
 	if kind != "" && !slices.Contains(inspection.TestKinds(), kind) {
@@ -224,7 +135,8 @@ func testSetChange(ctx context.Context, r testSetRequest, items int) (inspection
 	return c, errors.Join(inspection.ValidName("name", c.Set), validateAuthor(c.By, c.Reason))
 }
 
-func (s *TestSetService) addResults(
+// AddTestResults implements assayv1.TestSetServiceServer.
+func (s *TestSetService) AddTestResults(
 	ctx context.Context,
 	r *assayv1.AddTestResultsRequest,
 ) (*assayv1.AddTestResultsResponse, error) {
@@ -253,7 +165,8 @@ func (s *TestSetService) addResults(
 	return &assayv1.AddTestResultsResponse{Addition: proto.FromTestSetAddition(added)}, err
 }
 
-func (s *TestSetService) remove(
+// RemoveTestItems implements assayv1.TestSetServiceServer.
+func (s *TestSetService) RemoveTestItems(
 	ctx context.Context,
 	r *assayv1.RemoveTestItemsRequest,
 ) (*assayv1.RemoveTestItemsResponse, error) {
@@ -270,16 +183,17 @@ func (s *TestSetService) remove(
 	return &assayv1.RemoveTestItemsResponse{Removed: int32(n)}, err
 }
 
-func (s *TestSetService) deleteSet(
+// RemoveTestSet implements assayv1.TestSetServiceServer.
+func (s *TestSetService) RemoveTestSet(
 	ctx context.Context,
-	r *assayv1.DeleteTestSetRequest,
-) (*assayv1.DeleteTestSetResponse, error) {
+	r *assayv1.RemoveTestSetRequest,
+) (*assayv1.RemoveTestSetResponse, error) {
 	c, err := testSetChange(ctx, r, 0)
 	if err != nil {
 		return nil, err
 	}
 	n, err := s.Sets.Delete(ctx, c)
-	return &assayv1.DeleteTestSetResponse{Removed: int32(n)}, err
+	return &assayv1.RemoveTestSetResponse{Removed: int32(n)}, err
 }
 
 // itemWithImage returns the item in a request's path, if the caller may see it.

@@ -42,7 +42,7 @@ func (s *TestSetService) receiveFiles(stream testFilesStream) (*assayv1.AddTestF
 }
 
 // handleAddFiles reads a multipart form with the fields of TestFilesHeader, and JPEG or PNG files in good and defect.
-func (s *TestSetService) handleAddFiles(r *http.Request) (*assayv1.AddTestFilesResponse, error) {
+func (s *TestSetService) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assayv1.AddTestFilesResponse, error) {
 	form, err := r.MultipartReader()
 	if err != nil || r.URL.RawQuery != "" {
 		return nil, fmt.Errorf("%w: send a multipart form, and no parameters in the URL", inspection.ErrInvalid)

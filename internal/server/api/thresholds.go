@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -28,40 +26,17 @@ type ThresholdService struct {
 	Behind     NodesBehind
 	Thresholds Thresholds
 	Drain      *transport.Drain
-	Errors     *apierror.Reporter
 }
 
-// Register adds the service and its REST routes.
-func (s *ThresholdService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+// Register adds the service.
+func (s *ThresholdService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterThresholdServiceServer(server, s)
-	s.registerRoutes(mux)
 }
+
+
 
 // GetScores implements assayv1.ThresholdServiceServer.
 func (s *ThresholdService) GetScores(
-	ctx context.Context,
-	r *assayv1.GetScoresRequest,
-) (*assayv1.GetScoresResponse, error) {
-	resp, err := s.getScores(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetScores", err)
-	}
-	return resp, nil
-}
-
-// SaveThresholds implements assayv1.ThresholdServiceServer.
-func (s *ThresholdService) SaveThresholds(
-	ctx context.Context,
-	r *assayv1.SaveThresholdsRequest,
-) (*assayv1.SaveThresholdsResponse, error) {
-	resp, err := s.saveThresholds(ctx, r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "SaveThresholds", err)
-	}
-	return resp, nil
-}
-
-func (s *ThresholdService) getScores(
 	ctx context.Context,
 	r *assayv1.GetScoresRequest,
 ) (*assayv1.GetScoresResponse, error) {
@@ -80,7 +55,8 @@ func (s *ThresholdService) getScores(
 	return proto.FromScoreReport(report), nil
 }
 
-func (s *ThresholdService) saveThresholds(
+// SaveThresholds implements assayv1.ThresholdServiceServer.
+func (s *ThresholdService) SaveThresholds(
 	ctx context.Context,
 	r *assayv1.SaveThresholdsRequest,
 ) (*assayv1.SaveThresholdsResponse, error) {
@@ -102,31 +78,4 @@ func (s *ThresholdService) saveThresholds(
 	})
 }
 
-func (s *ThresholdService) registerRoutes(mux transport.Router) {
-	mux.HandleFunc("GET /v1/recipes/{name}/scores", s.handleScores)
-	mux.Handle(
-		"POST /v1/recipes/{name}/thresholds",
-		longRunning(s.Errors, withBody(s.Errors, "digest, class, thresholds, by and reason",
-			func(r *http.Request, body *assayv1.SaveThresholdsRequest) (*assayv1.SaveThresholdsResponse, error) {
-				body.Recipe = r.PathValue("name")
-				return s.saveThresholds(r.Context(), body)
-			})),
-	)
-}
 
-func (s *ThresholdService) handleScores(w http.ResponseWriter, r *http.Request) {
-	req := &assayv1.GetScoresRequest{Recipe: r.PathValue("name")}
-	err := readQuery(
-		r.URL.RawQuery,
-		map[string]func(string) error{"class": textField(&req.Class), "last": numberField(&req.Last)},
-	)
-	var resp *assayv1.GetScoresResponse
-	if err == nil {
-		resp, err = s.getScores(r.Context(), req)
-	}
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}

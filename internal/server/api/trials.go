@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -44,9 +45,9 @@ type TrialService struct {
 
 // Register adds the routes. Each may wait for the line, or for a model to load.
 func (s *TrialService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
-	mux.Handle("POST /v1/recipes/check", longRunning(s.Errors, withForm(s.Errors, "edited", 0, s.check)))
-	mux.Handle("POST /v1/try", longRunning(s.Errors, withForm(s.Errors, "recipe or edited", s.MaxImageBytes, s.try)))
-	mux.Handle("POST /v1/recipes/teach", longRunning(s.Errors, withForm(s.Errors, "edited", s.MaxImageBytes, s.teach)))
+	mux.Handle("POST /v1/recipes/check", httpjson.LongRunning(s.Errors, withForm(s.Errors, 0, s.check)))
+	mux.Handle("POST /v1/try", httpjson.LongRunning(s.Errors, withForm(s.Errors, s.MaxImageBytes, s.try)))
+	mux.Handle("POST /v1/recipes/teach", httpjson.LongRunning(s.Errors, withForm(s.Errors, s.MaxImageBytes, s.teach)))
 	mux.HandleFunc("GET /v1/templates/{sha256}", s.handleTemplate)
 }
 

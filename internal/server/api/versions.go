@@ -3,12 +3,9 @@ package api
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -47,7 +44,7 @@ func (s *ModelService) push(
 			inspection.ErrInvalid,
 		)
 	}
-	by, err := versionChange(stream.Context(), header, transport.PeerAddress(stream.Context()))
+	by, err := versionChange(stream.Context(), header)
 	if err != nil {
 		return nil, err
 	}
@@ -90,13 +87,13 @@ type versionRequest interface {
 	GetReason() string
 }
 
-// versionChange validates a request that came from an address.
-func versionChange(ctx context.Context, r versionRequest, from string) (inspection.Activation, error) {
+// versionChange validates a request.
+func versionChange(ctx context.Context, r versionRequest) (inspection.Activation, error) {
 	by := inspection.Activation{
 		Model:  r.GetName(),
 		To:     r.GetVersion(),
 		By:     cmp.Or(authorName(ctx, r.GetBy()), "a local caller"),
-		Peer:   from,
+		Peer:   transport.PeerAddress(ctx),
 		Reason: r.GetReason(),
 	}
 	return by, errors.Join(validateVersion(by.Model, by.To), validateAuthor(by.By, by.Reason))
@@ -129,22 +126,11 @@ func receiveFiles(
 	}
 }
 
+
 // ActivateModel implements assayv1.ModelServiceServer.
 func (s *ModelService) ActivateModel(
 	ctx context.Context,
 	r *assayv1.ActivateModelRequest,
-) (*assayv1.ActivateModelResponse, error) {
-	resp, err := s.activate(ctx, r, transport.PeerAddress(ctx))
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ActivateModel", err)
-	}
-	return resp, nil
-}
-
-func (s *ModelService) activate(
-	ctx context.Context,
-	r *assayv1.ActivateModelRequest,
-	from string,
 ) (*assayv1.ActivateModelResponse, error) {
 	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
@@ -154,7 +140,7 @@ func (s *ModelService) activate(
 		Model:    r.GetName(),
 		To:       r.GetVersion(),
 		By:       by,
-		Peer:     from,
+		Peer:     transport.PeerAddress(ctx),
 		Reason:   r.GetReason(),
 		Base:     int(r.GetBase()),
 		Override: r.GetOverride(),
@@ -165,22 +151,11 @@ func (s *ModelService) activate(
 	return &assayv1.ActivateModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
 
+
 // RollbackModel implements assayv1.ModelServiceServer.
 func (s *ModelService) RollbackModel(
 	ctx context.Context,
 	r *assayv1.RollbackModelRequest,
-) (*assayv1.RollbackModelResponse, error) {
-	resp, err := s.rollback(ctx, r, transport.PeerAddress(ctx))
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "RollbackModel", err)
-	}
-	return resp, nil
-}
-
-func (s *ModelService) rollback(
-	ctx context.Context,
-	r *assayv1.RollbackModelRequest,
-	from string,
 ) (*assayv1.RollbackModelResponse, error) {
 	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
@@ -191,7 +166,7 @@ func (s *ModelService) rollback(
 		inspection.Activation{
 			Model:    r.GetName(),
 			By:       by,
-			Peer:     from,
+			Peer:     transport.PeerAddress(ctx),
 			Reason:   r.GetReason(),
 			Base:     int(r.GetBase()),
 			Override: r.GetOverride(),
@@ -203,42 +178,28 @@ func (s *ModelService) rollback(
 	return &assayv1.RollbackModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
 
+
 // RemoveModel implements assayv1.ModelServiceServer.
 func (s *ModelService) RemoveModel(
 	ctx context.Context,
 	r *assayv1.RemoveModelRequest,
 ) (*assayv1.RemoveModelResponse, error) {
-	if err := s.remove(ctx, r, transport.PeerAddress(ctx)); err != nil {
-		return nil, s.Errors.Status(ctx, "RemoveModel", err)
+	by, err := versionChange(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Versions.RemoveModel(ctx, by); err != nil {
+		return nil, fmt.Errorf("remove model %s@%s: %w", by.Model, by.To, err)
 	}
 	return &assayv1.RemoveModelResponse{}, nil
 }
 
-func (s *ModelService) remove(ctx context.Context, r *assayv1.RemoveModelRequest, from string) error {
-	by, err := versionChange(ctx, r, from)
-	if err != nil {
-		return err
-	}
-	if err := s.Versions.RemoveModel(ctx, by); err != nil {
-		return fmt.Errorf("remove model %s@%s: %w", by.Model, by.To, err)
-	}
-	return nil
-}
 
-// ListActivations implements assayv1.ModelServiceServer.
+// ListActivations pages by position, counted from the oldest entry, so that new entries do not shift a page.
 func (s *ModelService) ListActivations(
-	ctx context.Context,
+	_ context.Context,
 	r *assayv1.ListActivationsRequest,
 ) (*assayv1.ListActivationsResponse, error) {
-	resp, err := s.listActivations(r)
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListActivations", err)
-	}
-	return resp, nil
-}
-
-// listActivations pages by position, counted from the oldest entry, so that new entries do not shift a page.
-func (s *ModelService) listActivations(r *assayv1.ListActivationsRequest) (*assayv1.ListActivationsResponse, error) {
 	size, before, err := parsePage(r)
 	if err != nil {
 		return nil, err
@@ -284,134 +245,7 @@ func validateVersion(name, version string) error {
 	return validateName(name, version)
 }
 
-// registerRoutes adds the REST endpoints of ModelService, except the profile.
-func (s *ModelService) registerRoutes(mux transport.Router) {
-	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, r *http.Request) {
-		resp, _ := s.ListModels(r.Context(), &assayv1.ListModelsRequest{}) // never fails
-		writeMessage(s.Errors, w, r, resp)
-	})
-	mux.Handle(
-		"GET /v1/activations",
-		withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListActivationsResponse, error) {
-			req := &assayv1.ListActivationsRequest{}
-			err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-				"name":          textField(&req.Name),
-				"page_size":     numberField(&req.PageSize),
-				"page_token":    textField(&req.PageToken),
-				"with_versions": boolField(&req.WithVersions),
-			})
-			if err != nil {
-				return nil, err
-			}
-			return s.listActivations(req)
-		}),
-	)
-	mux.Handle("GET /v1/models/{name}/versions/{version}",
-		withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetModelResponse, error) {
-			return s.get(r.PathValue("name"), r.PathValue("version"))
-		}))
-	mux.Handle("POST /v1/models/{name}/import", longRunning(s.Errors, withoutBody(s.Errors, s.handleImport)))
-	mux.Handle("PUT /v1/models/{name}/versions/{version}", longRunning(s.Errors, withoutBody(s.Errors, s.handleUpload)))
-	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)
-	mux.HandleFunc("POST /v1/models/{name}/rollback", s.handleRollback)
-	mux.HandleFunc("DELETE /v1/models/{name}/versions/{version}", func(w http.ResponseWriter, r *http.Request) {
-		req := &assayv1.RemoveModelRequest{Name: r.PathValue("name"), Version: r.PathValue("version")}
-		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-			"by":     textField(&req.By),
-			"reason": textField(&req.Reason),
-		})
-		if err == nil {
-			err = s.remove(r.Context(), req, r.RemoteAddr)
-		}
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, &assayv1.RemoveModelResponse{})
-	})
-}
 
-// activationBody is the body of an activation or a rollback.
-type activationBody struct {
-	Version  string `json:"version"`
-	By       string `json:"by"`
-	Reason   string `json:"reason"`
-	Base     int32  `json:"base"`
-	Override bool   `json:"override"`
-}
 
-// readActivationBody reads the body and clears the deadlines, because loading a model takes long.
-func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody, error) {
-	var a activationBody
-	d := json.NewDecoder(http.MaxBytesReader(w, r.Body, 16<<10))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&a); err != nil {
-		//nolint:errorlint // only the message is wanted
-		return a, fmt.Errorf(
-			"%w: the body is not a JSON object with version, by, reason and base: %v",
-			inspection.ErrInvalid,
-			err,
-		)
-	}
-	// The read timeout would also cancel the request's context.
-	c := http.NewResponseController(w)
-	if err := errors.Join(c.SetReadDeadline(time.Time{}), c.SetWriteDeadline(time.Time{})); err != nil {
-		return a, fmt.Errorf("clear the request's deadlines: %w", err)
-	}
-	return a, nil
-}
 
-func (s *ModelService) handleActivate(w http.ResponseWriter, r *http.Request) {
-	a, err := readActivationBody(w, r)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	resp, err := s.activate(
-		r.Context(),
-		&assayv1.ActivateModelRequest{
-			Name:     r.PathValue("name"),
-			Version:  a.Version,
-			By:       a.By,
-			Reason:   a.Reason,
-			Base:     a.Base,
-			Override: a.Override,
-		},
-		r.RemoteAddr,
-	)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}
 
-func (s *ModelService) handleRollback(w http.ResponseWriter, r *http.Request) {
-	a, err := readActivationBody(w, r)
-	if err == nil && a.Version != "" {
-		err = fmt.Errorf(
-			"%w: version has no effect: a rollback goes to the version before: remove it, or activate that version",
-			inspection.ErrInvalid,
-		)
-	}
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	resp, err := s.rollback(
-		r.Context(),
-		&assayv1.RollbackModelRequest{
-			Name:     r.PathValue("name"),
-			By:       a.By,
-			Reason:   a.Reason,
-			Base:     a.Base,
-			Override: a.Override,
-		},
-		r.RemoteAddr,
-	)
-	if err != nil {
-		s.Errors.WriteHTTP(w, r, err)
-		return
-	}
-	writeMessage(s.Errors, w, r, resp)
-}

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/quota"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -64,22 +66,23 @@ func (s *QueueService) handleWatch(w http.ResponseWriter, r *http.Request) {
 }
 
 func (e *eventStream) parse(r *http.Request) (err error) {
-	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
-	fields := queryFields(req)
-	delete(fields, "page_size")
-	delete(fields, "page_token")
-	fields["cursor"] = textField(&e.cursor)
-	delete(fields, "ascending")
-	fields["status"] = boolField(&e.withStatus)
-	if err := readQuery(r.URL.RawQuery, fields); err != nil {
+	req := &assayv1.WatchResultsRequest{}
+	params := httpjson.ParametersOf(req)
+	params["status"] = httpjson.Parameter{Set: func(text string) (err error) {
+		if e.withStatus, err = strconv.ParseBool(text); err != nil {
+			return fmt.Errorf("%w: %.80q is not true or false", inspection.ErrInvalid, text)
+		}
+		return nil
+	}}
+	if err := params.Read(r.URL.RawQuery); err != nil {
 		return err
 	}
-	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), e.cursor)
+	e.cursor = cmp.Or(r.Header.Get("Last-Event-ID"), req.GetCursor())
 	if e.query, err = proto.ToFilter(req.GetFilter()); err != nil {
 		return err
 	}
 	e.query.CleanNames()
-	if e.query.Lines, err = allowedLines(r.Context(), nil); err != nil {
+	if e.query.Lines, err = allowedLines(r.Context(), e.query.Lines); err != nil {
 		return err
 	}
 	return validateQuery(e.query)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/transport"
 )
 
 // statusClientClosedRequest is nginx's HTTP status for a request that the client cancelled.
@@ -35,6 +36,8 @@ type Response struct {
 	HTTPStatus int
 	Message    string
 }
+
+var shuttingDown = Response{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"}
 
 // mappings is searched in order, so specific errors precede general ones. An empty Message means that the error's own
 // is meant for clients.
@@ -83,10 +86,8 @@ var mappings = [...]struct {
 			"this node was built or installed without what that needs: see its log",
 		},
 	},
-	{
-		inspection.ErrClosed,
-		Response{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"},
-	},
+	{inspection.ErrClosed, shuttingDown},
+	{transport.ErrDraining, shuttingDown},
 	{context.Canceled, Response{codes.Canceled, statusClientClosedRequest, "the request was cancelled"}},
 	{
 		context.DeadlineExceeded,

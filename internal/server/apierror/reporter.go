@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -46,8 +47,11 @@ func (rep *Reporter) NoteDenial(who inspection.Actor, call string, err error) {
 	}
 }
 
-// Status converts the error of a call to a gRPC status.
+// Status converts the error of a call to a gRPC status. nil and a status stay as they are.
 func (rep *Reporter) Status(ctx context.Context, call string, err error) error {
+	if _, ok := err.(interface{ GRPCStatus() *status.Status }); ok || err == nil {
+		return err
+	}
 	rep.NoteDenial(inspection.ActorOf(ctx), call, err)
 	resp := From(err)
 	if resp.HTTPStatus >= http.StatusInternalServerError {

@@ -32,6 +32,17 @@ func BodySize(r *http.Request, largest int64) int64 {
 	return min(r.ContentLength, largest)
 }
 
+// WithPeerAddress makes PeerAddress work for an HTTP request.
+func WithPeerAddress(ctx context.Context, remoteAddr string) context.Context {
+	return peer.NewContext(ctx, &peer.Peer{Addr: httpAddress(remoteAddr)})
+}
+
+// httpAddress is an http.Request.RemoteAddr. The client of a proxy has no port.
+type httpAddress string
+
+func (httpAddress) Network() string  { return "tcp" }
+func (a httpAddress) String() string { return string(a) }
+
 // PeerAddress returns the address that a call came from.
 func PeerAddress(ctx context.Context) string {
 	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {

@@ -30,13 +30,14 @@ type routeCall struct {
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
 var onlyReads = regexp.MustCompile(
-	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$`)
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$|/FindTaughtImage$`)
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
 	`"recipe": "boards", "pageSize": 1000, "withImage": true, "units": true}`
 
-// fixedSizeRoutes may write, but take only names and numbers, and change one record.
+// fixedSizeRoutes may write, but take only names and numbers, and change one record. A call stands for the
+// HTTP route that it declares too.
 var fixedSizeRoutes = []string{
 	"/assay.v1.AccessService/CreateAccount", "/assay.v1.AccessService/RemoveAccount",
 	"/assay.v1.AccessService/CreateKey", "/assay.v1.AccessService/RevokeKey",
@@ -44,45 +45,43 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Redeliver",
-	"POST /v1/accounts", "POST /v1/accounts/remove", "POST /v1/keys", "POST /v1/keys/revoke",
-	"POST /v1/deliveries/redeliver",
-	"/assay.v1.AlarmService/ForgetCamera", "POST /v1/alarms/forget-camera",
-	"/assay.v1.AlarmService/SetAlarmRules", "POST /v1/alarms/rules",
-	"/assay.v1.AlarmService/AcknowledgeAlarms", "POST /v1/alarms/acknowledge", // two statements for each of 200 alarms
-	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
-	"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
-	"/assay.v1.ChallengeService/FreeSuspects", "POST /v1/challenges/free",
-	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
-	"/assay.v1.JobService/SetJob", "PUT /v1/job",
+	"/assay.v1.AlarmService/ForgetCamera",
+	"/assay.v1.AlarmService/SetAlarmRules",
+	"/assay.v1.AlarmService/AcknowledgeAlarms", // two statements for each of 200 alarms
+	"/assay.v1.PartService/RecordRepair",
+	"/assay.v1.ChallengeService/ResumeStation",
+	"/assay.v1.ChallengeService/FreeSuspects",
+	"/assay.v1.DraftService/DiscardDraft",
+	"/assay.v1.JobService/SetJob",
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",
 	"/assay.v1.HandshakeService/ReportEviction",
-	"/assay.v1.SetupService/CreateStation", "POST /v1/stations",
-	"/assay.v1.SetupService/SetStationMode", "POST /v1/stations/mode",
-	"/assay.v1.SetupService/RemoveStation", "POST /v1/stations/remove",
-	"/assay.v1.ModelService/ActivateModel", "POST /v1/models/{name}/activate",
-	"/assay.v1.ModelService/RollbackModel", "POST /v1/models/{name}/rollback",
-	"/assay.v1.ModelService/RemoveModel", "DELETE /v1/models/{name}/versions/{version}",
-	"/assay.v1.ProductService/ActivateProposal", "POST /v1/products/{name}/activate",
-	"/assay.v1.ThresholdService/SaveThresholds", "POST /v1/recipes/{name}/thresholds",
-	"/assay.v1.RecipeService/RollbackRecipe", "POST /v1/recipes/{name}/rollback",
-	"/assay.v1.RecipeService/RetireRecipe", "POST /v1/recipes/{name}/retire",
-	"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
-	"/assay.v1.SettingsService/ApplySettings", "POST /v1/settings", // at most one for each section
-	"/assay.v1.SettingsService/RollbackSettings", "POST /v1/settings/rollback",
+	"/assay.v1.SetupService/CreateStation",
+	"/assay.v1.SetupService/SetStationMode",
+	"/assay.v1.SetupService/RemoveStation",
+	"/assay.v1.ModelService/ActivateModel",
+	"/assay.v1.ModelService/RollbackModel",
+	"/assay.v1.ModelService/RemoveModel",
+	"/assay.v1.ProductService/ActivateProposal",
+	"/assay.v1.ThresholdService/SaveThresholds",
+	"/assay.v1.RecipeService/RollbackRecipe",
+	"/assay.v1.RecipeService/RetireRecipe",
+	"/assay.v1.ReviewService/ClaimResult", "/assay.v1.ReviewService/ReleaseClaim",
+	"/assay.v1.SettingsService/ApplySettings", // at most one for each section
+	"/assay.v1.SettingsService/RollbackSettings",
 	"/assay.v1.AccessService/ChangePassword", "POST /v1/password",
 	"/assay.v1.AccessService/CheckUser",
 	"POST /v1/first-admin",
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These compute for long, but outside any transaction. They have tests of their own.
-	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
+	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn",
 	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
 	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try",
 	// These write in small transactions, and mostly in the background.
-	"/assay.v1.ReplayService/StartReplay", "POST /v1/replays",
-	"/assay.v1.ReplayService/CancelReplay", "POST /v1/replays/{id}/cancel",
+	"/assay.v1.ReplayService/StartReplay",
+	"/assay.v1.ReplayService/CancelReplay",
 	// These change an agent's file, and write one audit entry.
-	"/assay.v1.AgentService/Attach", "POST /v1/agents/{id}/cameras", "POST /v1/agents/{id}/cameras/{name}/settings",
-	"POST /v1/agents/{id}/cameras/{name}/trigger", "POST /v1/agents/{id}/cameras/{name}/remove",
+	"/assay.v1.AgentService/Attach", "/assay.v1.CameraService/AddCamera", "/assay.v1.CameraService/ChangeCamera",
+	"/assay.v1.CameraService/TriggerCamera", "/assay.v1.CameraService/RemoveCamera",
 	// Only other nodes may call these.
 	"/assay.v1.AgentService/ForwardCommand",
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
@@ -212,7 +211,7 @@ func largestDecisions() []routeCall {
 			body:    bulk(1001),
 			refusal: "give 1 to 1000",
 		},
-		{route: "DELETE /v1/bulk-decisions/{id}"},
+		{route: "POST /v1/bulk-decisions/{id}/remove", body: "{}"},
 		{route: "POST /v1/results/{id}/dispositions", body: "{" + dispositions(most, "a")},
 		{
 			route:   "POST /v1/results/{id}/dispositions",

@@ -80,13 +80,13 @@ func largestTestSets(images [][]byte) []routeCall {
 			body:        form + "--edge--\r\n",
 		},
 		{route: service + "RemoveTestItems", body: "{" + first + files},
-		{route: service + "DeleteTestSet", body: "{" + first + signed + "}"},
+		{route: service + "RemoveTestSet", body: "{" + first + signed + "}"},
 		{
-			route: "POST /v1/testsets/{name}/remove",
+			route: "POST /v1/testsets/{name}/items/remove",
 			id:    second,
 			body:  "{" + ids("items", inspection.MaxDispositions, wide),
 		},
-		{route: "POST /v1/testsets/{name}/delete", id: second, body: "{" + signed + "}"},
+		{route: "POST /v1/testsets/{name}/remove", id: second, body: "{" + signed + "}"},
 	}
 }
 

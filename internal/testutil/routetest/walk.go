@@ -49,9 +49,9 @@ func Walk(t testing.TB, budget time.Duration) {
 	for _, route := range server.Routes() {
 		switch {
 		case slices.ContainsFunc(largest, func(c routeCall) bool {
-			return c.route == route
+			return server.CallOf(c.route) == server.CallOf(route)
 		}):
-		case onlyReads.MatchString(route) || slices.Contains(fixedSizeRoutes, route):
+		case onlyReads.MatchString(route) || slices.Contains(fixedSizeRoutes, server.CallOf(route)):
 			others = append(others, route)
 		default:
 			t.Errorf("%s may write: add its largest request to largestCalls, or list it in fixedSizeRoutes", route)
@@ -176,6 +176,7 @@ func (w *routeWalker) call(c routeCall) error {
 	path = strings.NewReplacer(
 		"{id}", cmp.Or(c.id, seededID(1)),
 		"{name}", cmp.Or(c.id, testutil.Boards),
+		"{recipe}", testutil.Boards,
 		"{table}", c.id,
 		"{revision}", "1",
 		"{version}", "1",

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1356,7 +1357,7 @@ var File_assay_v1_access_proto protoreflect.FileDescriptor
 
 const file_assay_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/access.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x0f\n" +
+	"\x15assay/v1/access.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x0f\n" +
 	"\rInviteRequest\"\xa5\x01\n" +
 	"\x0eInviteResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
@@ -1439,18 +1440,19 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x10RevokeKeyRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x13\n" +
-	"\x11RevokeKeyResponse2\xf5\x05\n" +
-	"\rAccessService\x12D\n" +
-	"\tCreateKey\x12\x1a.assay.v1.CreateKeyRequest\x1a\x1b.assay.v1.CreateKeyResponse\x12A\n" +
-	"\bListKeys\x12\x19.assay.v1.ListKeysRequest\x1a\x1a.assay.v1.ListKeysResponse\x12D\n" +
-	"\tRevokeKey\x12\x1a.assay.v1.RevokeKeyRequest\x1a\x1b.assay.v1.RevokeKeyResponse\x12P\n" +
-	"\rCreateAccount\x12\x1e.assay.v1.CreateAccountRequest\x1a\x1f.assay.v1.CreateAccountResponse\x12M\n" +
-	"\fListAccounts\x12\x1d.assay.v1.ListAccountsRequest\x1a\x1e.assay.v1.ListAccountsResponse\x12P\n" +
-	"\rRemoveAccount\x12\x1e.assay.v1.RemoveAccountRequest\x1a\x1f.assay.v1.RemoveAccountResponse\x12S\n" +
-	"\x0eChangePassword\x12\x1f.assay.v1.ChangePasswordRequest\x1a .assay.v1.ChangePasswordResponse\x12D\n" +
-	"\tCheckUser\x12\x1a.assay.v1.CheckUserRequest\x1a\x1b.assay.v1.CheckUserResponse\x12;\n" +
-	"\x06Invite\x12\x17.assay.v1.InviteRequest\x1a\x18.assay.v1.InviteResponse\x12J\n" +
-	"\vJoinCluster\x12\x1c.assay.v1.JoinClusterRequest\x1a\x1d.assay.v1.JoinClusterResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x11RevokeKeyResponse2\x86\b\n" +
+	"\rAccessService\x12_\n" +
+	"\tCreateKey\x12\x1a.assay.v1.CreateKeyRequest\x1a\x1b.assay.v1.CreateKeyResponse\"\x19\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\r:\x01*\"\b/v1/keys\x12Y\n" +
+	"\bListKeys\x12\x19.assay.v1.ListKeysRequest\x1a\x1a.assay.v1.ListKeysResponse\"\x16\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\n" +
+	"\x12\b/v1/keys\x12f\n" +
+	"\tRevokeKey\x12\x1a.assay.v1.RevokeKeyRequest\x1a\x1b.assay.v1.RevokeKeyResponse\" \x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/v1/keys/revoke\x12o\n" +
+	"\rCreateAccount\x12\x1e.assay.v1.CreateAccountRequest\x1a\x1f.assay.v1.CreateAccountResponse\"\x1d\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/accounts\x12i\n" +
+	"\fListAccounts\x12\x1d.assay.v1.ListAccountsRequest\x1a\x1e.assay.v1.ListAccountsResponse\"\x1a\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/accounts\x12v\n" +
+	"\rRemoveAccount\x12\x1e.assay.v1.RemoveAccountRequest\x1a\x1f.assay.v1.RemoveAccountResponse\"$\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/accounts/remove\x12]\n" +
+	"\x0eChangePassword\x12\x1f.assay.v1.ChangePasswordRequest\x1a .assay.v1.ChangePasswordResponse\"\b\x8a\xb5\x18\x04\b\x0e\x10\x02\x12k\n" +
+	"\tCheckUser\x12\x1a.assay.v1.CheckUserRequest\x1a\x1b.assay.v1.CheckUserResponse\"%\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/v1/accounts/check\x12]\n" +
+	"\x06Invite\x12\x17.assay.v1.InviteRequest\x1a\x18.assay.v1.InviteResponse\" \x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/v1/invitations\x12R\n" +
+	"\vJoinCluster\x12\x1c.assay.v1.JoinClusterRequest\x1a\x1d.assay.v1.JoinClusterResponse\"\x06\x8a\xb5\x18\x02\b\fB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_access_proto_rawDescOnce sync.Once
@@ -1533,6 +1535,7 @@ func file_assay_v1_access_proto_init() {
 	if File_assay_v1_access_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_access_proto_msgTypes[13].OneofWrappers = []any{
 		(*CheckUserRequest_Password)(nil),
 		(*CheckUserRequest_Ticket)(nil),

@@ -38,30 +38,30 @@ const (
 // AccessService manages keys and accounts. It requires the admin role, which access to control.sock in the node's data
 // directory also grants.
 type AccessServiceClient interface {
-	// CreateKey returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
+	// Returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
-	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
+	// Returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
-	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
-	// FAILED_PRECONDITION if the caller's own key is the last credential of an admin.
+	// Revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's
+	// own key is the last credential of an admin.
 	RevokeKey(ctx context.Context, in *RevokeKeyRequest, opts ...grpc.CallOption) (*RevokeKeyResponse, error)
-	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
+	// Creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
-	// ListAccounts returns all accounts, sorted by name and without secrets.
+	// Returns all accounts, sorted by name and without secrets.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
-	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
-	// FAILED_PRECONDITION if the caller's own account is the last one of an admin.
+	// Removes an account and ends its sessions. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's own
+	// account is the last one of an admin.
 	RemoveAccount(ctx context.Context, in *RemoveAccountRequest, opts ...grpc.CallOption) (*RemoveAccountResponse, error)
-	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
-	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
+	// Replaces an account's password, and ends its sessions. It needs no role: the old password is the credential.
+	// UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
-	// CheckUser tells a gateway who its user is. It is for every credential that may read results, and starts no session.
+	// Tells a gateway who its user is. It is for every credential that may read results, and starts no session.
 	// UNAUTHENTICATED if the name, password or ticket is wrong; each wrong password of an account delays the next.
 	CheckUser(ctx context.Context, in *CheckUserRequest, opts ...grpc.CallOption) (*CheckUserResponse, error)
-	// Invite creates a single-use key that lets a new node join the cluster within an hour.
+	// Creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
-	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
-	// node or for another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
+	// Exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone node or for
+	// another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
 	JoinCluster(ctx context.Context, in *JoinClusterRequest, opts ...grpc.CallOption) (*JoinClusterResponse, error)
 }
 
@@ -180,30 +180,30 @@ func (c *accessServiceClient) JoinCluster(ctx context.Context, in *JoinClusterRe
 // AccessService manages keys and accounts. It requires the admin role, which access to control.sock in the node's data
 // directory also grants.
 type AccessServiceServer interface {
-	// CreateKey returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
+	// Returns a new key. It cannot be retrieved later. ALREADY_EXISTS if the name has a key.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)
-	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
+	// Returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
-	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
-	// FAILED_PRECONDITION if the caller's own key is the last credential of an admin.
+	// Revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's
+	// own key is the last credential of an admin.
 	RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error)
-	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
+	// Creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
-	// ListAccounts returns all accounts, sorted by name and without secrets.
+	// Returns all accounts, sorted by name and without secrets.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
-	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
-	// FAILED_PRECONDITION if the caller's own account is the last one of an admin.
+	// Removes an account and ends its sessions. NOT_FOUND for an unknown name. FAILED_PRECONDITION if the caller's own
+	// account is the last one of an admin.
 	RemoveAccount(context.Context, *RemoveAccountRequest) (*RemoveAccountResponse, error)
-	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
-	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
+	// Replaces an account's password, and ends its sessions. It needs no role: the old password is the credential.
+	// UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
-	// CheckUser tells a gateway who its user is. It is for every credential that may read results, and starts no session.
+	// Tells a gateway who its user is. It is for every credential that may read results, and starts no session.
 	// UNAUTHENTICATED if the name, password or ticket is wrong; each wrong password of an account delays the next.
 	CheckUser(context.Context, *CheckUserRequest) (*CheckUserResponse, error)
-	// Invite creates a single-use key that lets a new node join the cluster within an hour.
+	// Creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
-	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
-	// node or for another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
+	// Exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone node or for
+	// another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
 	JoinCluster(context.Context, *JoinClusterRequest) (*JoinClusterResponse, error)
 	mustEmbedUnimplementedAccessServiceServer()
 }

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -22,6 +23,238 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ListAgentsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Line          string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station       string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAgentsRequest) Reset() {
+	*x = ListAgentsRequest{}
+	mi := &file_assay_v1_agents_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAgentsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAgentsRequest) ProtoMessage() {}
+
+func (x *ListAgentsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_agents_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAgentsRequest.ProtoReflect.Descriptor instead.
+func (*ListAgentsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ListAgentsRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *ListAgentsRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+type ListDevicesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The agent's id.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDevicesRequest) Reset() {
+	*x = ListDevicesRequest{}
+	mi := &file_assay_v1_agents_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDevicesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDevicesRequest) ProtoMessage() {}
+
+func (x *ListDevicesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_agents_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDevicesRequest.ProtoReflect.Descriptor instead.
+func (*ListDevicesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListDevicesRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type GetCameraSettingsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The agent's id.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The camera's name.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetCameraSettingsRequest) Reset() {
+	*x = GetCameraSettingsRequest{}
+	mi := &file_assay_v1_agents_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetCameraSettingsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetCameraSettingsRequest) ProtoMessage() {}
+
+func (x *GetCameraSettingsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_agents_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetCameraSettingsRequest.ProtoReflect.Descriptor instead.
+func (*GetCameraSettingsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *GetCameraSettingsRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GetCameraSettingsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type GetPreviewRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The agent's id.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The camera's name.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The id of the preview that the caller has. The answer is empty until there is a newer image.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// Where to measure the focus, in px: x,y,width,height. Default: the middle.
+	Region string `protobuf:"bytes,4,opt,name=region,proto3" json:"region,omitempty"`
+	// What to show unscaled and lossless, in px: x,y,width,height. Default: the whole image, scaled down.
+	Zoom          string `protobuf:"bytes,5,opt,name=zoom,proto3" json:"zoom,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetPreviewRequest) Reset() {
+	*x = GetPreviewRequest{}
+	mi := &file_assay_v1_agents_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetPreviewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetPreviewRequest) ProtoMessage() {}
+
+func (x *GetPreviewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_agents_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetPreviewRequest.ProtoReflect.Descriptor instead.
+func (*GetPreviewRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GetPreviewRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GetPreviewRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GetPreviewRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *GetPreviewRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *GetPreviewRequest) GetZoom() string {
+	if x != nil {
+		return x.Zoom
+	}
+	return ""
+}
+
 type AttachRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Message:
@@ -35,7 +268,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[0]
+	mi := &file_assay_v1_agents_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +280,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[0]
+	mi := &file_assay_v1_agents_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +293,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *AttachRequest) GetMessage() isAttachRequest_Message {
@@ -115,7 +348,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[1]
+	mi := &file_assay_v1_agents_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -127,7 +360,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[1]
+	mi := &file_assay_v1_agents_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -140,7 +373,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AttachResponse) GetCommand() *AgentCommand {
@@ -165,7 +398,7 @@ type ListAttachedAgentsRequest struct {
 
 func (x *ListAttachedAgentsRequest) Reset() {
 	*x = ListAttachedAgentsRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[2]
+	mi := &file_assay_v1_agents_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -177,7 +410,7 @@ func (x *ListAttachedAgentsRequest) String() string {
 func (*ListAttachedAgentsRequest) ProtoMessage() {}
 
 func (x *ListAttachedAgentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[2]
+	mi := &file_assay_v1_agents_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -190,7 +423,7 @@ func (x *ListAttachedAgentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachedAgentsRequest.ProtoReflect.Descriptor instead.
 func (*ListAttachedAgentsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{6}
 }
 
 type ListAttachedAgentsResponse struct {
@@ -202,7 +435,7 @@ type ListAttachedAgentsResponse struct {
 
 func (x *ListAttachedAgentsResponse) Reset() {
 	*x = ListAttachedAgentsResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[3]
+	mi := &file_assay_v1_agents_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -214,7 +447,7 @@ func (x *ListAttachedAgentsResponse) String() string {
 func (*ListAttachedAgentsResponse) ProtoMessage() {}
 
 func (x *ListAttachedAgentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[3]
+	mi := &file_assay_v1_agents_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -227,7 +460,7 @@ func (x *ListAttachedAgentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAttachedAgentsResponse.ProtoReflect.Descriptor instead.
 func (*ListAttachedAgentsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListAttachedAgentsResponse) GetAgents() []*AttachedAgent {
@@ -250,7 +483,7 @@ type AttachedAgent struct {
 
 func (x *AttachedAgent) Reset() {
 	*x = AttachedAgent{}
-	mi := &file_assay_v1_agents_proto_msgTypes[4]
+	mi := &file_assay_v1_agents_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -262,7 +495,7 @@ func (x *AttachedAgent) String() string {
 func (*AttachedAgent) ProtoMessage() {}
 
 func (x *AttachedAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[4]
+	mi := &file_assay_v1_agents_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -275,7 +508,7 @@ func (x *AttachedAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedAgent.ProtoReflect.Descriptor instead.
 func (*AttachedAgent) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AttachedAgent) GetAgent() *Agent {
@@ -317,7 +550,7 @@ type ForwardCommandRequest struct {
 
 func (x *ForwardCommandRequest) Reset() {
 	*x = ForwardCommandRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[5]
+	mi := &file_assay_v1_agents_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -329,7 +562,7 @@ func (x *ForwardCommandRequest) String() string {
 func (*ForwardCommandRequest) ProtoMessage() {}
 
 func (x *ForwardCommandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[5]
+	mi := &file_assay_v1_agents_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -342,7 +575,7 @@ func (x *ForwardCommandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardCommandRequest.ProtoReflect.Descriptor instead.
 func (*ForwardCommandRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ForwardCommandRequest) GetAgent() string {
@@ -368,7 +601,7 @@ type ForwardCommandResponse struct {
 
 func (x *ForwardCommandResponse) Reset() {
 	*x = ForwardCommandResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[6]
+	mi := &file_assay_v1_agents_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +613,7 @@ func (x *ForwardCommandResponse) String() string {
 func (*ForwardCommandResponse) ProtoMessage() {}
 
 func (x *ForwardCommandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[6]
+	mi := &file_assay_v1_agents_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +626,7 @@ func (x *ForwardCommandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardCommandResponse.ProtoReflect.Descriptor instead.
 func (*ForwardCommandResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ForwardCommandResponse) GetReply() *AgentReply {
@@ -427,7 +660,7 @@ type AgentCommand struct {
 
 func (x *AgentCommand) Reset() {
 	*x = AgentCommand{}
-	mi := &file_assay_v1_agents_proto_msgTypes[7]
+	mi := &file_assay_v1_agents_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +672,7 @@ func (x *AgentCommand) String() string {
 func (*AgentCommand) ProtoMessage() {}
 
 func (x *AgentCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[7]
+	mi := &file_assay_v1_agents_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +685,7 @@ func (x *AgentCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentCommand.ProtoReflect.Descriptor instead.
 func (*AgentCommand) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AgentCommand) GetId() uint64 {
@@ -490,7 +723,7 @@ func (x *AgentCommand) GetAction() isAgentCommand_Action {
 	return nil
 }
 
-func (x *AgentCommand) GetPreview() *GetPreviewRequest {
+func (x *AgentCommand) GetPreview() *PreviewCommand {
 	if x != nil {
 		if x, ok := x.Action.(*AgentCommand_Preview); ok {
 			return x.Preview
@@ -558,7 +791,7 @@ type isAgentCommand_Action interface {
 }
 
 type AgentCommand_Preview struct {
-	Preview *GetPreviewRequest `protobuf:"bytes,5,opt,name=preview,proto3,oneof"`
+	Preview *PreviewCommand `protobuf:"bytes,5,opt,name=preview,proto3,oneof"`
 }
 
 type AgentCommand_GetSettings struct {
@@ -617,7 +850,7 @@ type AgentReply struct {
 
 func (x *AgentReply) Reset() {
 	*x = AgentReply{}
-	mi := &file_assay_v1_agents_proto_msgTypes[8]
+	mi := &file_assay_v1_agents_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -629,7 +862,7 @@ func (x *AgentReply) String() string {
 func (*AgentReply) ProtoMessage() {}
 
 func (x *AgentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[8]
+	mi := &file_assay_v1_agents_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -642,7 +875,7 @@ func (x *AgentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentReply.ProtoReflect.Descriptor instead.
 func (*AgentReply) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AgentReply) GetId() uint64 {
@@ -724,7 +957,7 @@ type Agent struct {
 
 func (x *Agent) Reset() {
 	*x = Agent{}
-	mi := &file_assay_v1_agents_proto_msgTypes[9]
+	mi := &file_assay_v1_agents_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -736,7 +969,7 @@ func (x *Agent) String() string {
 func (*Agent) ProtoMessage() {}
 
 func (x *Agent) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[9]
+	mi := &file_assay_v1_agents_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -749,7 +982,7 @@ func (x *Agent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agent.ProtoReflect.Descriptor instead.
 func (*Agent) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Agent) GetId() string {
@@ -848,7 +1081,7 @@ type AgentCamera struct {
 
 func (x *AgentCamera) Reset() {
 	*x = AgentCamera{}
-	mi := &file_assay_v1_agents_proto_msgTypes[10]
+	mi := &file_assay_v1_agents_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -860,7 +1093,7 @@ func (x *AgentCamera) String() string {
 func (*AgentCamera) ProtoMessage() {}
 
 func (x *AgentCamera) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[10]
+	mi := &file_assay_v1_agents_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -873,7 +1106,7 @@ func (x *AgentCamera) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentCamera.ProtoReflect.Descriptor instead.
 func (*AgentCamera) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AgentCamera) GetName() string {
@@ -1023,7 +1256,7 @@ type ListAgentsResponse struct {
 
 func (x *ListAgentsResponse) Reset() {
 	*x = ListAgentsResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[11]
+	mi := &file_assay_v1_agents_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1268,7 @@ func (x *ListAgentsResponse) String() string {
 func (*ListAgentsResponse) ProtoMessage() {}
 
 func (x *ListAgentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[11]
+	mi := &file_assay_v1_agents_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1281,7 @@ func (x *ListAgentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAgentsResponse.ProtoReflect.Descriptor instead.
 func (*ListAgentsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListAgentsResponse) GetAgents() []*Agent {
@@ -1085,7 +1318,7 @@ type PixelRect struct {
 
 func (x *PixelRect) Reset() {
 	*x = PixelRect{}
-	mi := &file_assay_v1_agents_proto_msgTypes[12]
+	mi := &file_assay_v1_agents_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1097,7 +1330,7 @@ func (x *PixelRect) String() string {
 func (*PixelRect) ProtoMessage() {}
 
 func (x *PixelRect) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[12]
+	mi := &file_assay_v1_agents_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1110,7 +1343,7 @@ func (x *PixelRect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PixelRect.ProtoReflect.Descriptor instead.
 func (*PixelRect) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PixelRect) GetX() int32 {
@@ -1141,7 +1374,7 @@ func (x *PixelRect) GetHeight() int32 {
 	return 0
 }
 
-type GetPreviewRequest struct {
+type PreviewCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// CameraPreview.id of the image that the caller has.
 	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -1153,21 +1386,21 @@ type GetPreviewRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *GetPreviewRequest) Reset() {
-	*x = GetPreviewRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[13]
+func (x *PreviewCommand) Reset() {
+	*x = PreviewCommand{}
+	mi := &file_assay_v1_agents_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *GetPreviewRequest) String() string {
+func (x *PreviewCommand) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*GetPreviewRequest) ProtoMessage() {}
+func (*PreviewCommand) ProtoMessage() {}
 
-func (x *GetPreviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[13]
+func (x *PreviewCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_agents_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1178,26 +1411,26 @@ func (x *GetPreviewRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use GetPreviewRequest.ProtoReflect.Descriptor instead.
-func (*GetPreviewRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{13}
+// Deprecated: Use PreviewCommand.ProtoReflect.Descriptor instead.
+func (*PreviewCommand) Descriptor() ([]byte, []int) {
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{17}
 }
 
-func (x *GetPreviewRequest) GetAfter() string {
+func (x *PreviewCommand) GetAfter() string {
 	if x != nil {
 		return x.After
 	}
 	return ""
 }
 
-func (x *GetPreviewRequest) GetRegion() *PixelRect {
+func (x *PreviewCommand) GetRegion() *PixelRect {
 	if x != nil {
 		return x.Region
 	}
 	return nil
 }
 
-func (x *GetPreviewRequest) GetZoom() *PixelRect {
+func (x *PreviewCommand) GetZoom() *PixelRect {
 	if x != nil {
 		return x.Zoom
 	}
@@ -1236,7 +1469,7 @@ type CameraPreview struct {
 
 func (x *CameraPreview) Reset() {
 	*x = CameraPreview{}
-	mi := &file_assay_v1_agents_proto_msgTypes[14]
+	mi := &file_assay_v1_agents_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1248,7 +1481,7 @@ func (x *CameraPreview) String() string {
 func (*CameraPreview) ProtoMessage() {}
 
 func (x *CameraPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[14]
+	mi := &file_assay_v1_agents_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1261,7 +1494,7 @@ func (x *CameraPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraPreview.ProtoReflect.Descriptor instead.
 func (*CameraPreview) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CameraPreview) GetId() string {
@@ -1373,7 +1606,7 @@ type CameraNumber struct {
 
 func (x *CameraNumber) Reset() {
 	*x = CameraNumber{}
-	mi := &file_assay_v1_agents_proto_msgTypes[15]
+	mi := &file_assay_v1_agents_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1385,7 +1618,7 @@ func (x *CameraNumber) String() string {
 func (*CameraNumber) ProtoMessage() {}
 
 func (x *CameraNumber) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[15]
+	mi := &file_assay_v1_agents_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1398,7 +1631,7 @@ func (x *CameraNumber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraNumber.ProtoReflect.Descriptor instead.
 func (*CameraNumber) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CameraNumber) GetValue() float64 {
@@ -1467,7 +1700,7 @@ type CameraSettings struct {
 
 func (x *CameraSettings) Reset() {
 	*x = CameraSettings{}
-	mi := &file_assay_v1_agents_proto_msgTypes[16]
+	mi := &file_assay_v1_agents_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1479,7 +1712,7 @@ func (x *CameraSettings) String() string {
 func (*CameraSettings) ProtoMessage() {}
 
 func (x *CameraSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[16]
+	mi := &file_assay_v1_agents_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1492,7 +1725,7 @@ func (x *CameraSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraSettings.ProtoReflect.Descriptor instead.
 func (*CameraSettings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CameraSettings) GetExposure() *CameraNumber {
@@ -1580,7 +1813,7 @@ type CameraChange struct {
 
 func (x *CameraChange) Reset() {
 	*x = CameraChange{}
-	mi := &file_assay_v1_agents_proto_msgTypes[17]
+	mi := &file_assay_v1_agents_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1825,7 @@ func (x *CameraChange) String() string {
 func (*CameraChange) ProtoMessage() {}
 
 func (x *CameraChange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[17]
+	mi := &file_assay_v1_agents_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1838,7 @@ func (x *CameraChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraChange.ProtoReflect.Descriptor instead.
 func (*CameraChange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CameraChange) GetExposure() float64 {
@@ -1663,7 +1896,7 @@ type ChangeCameraRequest struct {
 
 func (x *ChangeCameraRequest) Reset() {
 	*x = ChangeCameraRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[18]
+	mi := &file_assay_v1_agents_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1675,7 +1908,7 @@ func (x *ChangeCameraRequest) String() string {
 func (*ChangeCameraRequest) ProtoMessage() {}
 
 func (x *ChangeCameraRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[18]
+	mi := &file_assay_v1_agents_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1688,7 +1921,7 @@ func (x *ChangeCameraRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeCameraRequest.ProtoReflect.Descriptor instead.
 func (*ChangeCameraRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ChangeCameraRequest) GetId() string {
@@ -1733,7 +1966,6 @@ func (x *ChangeCameraRequest) GetBy() string {
 	return ""
 }
 
-// The body of a trigger or a removal.
 type CameraActionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Agent.id.
@@ -1753,7 +1985,7 @@ type CameraActionRequest struct {
 
 func (x *CameraActionRequest) Reset() {
 	*x = CameraActionRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[19]
+	mi := &file_assay_v1_agents_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1997,7 @@ func (x *CameraActionRequest) String() string {
 func (*CameraActionRequest) ProtoMessage() {}
 
 func (x *CameraActionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[19]
+	mi := &file_assay_v1_agents_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +2010,7 @@ func (x *CameraActionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraActionRequest.ProtoReflect.Descriptor instead.
 func (*CameraActionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CameraActionRequest) GetId() string {
@@ -1824,7 +2056,7 @@ type CameraActionResponse struct {
 
 func (x *CameraActionResponse) Reset() {
 	*x = CameraActionResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[20]
+	mi := &file_assay_v1_agents_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +2068,7 @@ func (x *CameraActionResponse) String() string {
 func (*CameraActionResponse) ProtoMessage() {}
 
 func (x *CameraActionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[20]
+	mi := &file_assay_v1_agents_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +2081,7 @@ func (x *CameraActionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CameraActionResponse.ProtoReflect.Descriptor instead.
 func (*CameraActionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{24}
 }
 
 // A camera that is connected to an agent's computer, and that the agent does not run.
@@ -1870,7 +2102,7 @@ type FoundDevice struct {
 
 func (x *FoundDevice) Reset() {
 	*x = FoundDevice{}
-	mi := &file_assay_v1_agents_proto_msgTypes[21]
+	mi := &file_assay_v1_agents_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +2114,7 @@ func (x *FoundDevice) String() string {
 func (*FoundDevice) ProtoMessage() {}
 
 func (x *FoundDevice) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[21]
+	mi := &file_assay_v1_agents_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +2127,7 @@ func (x *FoundDevice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundDevice.ProtoReflect.Descriptor instead.
 func (*FoundDevice) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FoundDevice) GetKind() string {
@@ -1951,7 +2183,7 @@ type ListDevicesResponse struct {
 
 func (x *ListDevicesResponse) Reset() {
 	*x = ListDevicesResponse{}
-	mi := &file_assay_v1_agents_proto_msgTypes[22]
+	mi := &file_assay_v1_agents_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2195,7 @@ func (x *ListDevicesResponse) String() string {
 func (*ListDevicesResponse) ProtoMessage() {}
 
 func (x *ListDevicesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[22]
+	mi := &file_assay_v1_agents_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2208,7 @@ func (x *ListDevicesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDevicesResponse.ProtoReflect.Descriptor instead.
 func (*ListDevicesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListDevicesResponse) GetDevices() []*FoundDevice {
@@ -2011,7 +2243,7 @@ type NewCamera struct {
 
 func (x *NewCamera) Reset() {
 	*x = NewCamera{}
-	mi := &file_assay_v1_agents_proto_msgTypes[23]
+	mi := &file_assay_v1_agents_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2023,7 +2255,7 @@ func (x *NewCamera) String() string {
 func (*NewCamera) ProtoMessage() {}
 
 func (x *NewCamera) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[23]
+	mi := &file_assay_v1_agents_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2036,7 +2268,7 @@ func (x *NewCamera) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewCamera.ProtoReflect.Descriptor instead.
 func (*NewCamera) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *NewCamera) GetKind() string {
@@ -2095,7 +2327,7 @@ type AddCameraRequest struct {
 
 func (x *AddCameraRequest) Reset() {
 	*x = AddCameraRequest{}
-	mi := &file_assay_v1_agents_proto_msgTypes[24]
+	mi := &file_assay_v1_agents_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2339,7 @@ func (x *AddCameraRequest) String() string {
 func (*AddCameraRequest) ProtoMessage() {}
 
 func (x *AddCameraRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_agents_proto_msgTypes[24]
+	mi := &file_assay_v1_agents_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2352,7 @@ func (x *AddCameraRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddCameraRequest.ProtoReflect.Descriptor instead.
 func (*AddCameraRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_agents_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_agents_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AddCameraRequest) GetId() string {
@@ -2183,7 +2415,21 @@ var File_assay_v1_agents_proto protoreflect.FileDescriptor
 
 const file_assay_v1_agents_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/agents.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x7f\n" +
+	"\x15assay/v1/agents.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"A\n" +
+	"\x11ListAgentsRequest\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\"$\n" +
+	"\x12ListDevicesRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\">\n" +
+	"\x18GetCameraSettingsRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"y\n" +
+	"\x11GetPreviewRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x16\n" +
+	"\x06region\x18\x04 \x01(\tR\x06region\x12\x12\n" +
+	"\x04zoom\x18\x05 \x01(\tR\x04zoom\"\x7f\n" +
 	"\rAttachRequest\x125\n" +
 	"\fannouncement\x18\x01 \x01(\v2\x0f.assay.v1.AgentH\x00R\fannouncement\x12,\n" +
 	"\x05reply\x18\x02 \x01(\v2\x14.assay.v1.AgentReplyH\x00R\x05replyB\t\n" +
@@ -2203,13 +2449,13 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x05agent\x18\x01 \x01(\tR\x05agent\x120\n" +
 	"\acommand\x18\x02 \x01(\v2\x16.assay.v1.AgentCommandR\acommand\"D\n" +
 	"\x16ForwardCommandResponse\x12*\n" +
-	"\x05reply\x18\x01 \x01(\v2\x14.assay.v1.AgentReplyR\x05reply\"\xfb\x02\n" +
+	"\x05reply\x18\x01 \x01(\v2\x14.assay.v1.AgentReplyR\x05reply\"\xf8\x02\n" +
 	"\fAgentCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
-	"\x06camera\x18\x04 \x01(\tR\x06camera\x127\n" +
-	"\apreview\x18\x05 \x01(\v2\x1b.assay.v1.GetPreviewRequestH\x00R\apreview\x12#\n" +
+	"\x06camera\x18\x04 \x01(\tR\x06camera\x124\n" +
+	"\apreview\x18\x05 \x01(\v2\x18.assay.v1.PreviewCommandH\x00R\apreview\x12#\n" +
 	"\fget_settings\x18\x06 \x01(\bH\x00R\vgetSettings\x120\n" +
 	"\x06change\x18\a \x01(\v2\x16.assay.v1.CameraChangeH\x00R\x06change\x12\x1a\n" +
 	"\atrigger\x18\b \x01(\bH\x00R\atrigger\x12\x1c\n" +
@@ -2266,8 +2512,8 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x01x\x18\x01 \x01(\x05R\x01x\x12\f\n" +
 	"\x01y\x18\x02 \x01(\x05R\x01y\x12\x14\n" +
 	"\x05width\x18\x03 \x01(\x05R\x05width\x12\x16\n" +
-	"\x06height\x18\x04 \x01(\x05R\x06height\"\x7f\n" +
-	"\x11GetPreviewRequest\x12\x14\n" +
+	"\x06height\x18\x04 \x01(\x05R\x06height\"|\n" +
+	"\x0ePreviewCommand\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12+\n" +
 	"\x06region\x18\x02 \x01(\v2\x13.assay.v1.PixelRectR\x06region\x12'\n" +
 	"\x04zoom\x18\x03 \x01(\v2\x13.assay.v1.PixelRectR\x04zoom\"\xf6\x02\n" +
@@ -2352,11 +2598,23 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x06source\x18\x05 \x01(\v2\x13.assay.v1.NewCameraR\x06source\x12#\n" +
 	"\rin_production\x18\x06 \x01(\bR\finProduction\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\b \x01(\tR\x02by2\x85\x02\n" +
-	"\fAgentService\x12?\n" +
-	"\x06Attach\x12\x17.assay.v1.AttachRequest\x1a\x18.assay.v1.AttachResponse(\x010\x01\x12_\n" +
-	"\x12ListAttachedAgents\x12#.assay.v1.ListAttachedAgentsRequest\x1a$.assay.v1.ListAttachedAgentsResponse\x12S\n" +
-	"\x0eForwardCommand\x12\x1f.assay.v1.ForwardCommandRequest\x1a .assay.v1.ForwardCommandResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x02by\x18\b \x01(\tR\x02by2\x9f\x02\n" +
+	"\fAgentService\x12I\n" +
+	"\x06Attach\x12\x17.assay.v1.AttachRequest\x1a\x18.assay.v1.AttachResponse\"\b\x8a\xb5\x18\x04\b\x02\x10\x01(\x010\x01\x12g\n" +
+	"\x12ListAttachedAgents\x12#.assay.v1.ListAttachedAgentsRequest\x1a$.assay.v1.ListAttachedAgentsResponse\"\x06\x8a\xb5\x18\x02\b\v\x12[\n" +
+	"\x0eForwardCommand\x12\x1f.assay.v1.ForwardCommandRequest\x1a .assay.v1.ForwardCommandResponse\"\x06\x8a\xb5\x18\x02\b\v2\x91\b\n" +
+	"\rCameraService\x12c\n" +
+	"\n" +
+	"ListAgents\x12\x1b.assay.v1.ListAgentsRequest\x1a\x1c.assay.v1.ListAgentsResponse\"\x1a\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\f\x12\n" +
+	"/v1/agents\x12s\n" +
+	"\vListDevices\x12\x1c.assay.v1.ListDevicesRequest\x1a\x1d.assay.v1.ListDevicesResponse\"'\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/agents/{id}/devices\x12u\n" +
+	"\tAddCamera\x12\x1a.assay.v1.AddCameraRequest\x1a\x1e.assay.v1.CameraActionResponse\",\x8a\xb5\x18\x06\b\t\x10\x01 \x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/agents/{id}/cameras\x12z\n" +
+	"\n" +
+	"GetPreview\x12\x1b.assay.v1.GetPreviewRequest\x1a\x17.assay.v1.CameraPreview\"6\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02(\x12&/v1/agents/{id}/cameras/{name}/preview\x12\x8a\x01\n" +
+	"\x11GetCameraSettings\x12\".assay.v1.GetCameraSettingsRequest\x1a\x18.assay.v1.CameraSettings\"7\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02)\x12'/v1/agents/{id}/cameras/{name}/settings\x12\x8b\x01\n" +
+	"\fChangeCamera\x12\x1d.assay.v1.ChangeCameraRequest\x1a\x1e.assay.v1.CameraActionResponse\"<\x8a\xb5\x18\x06\b\t\x10\x01 \x01\x82\xd3\xe4\x93\x02,:\x01*\"'/v1/agents/{id}/cameras/{name}/settings\x12\x8b\x01\n" +
+	"\rTriggerCamera\x12\x1d.assay.v1.CameraActionRequest\x1a\x1e.assay.v1.CameraActionResponse\";\x8a\xb5\x18\x06\b\t\x10\x01 \x01\x82\xd3\xe4\x93\x02+:\x01*\"&/v1/agents/{id}/cameras/{name}/trigger\x12\x89\x01\n" +
+	"\fRemoveCamera\x12\x1d.assay.v1.CameraActionRequest\x1a\x1e.assay.v1.CameraActionResponse\":\x8a\xb5\x18\x06\b\t\x10\x01 \x01\x82\xd3\xe4\x93\x02*:\x01*\"%/v1/agents/{id}/cameras/{name}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_agents_proto_rawDescOnce sync.Once
@@ -2370,78 +2628,98 @@ func file_assay_v1_agents_proto_rawDescGZIP() []byte {
 	return file_assay_v1_agents_proto_rawDescData
 }
 
-var file_assay_v1_agents_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_assay_v1_agents_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_assay_v1_agents_proto_goTypes = []any{
-	(*AttachRequest)(nil),              // 0: assay.v1.AttachRequest
-	(*AttachResponse)(nil),             // 1: assay.v1.AttachResponse
-	(*ListAttachedAgentsRequest)(nil),  // 2: assay.v1.ListAttachedAgentsRequest
-	(*ListAttachedAgentsResponse)(nil), // 3: assay.v1.ListAttachedAgentsResponse
-	(*AttachedAgent)(nil),              // 4: assay.v1.AttachedAgent
-	(*ForwardCommandRequest)(nil),      // 5: assay.v1.ForwardCommandRequest
-	(*ForwardCommandResponse)(nil),     // 6: assay.v1.ForwardCommandResponse
-	(*AgentCommand)(nil),               // 7: assay.v1.AgentCommand
-	(*AgentReply)(nil),                 // 8: assay.v1.AgentReply
-	(*Agent)(nil),                      // 9: assay.v1.Agent
-	(*AgentCamera)(nil),                // 10: assay.v1.AgentCamera
-	(*ListAgentsResponse)(nil),         // 11: assay.v1.ListAgentsResponse
-	(*PixelRect)(nil),                  // 12: assay.v1.PixelRect
-	(*GetPreviewRequest)(nil),          // 13: assay.v1.GetPreviewRequest
-	(*CameraPreview)(nil),              // 14: assay.v1.CameraPreview
-	(*CameraNumber)(nil),               // 15: assay.v1.CameraNumber
-	(*CameraSettings)(nil),             // 16: assay.v1.CameraSettings
-	(*CameraChange)(nil),               // 17: assay.v1.CameraChange
-	(*ChangeCameraRequest)(nil),        // 18: assay.v1.ChangeCameraRequest
-	(*CameraActionRequest)(nil),        // 19: assay.v1.CameraActionRequest
-	(*CameraActionResponse)(nil),       // 20: assay.v1.CameraActionResponse
-	(*FoundDevice)(nil),                // 21: assay.v1.FoundDevice
-	(*ListDevicesResponse)(nil),        // 22: assay.v1.ListDevicesResponse
-	(*NewCamera)(nil),                  // 23: assay.v1.NewCamera
-	(*AddCameraRequest)(nil),           // 24: assay.v1.AddCameraRequest
-	(*durationpb.Duration)(nil),        // 25: google.protobuf.Duration
-	(Verdict)(0),                       // 26: assay.v1.Verdict
+	(*ListAgentsRequest)(nil),          // 0: assay.v1.ListAgentsRequest
+	(*ListDevicesRequest)(nil),         // 1: assay.v1.ListDevicesRequest
+	(*GetCameraSettingsRequest)(nil),   // 2: assay.v1.GetCameraSettingsRequest
+	(*GetPreviewRequest)(nil),          // 3: assay.v1.GetPreviewRequest
+	(*AttachRequest)(nil),              // 4: assay.v1.AttachRequest
+	(*AttachResponse)(nil),             // 5: assay.v1.AttachResponse
+	(*ListAttachedAgentsRequest)(nil),  // 6: assay.v1.ListAttachedAgentsRequest
+	(*ListAttachedAgentsResponse)(nil), // 7: assay.v1.ListAttachedAgentsResponse
+	(*AttachedAgent)(nil),              // 8: assay.v1.AttachedAgent
+	(*ForwardCommandRequest)(nil),      // 9: assay.v1.ForwardCommandRequest
+	(*ForwardCommandResponse)(nil),     // 10: assay.v1.ForwardCommandResponse
+	(*AgentCommand)(nil),               // 11: assay.v1.AgentCommand
+	(*AgentReply)(nil),                 // 12: assay.v1.AgentReply
+	(*Agent)(nil),                      // 13: assay.v1.Agent
+	(*AgentCamera)(nil),                // 14: assay.v1.AgentCamera
+	(*ListAgentsResponse)(nil),         // 15: assay.v1.ListAgentsResponse
+	(*PixelRect)(nil),                  // 16: assay.v1.PixelRect
+	(*PreviewCommand)(nil),             // 17: assay.v1.PreviewCommand
+	(*CameraPreview)(nil),              // 18: assay.v1.CameraPreview
+	(*CameraNumber)(nil),               // 19: assay.v1.CameraNumber
+	(*CameraSettings)(nil),             // 20: assay.v1.CameraSettings
+	(*CameraChange)(nil),               // 21: assay.v1.CameraChange
+	(*ChangeCameraRequest)(nil),        // 22: assay.v1.ChangeCameraRequest
+	(*CameraActionRequest)(nil),        // 23: assay.v1.CameraActionRequest
+	(*CameraActionResponse)(nil),       // 24: assay.v1.CameraActionResponse
+	(*FoundDevice)(nil),                // 25: assay.v1.FoundDevice
+	(*ListDevicesResponse)(nil),        // 26: assay.v1.ListDevicesResponse
+	(*NewCamera)(nil),                  // 27: assay.v1.NewCamera
+	(*AddCameraRequest)(nil),           // 28: assay.v1.AddCameraRequest
+	(*durationpb.Duration)(nil),        // 29: google.protobuf.Duration
+	(Verdict)(0),                       // 30: assay.v1.Verdict
 }
 var file_assay_v1_agents_proto_depIdxs = []int32{
-	9,  // 0: assay.v1.AttachRequest.announcement:type_name -> assay.v1.Agent
-	8,  // 1: assay.v1.AttachRequest.reply:type_name -> assay.v1.AgentReply
-	7,  // 2: assay.v1.AttachResponse.command:type_name -> assay.v1.AgentCommand
-	4,  // 3: assay.v1.ListAttachedAgentsResponse.agents:type_name -> assay.v1.AttachedAgent
-	9,  // 4: assay.v1.AttachedAgent.agent:type_name -> assay.v1.Agent
-	7,  // 5: assay.v1.ForwardCommandRequest.command:type_name -> assay.v1.AgentCommand
-	8,  // 6: assay.v1.ForwardCommandResponse.reply:type_name -> assay.v1.AgentReply
-	13, // 7: assay.v1.AgentCommand.preview:type_name -> assay.v1.GetPreviewRequest
-	17, // 8: assay.v1.AgentCommand.change:type_name -> assay.v1.CameraChange
-	23, // 9: assay.v1.AgentCommand.add:type_name -> assay.v1.NewCamera
-	14, // 10: assay.v1.AgentReply.preview:type_name -> assay.v1.CameraPreview
-	16, // 11: assay.v1.AgentReply.settings:type_name -> assay.v1.CameraSettings
-	22, // 12: assay.v1.AgentReply.devices:type_name -> assay.v1.ListDevicesResponse
-	25, // 13: assay.v1.Agent.silent:type_name -> google.protobuf.Duration
-	10, // 14: assay.v1.Agent.cameras:type_name -> assay.v1.AgentCamera
-	26, // 15: assay.v1.AgentCamera.recent:type_name -> assay.v1.Verdict
-	9,  // 16: assay.v1.ListAgentsResponse.agents:type_name -> assay.v1.Agent
-	12, // 17: assay.v1.GetPreviewRequest.region:type_name -> assay.v1.PixelRect
-	12, // 18: assay.v1.GetPreviewRequest.zoom:type_name -> assay.v1.PixelRect
-	25, // 19: assay.v1.CameraPreview.age:type_name -> google.protobuf.Duration
-	12, // 20: assay.v1.CameraPreview.shown:type_name -> assay.v1.PixelRect
-	12, // 21: assay.v1.CameraPreview.region:type_name -> assay.v1.PixelRect
-	15, // 22: assay.v1.CameraSettings.exposure:type_name -> assay.v1.CameraNumber
-	15, // 23: assay.v1.CameraSettings.gain:type_name -> assay.v1.CameraNumber
-	15, // 24: assay.v1.CameraSettings.rate:type_name -> assay.v1.CameraNumber
-	15, // 25: assay.v1.CameraSettings.x:type_name -> assay.v1.CameraNumber
-	15, // 26: assay.v1.CameraSettings.y:type_name -> assay.v1.CameraNumber
-	15, // 27: assay.v1.CameraSettings.width:type_name -> assay.v1.CameraNumber
-	15, // 28: assay.v1.CameraSettings.height:type_name -> assay.v1.CameraNumber
-	12, // 29: assay.v1.CameraChange.region:type_name -> assay.v1.PixelRect
-	17, // 30: assay.v1.ChangeCameraRequest.settings:type_name -> assay.v1.CameraChange
-	21, // 31: assay.v1.ListDevicesResponse.devices:type_name -> assay.v1.FoundDevice
-	23, // 32: assay.v1.AddCameraRequest.source:type_name -> assay.v1.NewCamera
-	0,  // 33: assay.v1.AgentService.Attach:input_type -> assay.v1.AttachRequest
-	2,  // 34: assay.v1.AgentService.ListAttachedAgents:input_type -> assay.v1.ListAttachedAgentsRequest
-	5,  // 35: assay.v1.AgentService.ForwardCommand:input_type -> assay.v1.ForwardCommandRequest
-	1,  // 36: assay.v1.AgentService.Attach:output_type -> assay.v1.AttachResponse
-	3,  // 37: assay.v1.AgentService.ListAttachedAgents:output_type -> assay.v1.ListAttachedAgentsResponse
-	6,  // 38: assay.v1.AgentService.ForwardCommand:output_type -> assay.v1.ForwardCommandResponse
-	36, // [36:39] is the sub-list for method output_type
-	33, // [33:36] is the sub-list for method input_type
+	13, // 0: assay.v1.AttachRequest.announcement:type_name -> assay.v1.Agent
+	12, // 1: assay.v1.AttachRequest.reply:type_name -> assay.v1.AgentReply
+	11, // 2: assay.v1.AttachResponse.command:type_name -> assay.v1.AgentCommand
+	8,  // 3: assay.v1.ListAttachedAgentsResponse.agents:type_name -> assay.v1.AttachedAgent
+	13, // 4: assay.v1.AttachedAgent.agent:type_name -> assay.v1.Agent
+	11, // 5: assay.v1.ForwardCommandRequest.command:type_name -> assay.v1.AgentCommand
+	12, // 6: assay.v1.ForwardCommandResponse.reply:type_name -> assay.v1.AgentReply
+	17, // 7: assay.v1.AgentCommand.preview:type_name -> assay.v1.PreviewCommand
+	21, // 8: assay.v1.AgentCommand.change:type_name -> assay.v1.CameraChange
+	27, // 9: assay.v1.AgentCommand.add:type_name -> assay.v1.NewCamera
+	18, // 10: assay.v1.AgentReply.preview:type_name -> assay.v1.CameraPreview
+	20, // 11: assay.v1.AgentReply.settings:type_name -> assay.v1.CameraSettings
+	26, // 12: assay.v1.AgentReply.devices:type_name -> assay.v1.ListDevicesResponse
+	29, // 13: assay.v1.Agent.silent:type_name -> google.protobuf.Duration
+	14, // 14: assay.v1.Agent.cameras:type_name -> assay.v1.AgentCamera
+	30, // 15: assay.v1.AgentCamera.recent:type_name -> assay.v1.Verdict
+	13, // 16: assay.v1.ListAgentsResponse.agents:type_name -> assay.v1.Agent
+	16, // 17: assay.v1.PreviewCommand.region:type_name -> assay.v1.PixelRect
+	16, // 18: assay.v1.PreviewCommand.zoom:type_name -> assay.v1.PixelRect
+	29, // 19: assay.v1.CameraPreview.age:type_name -> google.protobuf.Duration
+	16, // 20: assay.v1.CameraPreview.shown:type_name -> assay.v1.PixelRect
+	16, // 21: assay.v1.CameraPreview.region:type_name -> assay.v1.PixelRect
+	19, // 22: assay.v1.CameraSettings.exposure:type_name -> assay.v1.CameraNumber
+	19, // 23: assay.v1.CameraSettings.gain:type_name -> assay.v1.CameraNumber
+	19, // 24: assay.v1.CameraSettings.rate:type_name -> assay.v1.CameraNumber
+	19, // 25: assay.v1.CameraSettings.x:type_name -> assay.v1.CameraNumber
+	19, // 26: assay.v1.CameraSettings.y:type_name -> assay.v1.CameraNumber
+	19, // 27: assay.v1.CameraSettings.width:type_name -> assay.v1.CameraNumber
+	19, // 28: assay.v1.CameraSettings.height:type_name -> assay.v1.CameraNumber
+	16, // 29: assay.v1.CameraChange.region:type_name -> assay.v1.PixelRect
+	21, // 30: assay.v1.ChangeCameraRequest.settings:type_name -> assay.v1.CameraChange
+	25, // 31: assay.v1.ListDevicesResponse.devices:type_name -> assay.v1.FoundDevice
+	27, // 32: assay.v1.AddCameraRequest.source:type_name -> assay.v1.NewCamera
+	4,  // 33: assay.v1.AgentService.Attach:input_type -> assay.v1.AttachRequest
+	6,  // 34: assay.v1.AgentService.ListAttachedAgents:input_type -> assay.v1.ListAttachedAgentsRequest
+	9,  // 35: assay.v1.AgentService.ForwardCommand:input_type -> assay.v1.ForwardCommandRequest
+	0,  // 36: assay.v1.CameraService.ListAgents:input_type -> assay.v1.ListAgentsRequest
+	1,  // 37: assay.v1.CameraService.ListDevices:input_type -> assay.v1.ListDevicesRequest
+	28, // 38: assay.v1.CameraService.AddCamera:input_type -> assay.v1.AddCameraRequest
+	3,  // 39: assay.v1.CameraService.GetPreview:input_type -> assay.v1.GetPreviewRequest
+	2,  // 40: assay.v1.CameraService.GetCameraSettings:input_type -> assay.v1.GetCameraSettingsRequest
+	22, // 41: assay.v1.CameraService.ChangeCamera:input_type -> assay.v1.ChangeCameraRequest
+	23, // 42: assay.v1.CameraService.TriggerCamera:input_type -> assay.v1.CameraActionRequest
+	23, // 43: assay.v1.CameraService.RemoveCamera:input_type -> assay.v1.CameraActionRequest
+	5,  // 44: assay.v1.AgentService.Attach:output_type -> assay.v1.AttachResponse
+	7,  // 45: assay.v1.AgentService.ListAttachedAgents:output_type -> assay.v1.ListAttachedAgentsResponse
+	10, // 46: assay.v1.AgentService.ForwardCommand:output_type -> assay.v1.ForwardCommandResponse
+	15, // 47: assay.v1.CameraService.ListAgents:output_type -> assay.v1.ListAgentsResponse
+	26, // 48: assay.v1.CameraService.ListDevices:output_type -> assay.v1.ListDevicesResponse
+	24, // 49: assay.v1.CameraService.AddCamera:output_type -> assay.v1.CameraActionResponse
+	18, // 50: assay.v1.CameraService.GetPreview:output_type -> assay.v1.CameraPreview
+	20, // 51: assay.v1.CameraService.GetCameraSettings:output_type -> assay.v1.CameraSettings
+	24, // 52: assay.v1.CameraService.ChangeCamera:output_type -> assay.v1.CameraActionResponse
+	24, // 53: assay.v1.CameraService.TriggerCamera:output_type -> assay.v1.CameraActionResponse
+	24, // 54: assay.v1.CameraService.RemoveCamera:output_type -> assay.v1.CameraActionResponse
+	44, // [44:55] is the sub-list for method output_type
+	33, // [33:44] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
 	33, // [33:33] is the sub-list for extension extendee
 	0,  // [0:33] is the sub-list for field type_name
@@ -2452,12 +2730,13 @@ func file_assay_v1_agents_proto_init() {
 	if File_assay_v1_agents_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_agents_proto_msgTypes[0].OneofWrappers = []any{
+	file_assay_v1_agents_proto_msgTypes[4].OneofWrappers = []any{
 		(*AttachRequest_Announcement)(nil),
 		(*AttachRequest_Reply)(nil),
 	}
-	file_assay_v1_agents_proto_msgTypes[7].OneofWrappers = []any{
+	file_assay_v1_agents_proto_msgTypes[11].OneofWrappers = []any{
 		(*AgentCommand_Preview)(nil),
 		(*AgentCommand_GetSettings)(nil),
 		(*AgentCommand_Change)(nil),
@@ -2466,16 +2745,16 @@ func file_assay_v1_agents_proto_init() {
 		(*AgentCommand_Add)(nil),
 		(*AgentCommand_Remove)(nil),
 	}
-	file_assay_v1_agents_proto_msgTypes[17].OneofWrappers = []any{}
+	file_assay_v1_agents_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_agents_proto_rawDesc), len(file_assay_v1_agents_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   29,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_assay_v1_agents_proto_goTypes,
 		DependencyIndexes: file_assay_v1_agents_proto_depIdxs,

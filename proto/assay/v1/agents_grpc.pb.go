@@ -29,7 +29,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // The link between a camera agent and the nodes. It carries previews and settings, and never frames. People and
-// programs use it through the HTTP routes below /v1/agents.
+// programs use it through CameraService.
 type AgentServiceClient interface {
 	// An agent announces its cameras once a second, and answers the node's commands. Cameras that its credential may not
 	// send frames for are ignored. The first response has no command.
@@ -86,7 +86,7 @@ func (c *agentServiceClient) ForwardCommand(ctx context.Context, in *ForwardComm
 // for forward compatibility.
 //
 // The link between a camera agent and the nodes. It carries previews and settings, and never frames. People and
-// programs use it through the HTTP routes below /v1/agents.
+// programs use it through CameraService.
 type AgentServiceServer interface {
 	// An agent announces its cameras once a second, and answers the node's commands. Cameras that its credential may not
 	// send frames for are ignored. The first response has no command.
@@ -202,5 +202,401 @@ var AgentService_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
+	Metadata: "assay/v1/agents.proto",
+}
+
+const (
+	CameraService_ListAgents_FullMethodName        = "/assay.v1.CameraService/ListAgents"
+	CameraService_ListDevices_FullMethodName       = "/assay.v1.CameraService/ListDevices"
+	CameraService_AddCamera_FullMethodName         = "/assay.v1.CameraService/AddCamera"
+	CameraService_GetPreview_FullMethodName        = "/assay.v1.CameraService/GetPreview"
+	CameraService_GetCameraSettings_FullMethodName = "/assay.v1.CameraService/GetCameraSettings"
+	CameraService_ChangeCamera_FullMethodName      = "/assay.v1.CameraService/ChangeCamera"
+	CameraService_TriggerCamera_FullMethodName     = "/assay.v1.CameraService/TriggerCamera"
+	CameraService_RemoveCamera_FullMethodName      = "/assay.v1.CameraService/RemoveCamera"
+)
+
+// CameraServiceClient is the client API for CameraService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that
+// changes something needs `in_production` and a reason.
+type CameraServiceClient interface {
+	// Returns the connected agents with their cameras. With line and station, only those that have or can get a camera
+	// there.
+	ListAgents(ctx context.Context, in *ListAgentsRequest, opts ...grpc.CallOption) (*ListAgentsResponse, error)
+	// Has an agent search for cameras, which takes about a second.
+	ListDevices(ctx context.Context, in *ListDevicesRequest, opts ...grpc.CallOption) (*ListDevicesResponse, error)
+	// Adds a camera, and waits until it streams. A camera that does not is taken out again.
+	AddCamera(ctx context.Context, in *AddCameraRequest, opts ...grpc.CallOption) (*CameraActionResponse, error)
+	// Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent
+	// renders one preview at a time, and is RESOURCE_EXHAUSTED while too many wait.
+	GetPreview(ctx context.Context, in *GetPreviewRequest, opts ...grpc.CallOption) (*CameraPreview, error)
+	// Returns the settings of a GenICam camera, with the ranges that it states.
+	GetCameraSettings(ctx context.Context, in *GetCameraSettingsRequest, opts ...grpc.CallOption) (*CameraSettings, error)
+	// Changes settings, and restarts the camera. **It sees no parts meanwhile.** If it refuses a value, it gets its
+	// previous settings back.
+	ChangeCamera(ctx context.Context, in *ChangeCameraRequest, opts ...grpc.CallOption) (*CameraActionResponse, error)
+	// Takes one image with a camera that waits for software triggers.
+	TriggerCamera(ctx context.Context, in *CameraActionRequest, opts ...grpc.CallOption) (*CameraActionResponse, error)
+	// Stops a camera, and takes it out of its agent's file.
+	RemoveCamera(ctx context.Context, in *CameraActionRequest, opts ...grpc.CallOption) (*CameraActionResponse, error)
+}
+
+type cameraServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewCameraServiceClient(cc grpc.ClientConnInterface) CameraServiceClient {
+	return &cameraServiceClient{cc}
+}
+
+func (c *cameraServiceClient) ListAgents(ctx context.Context, in *ListAgentsRequest, opts ...grpc.CallOption) (*ListAgentsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListAgentsResponse)
+	err := c.cc.Invoke(ctx, CameraService_ListAgents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) ListDevices(ctx context.Context, in *ListDevicesRequest, opts ...grpc.CallOption) (*ListDevicesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListDevicesResponse)
+	err := c.cc.Invoke(ctx, CameraService_ListDevices_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) AddCamera(ctx context.Context, in *AddCameraRequest, opts ...grpc.CallOption) (*CameraActionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraActionResponse)
+	err := c.cc.Invoke(ctx, CameraService_AddCamera_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) GetPreview(ctx context.Context, in *GetPreviewRequest, opts ...grpc.CallOption) (*CameraPreview, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraPreview)
+	err := c.cc.Invoke(ctx, CameraService_GetPreview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) GetCameraSettings(ctx context.Context, in *GetCameraSettingsRequest, opts ...grpc.CallOption) (*CameraSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraSettings)
+	err := c.cc.Invoke(ctx, CameraService_GetCameraSettings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) ChangeCamera(ctx context.Context, in *ChangeCameraRequest, opts ...grpc.CallOption) (*CameraActionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraActionResponse)
+	err := c.cc.Invoke(ctx, CameraService_ChangeCamera_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) TriggerCamera(ctx context.Context, in *CameraActionRequest, opts ...grpc.CallOption) (*CameraActionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraActionResponse)
+	err := c.cc.Invoke(ctx, CameraService_TriggerCamera_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *cameraServiceClient) RemoveCamera(ctx context.Context, in *CameraActionRequest, opts ...grpc.CallOption) (*CameraActionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CameraActionResponse)
+	err := c.cc.Invoke(ctx, CameraService_RemoveCamera_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// CameraServiceServer is the server API for CameraService service.
+// All implementations must embed UnimplementedCameraServiceServer
+// for forward compatibility.
+//
+// The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that
+// changes something needs `in_production` and a reason.
+type CameraServiceServer interface {
+	// Returns the connected agents with their cameras. With line and station, only those that have or can get a camera
+	// there.
+	ListAgents(context.Context, *ListAgentsRequest) (*ListAgentsResponse, error)
+	// Has an agent search for cameras, which takes about a second.
+	ListDevices(context.Context, *ListDevicesRequest) (*ListDevicesResponse, error)
+	// Adds a camera, and waits until it streams. A camera that does not is taken out again.
+	AddCamera(context.Context, *AddCameraRequest) (*CameraActionResponse, error)
+	// Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent
+	// renders one preview at a time, and is RESOURCE_EXHAUSTED while too many wait.
+	GetPreview(context.Context, *GetPreviewRequest) (*CameraPreview, error)
+	// Returns the settings of a GenICam camera, with the ranges that it states.
+	GetCameraSettings(context.Context, *GetCameraSettingsRequest) (*CameraSettings, error)
+	// Changes settings, and restarts the camera. **It sees no parts meanwhile.** If it refuses a value, it gets its
+	// previous settings back.
+	ChangeCamera(context.Context, *ChangeCameraRequest) (*CameraActionResponse, error)
+	// Takes one image with a camera that waits for software triggers.
+	TriggerCamera(context.Context, *CameraActionRequest) (*CameraActionResponse, error)
+	// Stops a camera, and takes it out of its agent's file.
+	RemoveCamera(context.Context, *CameraActionRequest) (*CameraActionResponse, error)
+	mustEmbedUnimplementedCameraServiceServer()
+}
+
+// UnimplementedCameraServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedCameraServiceServer struct{}
+
+func (UnimplementedCameraServiceServer) ListAgents(context.Context, *ListAgentsRequest) (*ListAgentsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListAgents not implemented")
+}
+func (UnimplementedCameraServiceServer) ListDevices(context.Context, *ListDevicesRequest) (*ListDevicesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListDevices not implemented")
+}
+func (UnimplementedCameraServiceServer) AddCamera(context.Context, *AddCameraRequest) (*CameraActionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AddCamera not implemented")
+}
+func (UnimplementedCameraServiceServer) GetPreview(context.Context, *GetPreviewRequest) (*CameraPreview, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetPreview not implemented")
+}
+func (UnimplementedCameraServiceServer) GetCameraSettings(context.Context, *GetCameraSettingsRequest) (*CameraSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetCameraSettings not implemented")
+}
+func (UnimplementedCameraServiceServer) ChangeCamera(context.Context, *ChangeCameraRequest) (*CameraActionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangeCamera not implemented")
+}
+func (UnimplementedCameraServiceServer) TriggerCamera(context.Context, *CameraActionRequest) (*CameraActionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TriggerCamera not implemented")
+}
+func (UnimplementedCameraServiceServer) RemoveCamera(context.Context, *CameraActionRequest) (*CameraActionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveCamera not implemented")
+}
+func (UnimplementedCameraServiceServer) mustEmbedUnimplementedCameraServiceServer() {}
+func (UnimplementedCameraServiceServer) testEmbeddedByValue()                       {}
+
+// UnsafeCameraServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to CameraServiceServer will
+// result in compilation errors.
+type UnsafeCameraServiceServer interface {
+	mustEmbedUnimplementedCameraServiceServer()
+}
+
+func RegisterCameraServiceServer(s grpc.ServiceRegistrar, srv CameraServiceServer) {
+	// If the following call panics, it indicates UnimplementedCameraServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&CameraService_ServiceDesc, srv)
+}
+
+func _CameraService_ListAgents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListAgentsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).ListAgents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_ListAgents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).ListAgents(ctx, req.(*ListAgentsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_ListDevices_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListDevicesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).ListDevices(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_ListDevices_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).ListDevices(ctx, req.(*ListDevicesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_AddCamera_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AddCameraRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).AddCamera(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_AddCamera_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).AddCamera(ctx, req.(*AddCameraRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_GetPreview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetPreviewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).GetPreview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_GetPreview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).GetPreview(ctx, req.(*GetPreviewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_GetCameraSettings_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetCameraSettingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).GetCameraSettings(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_GetCameraSettings_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).GetCameraSettings(ctx, req.(*GetCameraSettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_ChangeCamera_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangeCameraRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).ChangeCamera(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_ChangeCamera_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).ChangeCamera(ctx, req.(*ChangeCameraRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_TriggerCamera_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CameraActionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).TriggerCamera(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_TriggerCamera_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).TriggerCamera(ctx, req.(*CameraActionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _CameraService_RemoveCamera_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CameraActionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CameraServiceServer).RemoveCamera(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: CameraService_RemoveCamera_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CameraServiceServer).RemoveCamera(ctx, req.(*CameraActionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// CameraService_ServiceDesc is the grpc.ServiceDesc for CameraService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var CameraService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "assay.v1.CameraService",
+	HandlerType: (*CameraServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ListAgents",
+			Handler:    _CameraService_ListAgents_Handler,
+		},
+		{
+			MethodName: "ListDevices",
+			Handler:    _CameraService_ListDevices_Handler,
+		},
+		{
+			MethodName: "AddCamera",
+			Handler:    _CameraService_AddCamera_Handler,
+		},
+		{
+			MethodName: "GetPreview",
+			Handler:    _CameraService_GetPreview_Handler,
+		},
+		{
+			MethodName: "GetCameraSettings",
+			Handler:    _CameraService_GetCameraSettings_Handler,
+		},
+		{
+			MethodName: "ChangeCamera",
+			Handler:    _CameraService_ChangeCamera_Handler,
+		},
+		{
+			MethodName: "TriggerCamera",
+			Handler:    _CameraService_TriggerCamera_Handler,
+		},
+		{
+			MethodName: "RemoveCamera",
+			Handler:    _CameraService_RemoveCamera_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "assay/v1/agents.proto",
 }

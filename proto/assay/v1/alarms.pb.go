@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -1015,7 +1016,7 @@ var File_assay_v1_alarms_proto protoreflect.FileDescriptor
 
 const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc5\x03\n" +
+	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc5\x03\n" +
 	"\x05Alarm\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12*\n" +
@@ -1088,15 +1089,16 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"AlarmState\x12\x1b\n" +
 	"\x17ALARM_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ALARM_STATE_RAISED\x10\x01\x12\x17\n" +
-	"\x13ALARM_STATE_CLEARED\x10\x022\x80\x04\n" +
-	"\fAlarmService\x12G\n" +
+	"\x13ALARM_STATE_CLEARED\x10\x022\xdd\x05\n" +
+	"\fAlarmService\x12c\n" +
 	"\n" +
-	"ListAlarms\x12\x1b.assay.v1.ListAlarmsRequest\x1a\x1c.assay.v1.ListAlarmsResponse\x12V\n" +
-	"\x0fListAlarmEvents\x12 .assay.v1.ListAlarmEventsRequest\x1a!.assay.v1.ListAlarmEventsResponse\x12\\\n" +
-	"\x11AcknowledgeAlarms\x12\".assay.v1.AcknowledgeAlarmsRequest\x1a#.assay.v1.AcknowledgeAlarmsResponse\x12M\n" +
-	"\fForgetCamera\x12\x1d.assay.v1.ForgetCameraRequest\x1a\x1e.assay.v1.ForgetCameraResponse\x12P\n" +
-	"\rGetAlarmRules\x12\x1e.assay.v1.GetAlarmRulesRequest\x1a\x1f.assay.v1.GetAlarmRulesResponse\x12P\n" +
-	"\rSetAlarmRules\x12\x1e.assay.v1.SetAlarmRulesRequest\x1a\x1f.assay.v1.SetAlarmRulesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"ListAlarms\x12\x1b.assay.v1.ListAlarmsRequest\x1a\x1c.assay.v1.ListAlarmsResponse\"\x1a\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\f\x12\n" +
+	"/v1/alarms\x12y\n" +
+	"\x0fListAlarmEvents\x12 .assay.v1.ListAlarmEventsRequest\x1a!.assay.v1.ListAlarmEventsResponse\"!\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x13\x12\x11/v1/alarms/events\x12\x87\x01\n" +
+	"\x11AcknowledgeAlarms\x12\".assay.v1.AcknowledgeAlarmsRequest\x1a#.assay.v1.AcknowledgeAlarmsResponse\")\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/alarms/acknowledge\x12z\n" +
+	"\fForgetCamera\x12\x1d.assay.v1.ForgetCameraRequest\x1a\x1e.assay.v1.ForgetCameraResponse\"+\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/v1/alarms/forget-camera\x12r\n" +
+	"\rGetAlarmRules\x12\x1e.assay.v1.GetAlarmRulesRequest\x1a\x1f.assay.v1.GetAlarmRulesResponse\" \x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/alarms/rules\x12s\n" +
+	"\rSetAlarmRules\x12\x1e.assay.v1.SetAlarmRulesRequest\x1a\x1f.assay.v1.SetAlarmRulesResponse\"!\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x15:\x01*\"\x10/v1/alarms/rulesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_alarms_proto_rawDescOnce sync.Once
@@ -1169,6 +1171,7 @@ func file_assay_v1_alarms_proto_init() {
 	if File_assay_v1_alarms_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -35,14 +35,14 @@ const (
 type AlarmServiceClient interface {
 	// The active alarms, the oldest first. It is answered from memory, so also while the database is unreachable.
 	ListAlarms(ctx context.Context, in *ListAlarmsRequest, opts ...grpc.CallOption) (*ListAlarmsResponse, error)
-	// The recorded events, the latest first.
+	// Returns a page of alarm events, the latest first.
 	ListAlarmEvents(ctx context.Context, in *ListAlarmEventsRequest, opts ...grpc.CallOption) (*ListAlarmEventsResponse, error)
 	// Records who has seen active alarms, and when. It clears none. The first acknowledgement of an alarm stays.
 	AcknowledgeAlarms(ctx context.Context, in *AcknowledgeAlarmsRequest, opts ...grpc.CallOption) (*AcknowledgeAlarmsResponse, error)
 	// States that a camera which is away was removed for good, and so clears its alarm. It is watched again when it
 	// connects. NOT_FOUND if it has no active alarm.
 	ForgetCamera(ctx context.Context, in *ForgetCameraRequest, opts ...grpc.CallOption) (*ForgetCameraResponse, error)
-	// The section alarms of the plant's settings, and the defaults.
+	// Returns the alarm rules of the plant's settings, and the defaults.
 	GetAlarmRules(ctx context.Context, in *GetAlarmRulesRequest, opts ...grpc.CallOption) (*GetAlarmRulesResponse, error)
 	// Replaces that section. ABORTED: base is not the active revision.
 	SetAlarmRules(ctx context.Context, in *SetAlarmRulesRequest, opts ...grpc.CallOption) (*SetAlarmRulesResponse, error)
@@ -124,14 +124,14 @@ func (c *alarmServiceClient) SetAlarmRules(ctx context.Context, in *SetAlarmRule
 type AlarmServiceServer interface {
 	// The active alarms, the oldest first. It is answered from memory, so also while the database is unreachable.
 	ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error)
-	// The recorded events, the latest first.
+	// Returns a page of alarm events, the latest first.
 	ListAlarmEvents(context.Context, *ListAlarmEventsRequest) (*ListAlarmEventsResponse, error)
 	// Records who has seen active alarms, and when. It clears none. The first acknowledgement of an alarm stays.
 	AcknowledgeAlarms(context.Context, *AcknowledgeAlarmsRequest) (*AcknowledgeAlarmsResponse, error)
 	// States that a camera which is away was removed for good, and so clears its alarm. It is watched again when it
 	// connects. NOT_FOUND if it has no active alarm.
 	ForgetCamera(context.Context, *ForgetCameraRequest) (*ForgetCameraResponse, error)
-	// The section alarms of the plant's settings, and the defaults.
+	// Returns the alarm rules of the plant's settings, and the defaults.
 	GetAlarmRules(context.Context, *GetAlarmRulesRequest) (*GetAlarmRulesResponse, error)
 	// Replaces that section. ABORTED: base is not the active revision.
 	SetAlarmRules(context.Context, *SetAlarmRulesRequest) (*SetAlarmRulesResponse, error)

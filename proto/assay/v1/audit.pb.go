@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -685,7 +686,7 @@ var File_assay_v1_audit_proto protoreflect.FileDescriptor
 
 const file_assay_v1_audit_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/audit.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc8\x02\n" +
+	"\x14assay/v1/audit.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc8\x02\n" +
 	"\n" +
 	"AuditEntry\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12.\n" +
@@ -735,12 +736,16 @@ const file_assay_v1_audit_proto_rawDesc = "" +
 	"\x12ExportAuditRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"+\n" +
 	"\x13ExportAuditResponse\x12\x14\n" +
-	"\x05chunk\x18\x01 \x01(\fR\x05chunk2\xd5\x02\n" +
-	"\fAuditService\x12Y\n" +
-	"\x10ListAuditEntries\x12!.assay.v1.ListAuditEntriesRequest\x1a\".assay.v1.ListAuditEntriesResponse\x12P\n" +
-	"\rGetAuditEntry\x12\x1e.assay.v1.GetAuditEntryRequest\x1a\x1f.assay.v1.GetAuditEntryResponse\x12J\n" +
-	"\vVerifyAudit\x12\x1c.assay.v1.VerifyAuditRequest\x1a\x1d.assay.v1.VerifyAuditResponse\x12L\n" +
-	"\vExportAudit\x12\x1c.assay.v1.ExportAuditRequest\x1a\x1d.assay.v1.ExportAuditResponse0\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x05chunk\x18\x01 \x01(\fR\x05chunk2\xbf\x03\n" +
+	"\fAuditService\x12r\n" +
+	"\x10ListAuditEntries\x12!.assay.v1.ListAuditEntriesRequest\x1a\".assay.v1.ListAuditEntriesResponse\"\x17\x8a\xb5\x18\x02\b\n" +
+	"\x82\xd3\xe4\x93\x02\v\x12\t/v1/audit\x12w\n" +
+	"\rGetAuditEntry\x12\x1e.assay.v1.GetAuditEntryRequest\x1a\x1f.assay.v1.GetAuditEntryResponse\"%\x8a\xb5\x18\x02\b\n" +
+	"\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/audit/entries/{seq}\x12l\n" +
+	"\vVerifyAudit\x12\x1c.assay.v1.VerifyAuditRequest\x1a\x1d.assay.v1.VerifyAuditResponse\" \x8a\xb5\x18\x04\b\n" +
+	" \x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/audit/verify\x12T\n" +
+	"\vExportAudit\x12\x1c.assay.v1.ExportAuditRequest\x1a\x1d.assay.v1.ExportAuditResponse\"\x06\x8a\xb5\x18\x02\b\n" +
+	"0\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_audit_proto_rawDescOnce sync.Once
@@ -793,6 +798,7 @@ func file_assay_v1_audit_proto_init() {
 	if File_assay_v1_audit_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

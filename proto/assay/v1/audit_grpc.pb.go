@@ -32,9 +32,9 @@ const (
 // The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
 // See docs/how-to/audit.md.
 type AuditServiceClient interface {
-	// A page of entries, the latest first.
+	// Returns a page of entries, the latest first.
 	ListAuditEntries(ctx context.Context, in *ListAuditEntriesRequest, opts ...grpc.CallOption) (*ListAuditEntriesResponse, error)
-	// One entry, with what its subject was before and after.
+	// Returns one entry, with what its subject was before and after.
 	GetAuditEntry(ctx context.Context, in *GetAuditEntryRequest, opts ...grpc.CallOption) (*GetAuditEntryResponse, error)
 	// Checks the hash chain, and compares it with the node's copy. A fault of the log is an answer, and no error.
 	VerifyAudit(ctx context.Context, in *VerifyAuditRequest, opts ...grpc.CallOption) (*VerifyAuditResponse, error)
@@ -106,9 +106,9 @@ type AuditService_ExportAuditClient = grpc.ServerStreamingClient[ExportAuditResp
 // The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
 // See docs/how-to/audit.md.
 type AuditServiceServer interface {
-	// A page of entries, the latest first.
+	// Returns a page of entries, the latest first.
 	ListAuditEntries(context.Context, *ListAuditEntriesRequest) (*ListAuditEntriesResponse, error)
-	// One entry, with what its subject was before and after.
+	// Returns one entry, with what its subject was before and after.
 	GetAuditEntry(context.Context, *GetAuditEntryRequest) (*GetAuditEntryResponse, error)
 	// Checks the hash chain, and compares it with the node's copy. A fault of the log is an answer, and no error.
 	VerifyAudit(context.Context, *VerifyAuditRequest) (*VerifyAuditResponse, error)

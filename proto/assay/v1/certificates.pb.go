@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -543,7 +544,7 @@ var File_assay_v1_certificates_proto protoreflect.FileDescriptor
 
 const file_assay_v1_certificates_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/certificates.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb7\x02\n" +
+	"\x1bassay/v1/certificates.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb7\x02\n" +
 	"\vCertificate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -574,12 +575,12 @@ const file_assay_v1_certificates_proto_rawDesc = "" +
 	"\x10ReplaceCARequest\x123\n" +
 	"\aoverlap\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aoverlap\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x13\n" +
-	"\x11ReplaceCAResponse2\xee\x02\n" +
-	"\x12CertificateService\x12Y\n" +
-	"\x10ListCertificates\x12!.assay.v1.ListCertificatesRequest\x1a\".assay.v1.ListCertificatesResponse\x12Y\n" +
-	"\x10IssueCertificate\x12!.assay.v1.IssueCertificateRequest\x1a\".assay.v1.IssueCertificateResponse\x12\\\n" +
-	"\x11RevokeCertificate\x12\".assay.v1.RevokeCertificateRequest\x1a#.assay.v1.RevokeCertificateResponse\x12D\n" +
-	"\tReplaceCA\x12\x1a.assay.v1.ReplaceCARequest\x1a\x1b.assay.v1.ReplaceCAResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x11ReplaceCAResponse2\x8a\x04\n" +
+	"\x12CertificateService\x12y\n" +
+	"\x10ListCertificates\x12!.assay.v1.ListCertificatesRequest\x1a\".assay.v1.ListCertificatesResponse\"\x1e\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/certificates\x12|\n" +
+	"\x10IssueCertificate\x12!.assay.v1.IssueCertificateRequest\x1a\".assay.v1.IssueCertificateResponse\"!\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x15:\x01*\"\x10/v1/certificates\x12\x86\x01\n" +
+	"\x11RevokeCertificate\x12\".assay.v1.RevokeCertificateRequest\x1a#.assay.v1.RevokeCertificateResponse\"(\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/certificates/revoke\x12r\n" +
+	"\tReplaceCA\x12\x1a.assay.v1.ReplaceCARequest\x1a\x1b.assay.v1.ReplaceCAResponse\",\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/certificates/replace-caB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_certificates_proto_rawDescOnce sync.Once
@@ -634,6 +635,7 @@ func file_assay_v1_certificates_proto_init() {
 	if File_assay_v1_certificates_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -32,15 +32,14 @@ const (
 // CertificateService manages client certificates, the alternative to keys. It requires the admin role. A loopback-only
 // node has no certificates and returns FAILED_PRECONDITION.
 type CertificateServiceClient interface {
-	// ListCertificates returns the node's own certificate and those that its CA issued, oldest first.
+	// Returns the node's own certificate and those that its CA issued, oldest first.
 	ListCertificates(ctx context.Context, in *ListCertificatesRequest, opts ...grpc.CallOption) (*ListCertificatesResponse, error)
-	// IssueCertificate returns a new certificate and its private key, which cannot be retrieved later. One name may have
-	// several certificates.
+	// Returns a new certificate and its private key, which cannot be retrieved later. One name may have several
+	// certificates.
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
-	// RevokeCertificate revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no
-	// matching one.
+	// Revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no matching one.
 	RevokeCertificate(ctx context.Context, in *RevokeCertificateRequest, opts ...grpc.CallOption) (*RevokeCertificateResponse, error)
-	// ReplaceCA makes a new CA.
+	// Makes a new CA.
 	ReplaceCA(ctx context.Context, in *ReplaceCARequest, opts ...grpc.CallOption) (*ReplaceCAResponse, error)
 }
 
@@ -99,15 +98,14 @@ func (c *certificateServiceClient) ReplaceCA(ctx context.Context, in *ReplaceCAR
 // CertificateService manages client certificates, the alternative to keys. It requires the admin role. A loopback-only
 // node has no certificates and returns FAILED_PRECONDITION.
 type CertificateServiceServer interface {
-	// ListCertificates returns the node's own certificate and those that its CA issued, oldest first.
+	// Returns the node's own certificate and those that its CA issued, oldest first.
 	ListCertificates(context.Context, *ListCertificatesRequest) (*ListCertificatesResponse, error)
-	// IssueCertificate returns a new certificate and its private key, which cannot be retrieved later. One name may have
-	// several certificates.
+	// Returns a new certificate and its private key, which cannot be retrieved later. One name may have several
+	// certificates.
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateResponse, error)
-	// RevokeCertificate revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no
-	// matching one.
+	// Revokes certificates and cancels the calls that use them. NOT_FOUND if the node's CA issued no matching one.
 	RevokeCertificate(context.Context, *RevokeCertificateRequest) (*RevokeCertificateResponse, error)
-	// ReplaceCA makes a new CA.
+	// Makes a new CA.
 	ReplaceCA(context.Context, *ReplaceCARequest) (*ReplaceCAResponse, error)
 	mustEmbedUnimplementedCertificateServiceServer()
 }

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -844,7 +845,7 @@ var File_assay_v1_challenges_proto protoreflect.FileDescriptor
 
 const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x03\n" +
+	"\x19assay/v1/challenges.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb8\x03\n" +
 	"\tChallenge\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -913,12 +914,12 @@ const file_assay_v1_challenges_proto_rawDesc = "" +
 	"\x14FreeSuspectsResponse\x123\n" +
 	"\n" +
 	"challenges\x18\x01 \x03(\v2\x13.assay.v1.ChallengeR\n" +
-	"challenges2\xec\x02\n" +
-	"\x10ChallengeService\x12S\n" +
-	"\x0eListChallenges\x12\x1f.assay.v1.ListChallengesRequest\x1a .assay.v1.ListChallengesResponse\x12b\n" +
-	"\x13ListChallengeEvents\x12$.assay.v1.ListChallengeEventsRequest\x1a%.assay.v1.ListChallengeEventsResponse\x12P\n" +
-	"\rResumeStation\x12\x1e.assay.v1.ResumeStationRequest\x1a\x1f.assay.v1.ResumeStationResponse\x12M\n" +
-	"\fFreeSuspects\x12\x1d.assay.v1.FreeSuspectsRequest\x1a\x1e.assay.v1.FreeSuspectsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"challenges2\x86\x04\n" +
+	"\x10ChallengeService\x12s\n" +
+	"\x0eListChallenges\x12\x1f.assay.v1.ListChallengesRequest\x1a .assay.v1.ListChallengesResponse\"\x1e\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/challenges\x12\x89\x01\n" +
+	"\x13ListChallengeEvents\x12$.assay.v1.ListChallengeEventsRequest\x1a%.assay.v1.ListChallengeEventsResponse\"%\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/challenges/events\x12z\n" +
+	"\rResumeStation\x12\x1e.assay.v1.ResumeStationRequest\x1a\x1f.assay.v1.ResumeStationResponse\"(\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/challenges/resume\x12u\n" +
+	"\fFreeSuspects\x12\x1d.assay.v1.FreeSuspectsRequest\x1a\x1e.assay.v1.FreeSuspectsResponse\"&\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/challenges/freeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_challenges_proto_rawDescOnce sync.Once
@@ -981,6 +982,7 @@ func file_assay_v1_challenges_proto_init() {
 	if File_assay_v1_challenges_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

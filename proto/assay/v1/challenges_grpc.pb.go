@@ -31,9 +31,9 @@ const (
 //
 // Stations prove with master parts that they still tell good parts from bad ones. See docs/how-to/challenge-parts.md.
 type ChallengeServiceClient interface {
-	// The state of each station with each recipe that has a challenge and has run there.
+	// Returns the state of each station with each recipe that has a challenge and has run there.
 	ListChallenges(ctx context.Context, in *ListChallengesRequest, opts ...grpc.CallOption) (*ListChallengesResponse, error)
-	// The history, the latest first.
+	// Returns a page of the history, the latest first.
 	ListChallengeEvents(ctx context.Context, in *ListChallengeEventsRequest, opts ...grpc.CallOption) (*ListChallengeEventsResponse, error)
 	// Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
 	ResumeStation(ctx context.Context, in *ResumeStationRequest, opts ...grpc.CallOption) (*ResumeStationResponse, error)
@@ -95,9 +95,9 @@ func (c *challengeServiceClient) FreeSuspects(ctx context.Context, in *FreeSuspe
 //
 // Stations prove with master parts that they still tell good parts from bad ones. See docs/how-to/challenge-parts.md.
 type ChallengeServiceServer interface {
-	// The state of each station with each recipe that has a challenge and has run there.
+	// Returns the state of each station with each recipe that has a challenge and has run there.
 	ListChallenges(context.Context, *ListChallengesRequest) (*ListChallengesResponse, error)
-	// The history, the latest first.
+	// Returns a page of the history, the latest first.
 	ListChallengeEvents(context.Context, *ListChallengeEventsRequest) (*ListChallengeEventsResponse, error)
 	// Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
 	ResumeStation(context.Context, *ResumeStationRequest) (*ResumeStationResponse, error)

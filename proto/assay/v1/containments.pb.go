@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -700,50 +701,6 @@ func (x *CreateContainmentRequest) GetBy() string {
 	return ""
 }
 
-type CreateContainmentResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *CreateContainmentResponse) Reset() {
-	*x = CreateContainmentResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *CreateContainmentResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*CreateContainmentResponse) ProtoMessage() {}
-
-func (x *CreateContainmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use CreateContainmentResponse.ProtoReflect.Descriptor instead.
-func (*CreateContainmentResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *CreateContainmentResponse) GetContainment() *Containment {
-	if x != nil {
-		return x.Containment
-	}
-	return nil
-}
-
 type GetContainmentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -753,7 +710,7 @@ type GetContainmentRequest struct {
 
 func (x *GetContainmentRequest) Reset() {
 	*x = GetContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[7]
+	mi := &file_assay_v1_containments_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -765,7 +722,7 @@ func (x *GetContainmentRequest) String() string {
 func (*GetContainmentRequest) ProtoMessage() {}
 
 func (x *GetContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[7]
+	mi := &file_assay_v1_containments_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -778,7 +735,7 @@ func (x *GetContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetContainmentRequest.ProtoReflect.Descriptor instead.
 func (*GetContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetContainmentRequest) GetId() string {
@@ -786,50 +743,6 @@ func (x *GetContainmentRequest) GetId() string {
 		return x.Id
 	}
 	return ""
-}
-
-type GetContainmentResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *GetContainmentResponse) Reset() {
-	*x = GetContainmentResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[8]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *GetContainmentResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*GetContainmentResponse) ProtoMessage() {}
-
-func (x *GetContainmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[8]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use GetContainmentResponse.ProtoReflect.Descriptor instead.
-func (*GetContainmentResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{8}
-}
-
-func (x *GetContainmentResponse) GetContainment() *Containment {
-	if x != nil {
-		return x.Containment
-	}
-	return nil
 }
 
 type ListContainmentsRequest struct {
@@ -843,7 +756,7 @@ type ListContainmentsRequest struct {
 
 func (x *ListContainmentsRequest) Reset() {
 	*x = ListContainmentsRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[9]
+	mi := &file_assay_v1_containments_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -855,7 +768,7 @@ func (x *ListContainmentsRequest) String() string {
 func (*ListContainmentsRequest) ProtoMessage() {}
 
 func (x *ListContainmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[9]
+	mi := &file_assay_v1_containments_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -868,7 +781,7 @@ func (x *ListContainmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListContainmentsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListContainmentsRequest) GetPageSize() int32 {
@@ -896,7 +809,7 @@ type ListContainmentsResponse struct {
 
 func (x *ListContainmentsResponse) Reset() {
 	*x = ListContainmentsResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[10]
+	mi := &file_assay_v1_containments_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +821,7 @@ func (x *ListContainmentsResponse) String() string {
 func (*ListContainmentsResponse) ProtoMessage() {}
 
 func (x *ListContainmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[10]
+	mi := &file_assay_v1_containments_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +834,7 @@ func (x *ListContainmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListContainmentsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListContainmentsResponse) GetContainments() []*Containment {
@@ -952,7 +865,7 @@ type ListContainmentItemsRequest struct {
 
 func (x *ListContainmentItemsRequest) Reset() {
 	*x = ListContainmentItemsRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[11]
+	mi := &file_assay_v1_containments_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +877,7 @@ func (x *ListContainmentItemsRequest) String() string {
 func (*ListContainmentItemsRequest) ProtoMessage() {}
 
 func (x *ListContainmentItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[11]
+	mi := &file_assay_v1_containments_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +890,7 @@ func (x *ListContainmentItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentItemsRequest.ProtoReflect.Descriptor instead.
 func (*ListContainmentItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListContainmentItemsRequest) GetId() string {
@@ -1019,7 +932,7 @@ type ListContainmentItemsResponse struct {
 
 func (x *ListContainmentItemsResponse) Reset() {
 	*x = ListContainmentItemsResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[12]
+	mi := &file_assay_v1_containments_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +944,7 @@ func (x *ListContainmentItemsResponse) String() string {
 func (*ListContainmentItemsResponse) ProtoMessage() {}
 
 func (x *ListContainmentItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[12]
+	mi := &file_assay_v1_containments_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +957,7 @@ func (x *ListContainmentItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentItemsResponse.ProtoReflect.Descriptor instead.
 func (*ListContainmentItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListContainmentItemsResponse) GetItems() []*ContainmentItem {
@@ -1076,7 +989,7 @@ type ApplyContainmentRequest struct {
 
 func (x *ApplyContainmentRequest) Reset() {
 	*x = ApplyContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[13]
+	mi := &file_assay_v1_containments_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1001,7 @@ func (x *ApplyContainmentRequest) String() string {
 func (*ApplyContainmentRequest) ProtoMessage() {}
 
 func (x *ApplyContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[13]
+	mi := &file_assay_v1_containments_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1014,7 @@ func (x *ApplyContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyContainmentRequest.ProtoReflect.Descriptor instead.
 func (*ApplyContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ApplyContainmentRequest) GetId() string {
@@ -1132,50 +1045,6 @@ func (x *ApplyContainmentRequest) GetBy() string {
 	return ""
 }
 
-type ApplyContainmentResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ApplyContainmentResponse) Reset() {
-	*x = ApplyContainmentResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[14]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ApplyContainmentResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ApplyContainmentResponse) ProtoMessage() {}
-
-func (x *ApplyContainmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[14]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ApplyContainmentResponse.ProtoReflect.Descriptor instead.
-func (*ApplyContainmentResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *ApplyContainmentResponse) GetContainment() *Containment {
-	if x != nil {
-		return x.Containment
-	}
-	return nil
-}
-
 type UndoContainmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1189,7 +1058,7 @@ type UndoContainmentRequest struct {
 
 func (x *UndoContainmentRequest) Reset() {
 	*x = UndoContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[15]
+	mi := &file_assay_v1_containments_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1070,7 @@ func (x *UndoContainmentRequest) String() string {
 func (*UndoContainmentRequest) ProtoMessage() {}
 
 func (x *UndoContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[15]
+	mi := &file_assay_v1_containments_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1083,7 @@ func (x *UndoContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoContainmentRequest.ProtoReflect.Descriptor instead.
 func (*UndoContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UndoContainmentRequest) GetId() string {
@@ -1238,55 +1107,11 @@ func (x *UndoContainmentRequest) GetBy() string {
 	return ""
 }
 
-type UndoContainmentResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *UndoContainmentResponse) Reset() {
-	*x = UndoContainmentResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[16]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *UndoContainmentResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*UndoContainmentResponse) ProtoMessage() {}
-
-func (x *UndoContainmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[16]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use UndoContainmentResponse.ProtoReflect.Descriptor instead.
-func (*UndoContainmentResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{16}
-}
-
-func (x *UndoContainmentResponse) GetContainment() *Containment {
-	if x != nil {
-		return x.Containment
-	}
-	return nil
-}
-
 var File_assay_v1_containments_proto protoreflect.FileDescriptor
 
 const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
-	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xde\x01\n" +
+	"\x1bassay/v1/containments.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xde\x01\n" +
 	"\x10ContainmentScope\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1338,13 +1163,9 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
 	"replay_ids\x18\x01 \x03(\tR\treplayIds\x120\n" +
 	"\x05scope\x18\x02 \x01(\v2\x1a.assay.v1.ContainmentScopeR\x05scope\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"T\n" +
-	"\x19CreateContainmentResponse\x127\n" +
-	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"'\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\"'\n" +
 	"\x15GetContainmentRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"Q\n" +
-	"\x16GetContainmentResponse\x127\n" +
-	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"U\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"U\n" +
 	"\x17ListContainmentsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1365,15 +1186,11 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bunjudged\x18\x02 \x01(\bR\bunjudged\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x04 \x01(\tR\x02by\"S\n" +
-	"\x18ApplyContainmentResponse\x127\n" +
-	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"P\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\"P\n" +
 	"\x16UndoContainmentRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"R\n" +
-	"\x17UndoContainmentResponse\x127\n" +
-	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment*\x8e\x02\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by*\x8e\x02\n" +
 	"\x10ContainmentState\x12!\n" +
 	"\x1dCONTAINMENT_STATE_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aCONTAINMENT_STATE_PLANNING\x10\x01\x12\x1d\n" +
@@ -1387,14 +1204,14 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x1cCONTAINMENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19CONTAINMENT_KIND_AFFECTED\x10\x01\x12\x1d\n" +
 	"\x19CONTAINMENT_KIND_UNJUDGED\x10\x02\x12\x1c\n" +
-	"\x18CONTAINMENT_KIND_PENDING\x10\x032\xbc\x04\n" +
-	"\x12ContainmentService\x12\\\n" +
-	"\x11CreateContainment\x12\".assay.v1.CreateContainmentRequest\x1a#.assay.v1.CreateContainmentResponse\x12S\n" +
-	"\x0eGetContainment\x12\x1f.assay.v1.GetContainmentRequest\x1a .assay.v1.GetContainmentResponse\x12Y\n" +
-	"\x10ListContainments\x12!.assay.v1.ListContainmentsRequest\x1a\".assay.v1.ListContainmentsResponse\x12e\n" +
-	"\x14ListContainmentItems\x12%.assay.v1.ListContainmentItemsRequest\x1a&.assay.v1.ListContainmentItemsResponse\x12Y\n" +
-	"\x10ApplyContainment\x12!.assay.v1.ApplyContainmentRequest\x1a\".assay.v1.ApplyContainmentResponse\x12V\n" +
-	"\x0fUndoContainment\x12 .assay.v1.UndoContainmentRequest\x1a!.assay.v1.UndoContainmentResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x18CONTAINMENT_KIND_PENDING\x10\x032\x85\x06\n" +
+	"\x12ContainmentService\x12s\n" +
+	"\x11CreateContainment\x12\".assay.v1.CreateContainmentRequest\x1a\x15.assay.v1.Containment\"#\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x15:\x01*\"\x10/v1/containments\x12o\n" +
+	"\x0eGetContainment\x12\x1f.assay.v1.GetContainmentRequest\x1a\x15.assay.v1.Containment\"%\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/containments/{id}\x12{\n" +
+	"\x10ListContainments\x12!.assay.v1.ListContainmentsRequest\x1a\".assay.v1.ListContainmentsResponse\" \x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/containments\x12\x92\x01\n" +
+	"\x14ListContainmentItems\x12%.assay.v1.ListContainmentItemsRequest\x1a&.assay.v1.ListContainmentItemsResponse\"+\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1d\x12\x1b/v1/containments/{id}/items\x12|\n" +
+	"\x10ApplyContainment\x12!.assay.v1.ApplyContainmentRequest\x1a\x15.assay.v1.Containment\".\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/containments/{id}/apply\x12y\n" +
+	"\x0fUndoContainment\x12 .assay.v1.UndoContainmentRequest\x1a\x15.assay.v1.Containment\"-\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/containments/{id}/undoB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_containments_proto_rawDescOnce sync.Once
@@ -1409,7 +1226,7 @@ func file_assay_v1_containments_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_containments_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_containments_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_containments_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_assay_v1_containments_proto_goTypes = []any{
 	(ContainmentState)(0),                // 0: assay.v1.ContainmentState
 	(ContainmentKind)(0),                 // 1: assay.v1.ContainmentKind
@@ -1419,23 +1236,19 @@ var file_assay_v1_containments_proto_goTypes = []any{
 	(*Containment)(nil),                  // 5: assay.v1.Containment
 	(*ContainmentItem)(nil),              // 6: assay.v1.ContainmentItem
 	(*CreateContainmentRequest)(nil),     // 7: assay.v1.CreateContainmentRequest
-	(*CreateContainmentResponse)(nil),    // 8: assay.v1.CreateContainmentResponse
-	(*GetContainmentRequest)(nil),        // 9: assay.v1.GetContainmentRequest
-	(*GetContainmentResponse)(nil),       // 10: assay.v1.GetContainmentResponse
-	(*ListContainmentsRequest)(nil),      // 11: assay.v1.ListContainmentsRequest
-	(*ListContainmentsResponse)(nil),     // 12: assay.v1.ListContainmentsResponse
-	(*ListContainmentItemsRequest)(nil),  // 13: assay.v1.ListContainmentItemsRequest
-	(*ListContainmentItemsResponse)(nil), // 14: assay.v1.ListContainmentItemsResponse
-	(*ApplyContainmentRequest)(nil),      // 15: assay.v1.ApplyContainmentRequest
-	(*ApplyContainmentResponse)(nil),     // 16: assay.v1.ApplyContainmentResponse
-	(*UndoContainmentRequest)(nil),       // 17: assay.v1.UndoContainmentRequest
-	(*UndoContainmentResponse)(nil),      // 18: assay.v1.UndoContainmentResponse
-	(*timestamppb.Timestamp)(nil),        // 19: google.protobuf.Timestamp
+	(*GetContainmentRequest)(nil),        // 8: assay.v1.GetContainmentRequest
+	(*ListContainmentsRequest)(nil),      // 9: assay.v1.ListContainmentsRequest
+	(*ListContainmentsResponse)(nil),     // 10: assay.v1.ListContainmentsResponse
+	(*ListContainmentItemsRequest)(nil),  // 11: assay.v1.ListContainmentItemsRequest
+	(*ListContainmentItemsResponse)(nil), // 12: assay.v1.ListContainmentItemsResponse
+	(*ApplyContainmentRequest)(nil),      // 13: assay.v1.ApplyContainmentRequest
+	(*UndoContainmentRequest)(nil),       // 14: assay.v1.UndoContainmentRequest
+	(*timestamppb.Timestamp)(nil),        // 15: google.protobuf.Timestamp
 }
 var file_assay_v1_containments_proto_depIdxs = []int32{
-	19, // 0: assay.v1.ContainmentScope.from:type_name -> google.protobuf.Timestamp
-	19, // 1: assay.v1.ContainmentScope.to:type_name -> google.protobuf.Timestamp
-	19, // 2: assay.v1.ContainmentStep.time:type_name -> google.protobuf.Timestamp
+	15, // 0: assay.v1.ContainmentScope.from:type_name -> google.protobuf.Timestamp
+	15, // 1: assay.v1.ContainmentScope.to:type_name -> google.protobuf.Timestamp
+	15, // 2: assay.v1.ContainmentStep.time:type_name -> google.protobuf.Timestamp
 	2,  // 3: assay.v1.Containment.scope:type_name -> assay.v1.ContainmentScope
 	0,  // 4: assay.v1.Containment.state:type_name -> assay.v1.ContainmentState
 	3,  // 5: assay.v1.Containment.created:type_name -> assay.v1.ContainmentStep
@@ -1445,32 +1258,28 @@ var file_assay_v1_containments_proto_depIdxs = []int32{
 	4,  // 9: assay.v1.Containment.unjudged:type_name -> assay.v1.ContainmentCount
 	4,  // 10: assay.v1.Containment.pending:type_name -> assay.v1.ContainmentCount
 	1,  // 11: assay.v1.ContainmentItem.kind:type_name -> assay.v1.ContainmentKind
-	19, // 12: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
+	15, // 12: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
 	2,  // 13: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
-	5,  // 14: assay.v1.CreateContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 15: assay.v1.GetContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 16: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
-	1,  // 17: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
-	6,  // 18: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
-	5,  // 19: assay.v1.ApplyContainmentResponse.containment:type_name -> assay.v1.Containment
-	5,  // 20: assay.v1.UndoContainmentResponse.containment:type_name -> assay.v1.Containment
-	7,  // 21: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
-	9,  // 22: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
-	11, // 23: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
-	13, // 24: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
-	15, // 25: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
-	17, // 26: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
-	8,  // 27: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.CreateContainmentResponse
-	10, // 28: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.GetContainmentResponse
-	12, // 29: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
-	14, // 30: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
-	16, // 31: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.ApplyContainmentResponse
-	18, // 32: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.UndoContainmentResponse
-	27, // [27:33] is the sub-list for method output_type
-	21, // [21:27] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	5,  // 14: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
+	1,  // 15: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
+	6,  // 16: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
+	7,  // 17: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
+	8,  // 18: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
+	9,  // 19: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
+	11, // 20: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
+	13, // 21: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
+	14, // 22: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
+	5,  // 23: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.Containment
+	5,  // 24: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.Containment
+	10, // 25: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
+	12, // 26: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
+	5,  // 27: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.Containment
+	5,  // 28: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.Containment
+	23, // [23:29] is the sub-list for method output_type
+	17, // [17:23] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_containments_proto_init() }
@@ -1478,13 +1287,14 @@ func file_assay_v1_containments_proto_init() {
 	if File_assay_v1_containments_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_containments_proto_rawDesc), len(file_assay_v1_containments_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

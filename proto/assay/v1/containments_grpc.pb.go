@@ -35,18 +35,18 @@ const (
 // once, and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceClient interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
-	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error)
+	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
 	// Returns a containment with its counts.
-	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*GetContainmentResponse, error)
-	// The newest first.
+	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
+	// Returns a page of containments, the newest first.
 	ListContainments(ctx context.Context, in *ListContainmentsRequest, opts ...grpc.CallOption) (*ListContainmentsResponse, error)
-	// The listed frames, the last recorded first.
+	// Returns a page of the listed frames, the last recorded first.
 	ListContainmentItems(ctx context.Context, in *ListContainmentItemsRequest, opts ...grpc.CallOption) (*ListContainmentItemsResponse, error)
 	// Holds what the dry run lists. A repeat changes nothing. FAILED_PRECONDITION unless the dry run is complete, recent,
 	// and was not undone.
-	ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*ApplyContainmentResponse, error)
+	ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
 	// Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
-	UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*UndoContainmentResponse, error)
+	UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
 }
 
 type containmentServiceClient struct {
@@ -57,9 +57,9 @@ func NewContainmentServiceClient(cc grpc.ClientConnInterface) ContainmentService
 	return &containmentServiceClient{cc}
 }
 
-func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error) {
+func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(CreateContainmentResponse)
+	out := new(Containment)
 	err := c.cc.Invoke(ctx, ContainmentService_CreateContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -67,9 +67,9 @@ func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *Cr
 	return out, nil
 }
 
-func (c *containmentServiceClient) GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*GetContainmentResponse, error) {
+func (c *containmentServiceClient) GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetContainmentResponse)
+	out := new(Containment)
 	err := c.cc.Invoke(ctx, ContainmentService_GetContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -97,9 +97,9 @@ func (c *containmentServiceClient) ListContainmentItems(ctx context.Context, in 
 	return out, nil
 }
 
-func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*ApplyContainmentResponse, error) {
+func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ApplyContainmentResponse)
+	out := new(Containment)
 	err := c.cc.Invoke(ctx, ContainmentService_ApplyContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -107,9 +107,9 @@ func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *App
 	return out, nil
 }
 
-func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*UndoContainmentResponse, error) {
+func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(UndoContainmentResponse)
+	out := new(Containment)
 	err := c.cc.Invoke(ctx, ContainmentService_UndoContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -125,18 +125,18 @@ func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *Undo
 // once, and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceServer interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
-	CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error)
+	CreateContainment(context.Context, *CreateContainmentRequest) (*Containment, error)
 	// Returns a containment with its counts.
-	GetContainment(context.Context, *GetContainmentRequest) (*GetContainmentResponse, error)
-	// The newest first.
+	GetContainment(context.Context, *GetContainmentRequest) (*Containment, error)
+	// Returns a page of containments, the newest first.
 	ListContainments(context.Context, *ListContainmentsRequest) (*ListContainmentsResponse, error)
-	// The listed frames, the last recorded first.
+	// Returns a page of the listed frames, the last recorded first.
 	ListContainmentItems(context.Context, *ListContainmentItemsRequest) (*ListContainmentItemsResponse, error)
 	// Holds what the dry run lists. A repeat changes nothing. FAILED_PRECONDITION unless the dry run is complete, recent,
 	// and was not undone.
-	ApplyContainment(context.Context, *ApplyContainmentRequest) (*ApplyContainmentResponse, error)
+	ApplyContainment(context.Context, *ApplyContainmentRequest) (*Containment, error)
 	// Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
-	UndoContainment(context.Context, *UndoContainmentRequest) (*UndoContainmentResponse, error)
+	UndoContainment(context.Context, *UndoContainmentRequest) (*Containment, error)
 	mustEmbedUnimplementedContainmentServiceServer()
 }
 
@@ -147,10 +147,10 @@ type ContainmentServiceServer interface {
 // pointer dereference when methods are called.
 type UnimplementedContainmentServiceServer struct{}
 
-func (UnimplementedContainmentServiceServer) CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error) {
+func (UnimplementedContainmentServiceServer) CreateContainment(context.Context, *CreateContainmentRequest) (*Containment, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateContainment not implemented")
 }
-func (UnimplementedContainmentServiceServer) GetContainment(context.Context, *GetContainmentRequest) (*GetContainmentResponse, error) {
+func (UnimplementedContainmentServiceServer) GetContainment(context.Context, *GetContainmentRequest) (*Containment, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetContainment not implemented")
 }
 func (UnimplementedContainmentServiceServer) ListContainments(context.Context, *ListContainmentsRequest) (*ListContainmentsResponse, error) {
@@ -159,10 +159,10 @@ func (UnimplementedContainmentServiceServer) ListContainments(context.Context, *
 func (UnimplementedContainmentServiceServer) ListContainmentItems(context.Context, *ListContainmentItemsRequest) (*ListContainmentItemsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListContainmentItems not implemented")
 }
-func (UnimplementedContainmentServiceServer) ApplyContainment(context.Context, *ApplyContainmentRequest) (*ApplyContainmentResponse, error) {
+func (UnimplementedContainmentServiceServer) ApplyContainment(context.Context, *ApplyContainmentRequest) (*Containment, error) {
 	return nil, status.Error(codes.Unimplemented, "method ApplyContainment not implemented")
 }
-func (UnimplementedContainmentServiceServer) UndoContainment(context.Context, *UndoContainmentRequest) (*UndoContainmentResponse, error) {
+func (UnimplementedContainmentServiceServer) UndoContainment(context.Context, *UndoContainmentRequest) (*Containment, error) {
 	return nil, status.Error(codes.Unimplemented, "method UndoContainment not implemented")
 }
 func (UnimplementedContainmentServiceServer) mustEmbedUnimplementedContainmentServiceServer() {}

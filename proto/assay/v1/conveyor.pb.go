@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -194,7 +195,7 @@ var File_assay_v1_conveyor_proto protoreflect.FileDescriptor
 
 const file_assay_v1_conveyor_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/conveyor.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\"D\n" +
+	"\x17assay/v1/conveyor.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"D\n" +
 	"\x14ReportWaitingRequest\x12,\n" +
 	"\x05board\x18\x01 \x01(\v2\x16.assay.v1.WaitingBoardR\x05board\"\x17\n" +
 	"\x15ReportWaitingResponse\"\xb7\x01\n" +
@@ -204,9 +205,9 @@ const file_assay_v1_conveyor_proto_rawDesc = "" +
 	"\x06serial\x18\x03 \x01(\tR\x06serial\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x121\n" +
-	"\x06waited\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06waited2c\n" +
-	"\x0fConveyorService\x12P\n" +
-	"\rReportWaiting\x12\x1e.assay.v1.ReportWaitingRequest\x1a\x1f.assay.v1.ReportWaitingResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x06waited\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x06waited2\x8c\x01\n" +
+	"\x0fConveyorService\x12y\n" +
+	"\rReportWaiting\x12\x1e.assay.v1.ReportWaitingRequest\x1a\x1f.assay.v1.ReportWaitingResponse\"'\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x19:\x01*\"\x14/v1/stations/waitingB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_conveyor_proto_rawDescOnce sync.Once
@@ -244,6 +245,7 @@ func file_assay_v1_conveyor_proto_init() {
 	if File_assay_v1_conveyor_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

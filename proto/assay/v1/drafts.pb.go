@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1343,7 +1344,7 @@ var File_assay_v1_drafts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/drafts.proto\x12\bassay.v1\x1a\x16assay/v1/recipes.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\x03\n" +
+	"\x15assay/v1/drafts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/recipes.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\x03\n" +
 	"\x05Draft\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\arecipes\x18\x02 \x03(\v2\x15.assay.v1.DraftRecipeR\arecipes\x12*\n" +
@@ -1453,16 +1454,17 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x12$\n" +
 	" OBJECTION_CAUSE_NO_SECOND_PERSON\x10\v\x12\x1c\n" +
 	"\x18OBJECTION_CAUSE_TOO_SLOW\x10\f\x12#\n" +
-	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r2\xc9\x03\n" +
-	"\fDraftService\x12F\n" +
-	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse(\x01\x12G\n" +
+	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r2\x89\x05\n" +
+	"\fDraftService\x12N\n" +
+	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +
-	"ListDrafts\x12\x1b.assay.v1.ListDraftsRequest\x1a\x1c.assay.v1.ListDraftsResponse\x12A\n" +
-	"\bGetDraft\x12\x19.assay.v1.GetDraftRequest\x1a\x1a.assay.v1.GetDraftResponse\x12G\n" +
+	"ListDrafts\x12\x1b.assay.v1.ListDraftsRequest\x1a\x1c.assay.v1.ListDraftsResponse\"\x1a\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
+	"/v1/drafts\x12b\n" +
+	"\bGetDraft\x12\x19.assay.v1.GetDraftRequest\x1a\x1a.assay.v1.GetDraftResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/drafts/{id}\x12l\n" +
 	"\n" +
-	"CheckDraft\x12\x1b.assay.v1.CheckDraftRequest\x1a\x1c.assay.v1.CheckDraftResponse\x12M\n" +
-	"\fDiscardDraft\x12\x1d.assay.v1.DiscardDraftRequest\x1a\x1e.assay.v1.DiscardDraftResponse\x12M\n" +
-	"\fReleaseDraft\x12\x1d.assay.v1.ReleaseDraftRequest\x1a\x1e.assay.v1.ReleaseDraftResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"CheckDraft\x12\x1b.assay.v1.CheckDraftRequest\x1a\x1c.assay.v1.CheckDraftResponse\"#\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/drafts/{id}/check\x12w\n" +
+	"\fDiscardDraft\x12\x1d.assay.v1.DiscardDraftRequest\x1a\x1e.assay.v1.DiscardDraftResponse\"(\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/drafts/{id}/discard\x12y\n" +
+	"\fReleaseDraft\x12\x1d.assay.v1.ReleaseDraftRequest\x1a\x1e.assay.v1.ReleaseDraftResponse\"*\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/drafts/{id}/releaseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_drafts_proto_rawDescOnce sync.Once
@@ -1550,6 +1552,7 @@ func file_assay_v1_drafts_proto_init() {
 	if File_assay_v1_drafts_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()

@@ -25,7 +25,7 @@ type ExportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// parts, results, defects or labels.
 	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	// csv, ndjson or parquet. For labels coco or yolo, which give a ZIP archive.
+	// csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive.
 	Format string `protobuf:"bytes,2,opt,name=format,proto3" json:"format,omitempty"`
 	// For parts, only the fields that PartFilter has too.
 	Filter        *ResultFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
@@ -226,7 +226,7 @@ var File_assay_v1_export_proto protoreflect.FileDescriptor
 
 const file_assay_v1_export_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\"m\n" +
+	"\x15assay/v1/export.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\"m\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\tR\x05table\x12\x16\n" +
 	"\x06format\x18\x02 \x01(\tR\x06format\x12.\n" +
@@ -240,9 +240,9 @@ const file_assay_v1_export_proto_rawDesc = "" +
 	"\bleft_out\x18\x02 \x03(\v2$.assay.v1.ExportSummary.LeftOutEntryR\aleftOut\x1a:\n" +
 	"\fLeftOutEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x012N\n" +
-	"\rExportService\x12=\n" +
-	"\x06Export\x12\x17.assay.v1.ExportRequest\x1a\x18.assay.v1.ExportResponse0\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x012X\n" +
+	"\rExportService\x12G\n" +
+	"\x06Export\x12\x17.assay.v1.ExportRequest\x1a\x18.assay.v1.ExportResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_export_proto_rawDescOnce sync.Once
@@ -282,6 +282,7 @@ func file_assay_v1_export_proto_init() {
 	if File_assay_v1_export_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_export_proto_msgTypes[1].OneofWrappers = []any{
 		(*ExportResponse_Chunk)(nil),

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1266,7 +1267,7 @@ var File_assay_v1_handshake_proto protoreflect.FileDescriptor
 
 const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"K\n" +
+	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"K\n" +
 	"\x15ReportEvictionRequest\x12\x16\n" +
 	"\x06caller\x18\x01 \x01(\tR\x06caller\x12\x1a\n" +
 	"\bsessions\x18\x02 \x01(\rR\bsessions\"\x18\n" +
@@ -1364,13 +1365,13 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\x18SELECTION_STATUS_REFUSED\x10\f\x12 \n" +
 	"\x1cSELECTION_STATUS_UNAVAILABLE\x10\r\x12!\n" +
 	"\x1dSELECTION_STATUS_MODEL_FAILED\x10\x0e\x12\x1d\n" +
-	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xc3\x03\n" +
-	"\x10HandshakeService\x12\\\n" +
-	"\x11ListArmedStations\x12\".assay.v1.ListArmedStationsRequest\x1a#.assay.v1.ListArmedStationsResponse\x12U\n" +
-	"\x0eWatchHandshake\x12\x1f.assay.v1.WatchHandshakeRequest\x1a .assay.v1.WatchHandshakeResponse0\x01\x12S\n" +
-	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\x12P\n" +
-	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\x12S\n" +
-	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xf0\x04\n" +
+	"\x10HandshakeService\x12\x80\x01\n" +
+	"\x11ListArmedStations\x12\".assay.v1.ListArmedStationsRequest\x1a#.assay.v1.ListArmedStationsResponse\"\"\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x14\x12\x12/v1/stations/armed\x12_\n" +
+	"\x0eWatchHandshake\x12\x1f.assay.v1.WatchHandshakeRequest\x1a .assay.v1.WatchHandshakeResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12~\n" +
+	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\")\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/handshake\x12x\n" +
+	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\"&\x8a\xb5\x18\x04\b\b\x10\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/stations/select\x12~\n" +
+	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponse\")\x8a\xb5\x18\x04\b\a\x10\x02\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/evictionsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_handshake_proto_rawDescOnce sync.Once
@@ -1443,6 +1444,7 @@ func file_assay_v1_handshake_proto_init() {
 	if File_assay_v1_handshake_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()

@@ -661,7 +661,7 @@ var File_assay_v1_holder_proto protoreflect.FileDescriptor
 
 const file_assay_v1_holder_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x1cassay/v1/station_modes.proto\x1a\x17assay/v1/stations.proto\"\x9b\x01\n" +
+	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x16assay/v1/options.proto\x1a\x1cassay/v1/station_modes.proto\x1a\x17assay/v1/stations.proto\"\x9b\x01\n" +
 	"\x11ForwardArmRequest\x12.\n" +
 	"\arequest\x18\x01 \x01(\v2\x14.assay.v1.ArmRequestR\arequest\x12\x1a\n" +
 	"\bdetached\x18\x02 \x01(\bR\bdetached\x12 \n" +
@@ -697,16 +697,16 @@ const file_assay_v1_holder_proto_rawDesc = "" +
 	"\x04peer\x18\x02 \x01(\tR\x04peer\x12\x12\n" +
 	"\x04role\x18\x03 \x01(\tR\x04role\"Q\n" +
 	"\x15ForwardSelectResponse\x128\n" +
-	"\tselection\x18\x01 \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection2\xfb\x01\n" +
-	"\rHolderService\x12I\n" +
+	"\tselection\x18\x01 \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection2\x93\x02\n" +
+	"\rHolderService\x12Q\n" +
 	"\n" +
-	"ForwardArm\x12\x1b.assay.v1.ForwardArmRequest\x1a\x1c.assay.v1.ForwardArmResponse0\x01\x12P\n" +
-	"\rForwardModbus\x12\x1e.assay.v1.ForwardModbusRequest\x1a\x1f.assay.v1.ForwardModbusResponse\x12M\n" +
-	"\fGetHandshake\x12\x1d.assay.v1.GetHandshakeRequest\x1a\x1e.assay.v1.GetHandshakeResponse2\x8a\x02\n" +
-	"\x16HandshakeHolderService\x12O\n" +
-	"\fForwardWatch\x12\x1d.assay.v1.ForwardWatchRequest\x1a\x1e.assay.v1.ForwardWatchResponse0\x01\x12M\n" +
-	"\fForwardWrite\x12\x1d.assay.v1.ForwardWriteRequest\x1a\x1e.assay.v1.ForwardWriteResponse\x12P\n" +
-	"\rForwardSelect\x12\x1e.assay.v1.ForwardSelectRequest\x1a\x1f.assay.v1.ForwardSelectResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"ForwardArm\x12\x1b.assay.v1.ForwardArmRequest\x1a\x1c.assay.v1.ForwardArmResponse\"\x06\x8a\xb5\x18\x02\b\v0\x01\x12X\n" +
+	"\rForwardModbus\x12\x1e.assay.v1.ForwardModbusRequest\x1a\x1f.assay.v1.ForwardModbusResponse\"\x06\x8a\xb5\x18\x02\b\v\x12U\n" +
+	"\fGetHandshake\x12\x1d.assay.v1.GetHandshakeRequest\x1a\x1e.assay.v1.GetHandshakeResponse\"\x06\x8a\xb5\x18\x02\b\v2\xa2\x02\n" +
+	"\x16HandshakeHolderService\x12W\n" +
+	"\fForwardWatch\x12\x1d.assay.v1.ForwardWatchRequest\x1a\x1e.assay.v1.ForwardWatchResponse\"\x06\x8a\xb5\x18\x02\b\v0\x01\x12U\n" +
+	"\fForwardWrite\x12\x1d.assay.v1.ForwardWriteRequest\x1a\x1e.assay.v1.ForwardWriteResponse\"\x06\x8a\xb5\x18\x02\b\v\x12X\n" +
+	"\rForwardSelect\x12\x1e.assay.v1.ForwardSelectRequest\x1a\x1f.assay.v1.ForwardSelectResponse\"\x06\x8a\xb5\x18\x02\b\vB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_holder_proto_rawDescOnce sync.Once
@@ -779,6 +779,7 @@ func file_assay_v1_holder_proto_init() {
 		return
 	}
 	file_assay_v1_handshake_proto_init()
+	file_assay_v1_options_proto_init()
 	file_assay_v1_station_modes_proto_init()
 	file_assay_v1_stations_proto_init()
 	type x struct{}

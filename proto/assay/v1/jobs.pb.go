@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -418,7 +419,7 @@ var File_assay_v1_jobs_proto protoreflect.FileDescriptor
 
 const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\x02\n" +
+	"\x13assay/v1/jobs.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\x02\n" +
 	"\bJobOrder\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -434,10 +435,10 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	" \x01(\tR\x02by\x12\x12\n" +
 	"\x04peer\x18\v \x01(\tR\x04peer\x12\x1f\n" +
 	"\vrecipe_kept\x18\f \x01(\bR\n" +
-	"recipeKept\"=\n" +
-	"\rGetJobRequest\x12\x12\n" +
-	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\"d\n" +
+	"recipeKept\"I\n" +
+	"\rGetJobRequest\x12\x18\n" +
+	"\x04line\x18\x01 \x01(\tB\x04\xe2A\x01\x02R\x04line\x12\x1e\n" +
+	"\astation\x18\x02 \x01(\tB\x04\xe2A\x01\x02R\astation\"d\n" +
 	"\x0eGetJobResponse\x12$\n" +
 	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job\x12,\n" +
 	"\aearlier\x18\x02 \x03(\v2\x12.assay.v1.JobOrderR\aearlier\"\xcc\x01\n" +
@@ -452,11 +453,11 @@ const file_assay_v1_jobs_proto_rawDesc = "" +
 	"\bexpected\x18\a \x01(\x05R\bexpected\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\"6\n" +
 	"\x0eSetJobResponse\x12$\n" +
-	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job2\x86\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\x12.assay.v1.JobOrderR\x03job2\xcc\x01\n" +
 	"\n" +
-	"JobService\x12;\n" +
-	"\x06GetJob\x12\x17.assay.v1.GetJobRequest\x1a\x18.assay.v1.GetJobResponse\x12;\n" +
-	"\x06SetJob\x12\x17.assay.v1.SetJobRequest\x1a\x18.assay.v1.SetJobResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"JobService\x12V\n" +
+	"\x06GetJob\x12\x17.assay.v1.GetJobRequest\x1a\x18.assay.v1.GetJobResponse\"\x19\x8a\xb5\x18\x06\b\r\x10\x01\x18\x01\x82\xd3\xe4\x93\x02\t\x12\a/v1/job\x12f\n" +
+	"\x06SetJob\x12\x17.assay.v1.SetJobRequest\x1a\x18.assay.v1.SetJobResponse\")\x8a\xb5\x18\x13\b\b\x10\x01*\x04line*\astation\x82\xd3\xe4\x93\x02\f:\x01*\x1a\a/v1/jobB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_jobs_proto_rawDescOnce sync.Once
@@ -500,6 +501,7 @@ func file_assay_v1_jobs_proto_init() {
 	if File_assay_v1_jobs_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

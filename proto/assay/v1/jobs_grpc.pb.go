@@ -29,7 +29,7 @@ const (
 //
 // Job orders: the MES sets lot, product and recipe once per station, so cameras need not send them with each frame.
 type JobServiceClient interface {
-	// The job order of a station, and those before it.
+	// Returns a station's job order, and up to 100 earlier ones.
 	GetJob(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*GetJobResponse, error)
 	// Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe
 	// keeps the previous one, unless all its fields are empty.
@@ -73,7 +73,7 @@ func (c *jobServiceClient) SetJob(ctx context.Context, in *SetJobRequest, opts .
 //
 // Job orders: the MES sets lot, product and recipe once per station, so cameras need not send them with each frame.
 type JobServiceServer interface {
-	// The job order of a station, and those before it.
+	// Returns a station's job order, and up to 100 earlier ones.
 	GetJob(context.Context, *GetJobRequest) (*GetJobResponse, error)
 	// Replaces a station's job order. It applies to images that are taken after the response. An order without a recipe
 	// keeps the previous one, unless all its fields are empty.

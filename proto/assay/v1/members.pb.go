@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -521,7 +522,7 @@ var File_assay_v1_members_proto protoreflect.FileDescriptor
 
 const file_assay_v1_members_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x1egoogle/protobuf/duration.proto\";\n" +
+	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\";\n" +
 	"\rForgetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x10\n" +
@@ -556,10 +557,10 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\bdraining\x18\x06 \x01(\bR\bdraining\x12\x14\n" +
 	"\x05ready\x18\a \x01(\fR\x05ready\x12\x1a\n" +
 	"\btimeline\x18\f \x01(\fR\btimeline\x12\x1b\n" +
-	"\tpeer_host\x18\x0f \x01(\tR\bpeerHost2\x99\x01\n" +
-	"\x0eClusterService\x12J\n" +
-	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponse\x12;\n" +
-	"\x06Forget\x12\x17.assay.v1.ForgetRequest\x1a\x18.assay.v1.ForgetResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\tpeer_host\x18\x0f \x01(\tR\bpeerHost2\xdb\x01\n" +
+	"\x0eClusterService\x12g\n" +
+	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponse\"\x1b\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\r\x12\v/v1/members\x12`\n" +
+	"\x06Forget\x12\x17.assay.v1.ForgetRequest\x1a\x18.assay.v1.ForgetResponse\"#\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x17:\x01*\"\x12/v1/members/forgetB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_members_proto_rawDescOnce sync.Once
@@ -608,6 +609,7 @@ func file_assay_v1_members_proto_init() {
 		return
 	}
 	file_assay_v1_devices_proto_init()
+	file_assay_v1_options_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -1986,7 +1987,7 @@ var File_assay_v1_models_proto protoreflect.FileDescriptor
 
 const file_assay_v1_models_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdc\x02\n" +
+	"\x15assay/v1/models.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdc\x02\n" +
 	"\x05Model\x12$\n" +
 	"\x03ref\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x03ref\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12 \n" +
@@ -2147,17 +2148,18 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12 \n" +
 	"\x1cACTIVATION_ACTION_DEACTIVATE\x10\x03\x12\x19\n" +
 	"\x15ACTIVATION_ACTION_ADD\x10\x04\x12\x1c\n" +
-	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xf9\x04\n" +
-	"\fModelService\x12G\n" +
+	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xbf\a\n" +
+	"\fModelService\x12c\n" +
 	"\n" +
-	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\x12A\n" +
-	"\bGetModel\x12\x19.assay.v1.GetModelRequest\x1a\x1a.assay.v1.GetModelResponse\x12M\n" +
-	"\fProfileModel\x12\x1d.assay.v1.ProfileModelRequest\x1a\x1e.assay.v1.ProfileModelResponse\x12F\n" +
-	"\tPushModel\x12\x1a.assay.v1.PushModelRequest\x1a\x1b.assay.v1.PushModelResponse(\x01\x12P\n" +
-	"\rActivateModel\x12\x1e.assay.v1.ActivateModelRequest\x1a\x1f.assay.v1.ActivateModelResponse\x12P\n" +
-	"\rRollbackModel\x12\x1e.assay.v1.RollbackModelRequest\x1a\x1f.assay.v1.RollbackModelResponse\x12J\n" +
-	"\vRemoveModel\x12\x1c.assay.v1.RemoveModelRequest\x1a\x1d.assay.v1.RemoveModelResponse\x12V\n" +
-	"\x0fListActivations\x12 .assay.v1.ListActivationsRequest\x1a!.assay.v1.ListActivationsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\"\x1a\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
+	"/v1/models\x12w\n" +
+	"\bGetModel\x12\x19.assay.v1.GetModelRequest\x1a\x1a.assay.v1.GetModelResponse\"4\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02&\x12$/v1/models/{name}/versions/{version}\x12{\n" +
+	"\fProfileModel\x12\x1d.assay.v1.ProfileModelRequest\x1a\x1e.assay.v1.ProfileModelResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/models/{name}/profile\x12N\n" +
+	"\tPushModel\x12\x1a.assay.v1.PushModelRequest\x1a\x1b.assay.v1.PushModelResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x7f\n" +
+	"\rActivateModel\x12\x1e.assay.v1.ActivateModelRequest\x1a\x1f.assay.v1.ActivateModelResponse\"-\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/models/{name}/activate\x12\x7f\n" +
+	"\rRollbackModel\x12\x1e.assay.v1.RollbackModelRequest\x1a\x1f.assay.v1.RollbackModelResponse\"-\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/models/{name}/rollback\x12\x88\x01\n" +
+	"\vRemoveModel\x12\x1c.assay.v1.RemoveModelRequest\x1a\x1d.assay.v1.RemoveModelResponse\"<\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x020:\x01*\"+/v1/models/{name}/versions/{version}/remove\x12w\n" +
+	"\x0fListActivations\x12 .assay.v1.ListActivationsRequest\x1a!.assay.v1.ListActivationsResponse\"\x1f\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x11\x12\x0f/v1/activationsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_models_proto_rawDescOnce sync.Once
@@ -2258,6 +2260,7 @@ func file_assay_v1_models_proto_init() {
 	if File_assay_v1_models_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_models_proto_msgTypes[10].OneofWrappers = []any{
 		(*PushModelRequest_Header)(nil),

@@ -37,7 +37,7 @@ const (
 type ModelServiceClient interface {
 	// Returns all model versions and their states on this node.
 	ListModels(ctx context.Context, in *ListModelsRequest, opts ...grpc.CallOption) (*ListModelsResponse, error)
-	// NOT_FOUND when the name or version is unknown.
+	// Returns a model version with its manifest. NOT_FOUND when the name or version is unknown.
 	GetModel(ctx context.Context, in *GetModelRequest, opts ...grpc.CallOption) (*GetModelResponse, error)
 	// Returns a model's performance profile and execution plan on this node. A model without a profile is measured now,
 	// which takes seconds; production frames have priority. NOT_FOUND for an unknown name or version, RESOURCE_EXHAUSTED
@@ -59,7 +59,7 @@ type ModelServiceClient interface {
 	// Removes a version from all nodes. FAILED_PRECONDITION while it is active, named by a recipe, or judging, and for
 	// a bundled one.
 	RemoveModel(ctx context.Context, in *RemoveModelRequest, opts ...grpc.CallOption) (*RemoveModelResponse, error)
-	// The recorded activations, the latest first.
+	// Returns a page of the changes of active versions, the latest first.
 	ListActivations(ctx context.Context, in *ListActivationsRequest, opts ...grpc.CallOption) (*ListActivationsResponse, error)
 }
 
@@ -162,7 +162,7 @@ func (c *modelServiceClient) ListActivations(ctx context.Context, in *ListActiva
 type ModelServiceServer interface {
 	// Returns all model versions and their states on this node.
 	ListModels(context.Context, *ListModelsRequest) (*ListModelsResponse, error)
-	// NOT_FOUND when the name or version is unknown.
+	// Returns a model version with its manifest. NOT_FOUND when the name or version is unknown.
 	GetModel(context.Context, *GetModelRequest) (*GetModelResponse, error)
 	// Returns a model's performance profile and execution plan on this node. A model without a profile is measured now,
 	// which takes seconds; production frames have priority. NOT_FOUND for an unknown name or version, RESOURCE_EXHAUSTED
@@ -184,7 +184,7 @@ type ModelServiceServer interface {
 	// Removes a version from all nodes. FAILED_PRECONDITION while it is active, named by a recipe, or judging, and for
 	// a bundled one.
 	RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error)
-	// The recorded activations, the latest first.
+	// Returns a page of the changes of active versions, the latest first.
 	ListActivations(context.Context, *ListActivationsRequest) (*ListActivationsResponse, error)
 	mustEmbedUnimplementedModelServiceServer()
 }

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -616,7 +617,7 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/members.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
+	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/members.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
 	"\x10ListNodesRequest\"[\n" +
 	"\x11ListNodesResponse\x12*\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x14.assay.v1.NodeReportR\x05nodes\x12\x1a\n" +
@@ -681,10 +682,11 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\f\n" +
 	"\n" +
-	"_days_left2\x99\x01\n" +
-	"\vNodeService\x12D\n" +
-	"\tGetStatus\x12\x1a.assay.v1.GetStatusRequest\x1a\x1b.assay.v1.GetStatusResponse\x12D\n" +
-	"\tListNodes\x12\x1a.assay.v1.ListNodesRequest\x1a\x1b.assay.v1.ListNodesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"_days_left2\xd0\x01\n" +
+	"\vNodeService\x12`\n" +
+	"\tGetStatus\x12\x1a.assay.v1.GetStatusRequest\x1a\x1b.assay.v1.GetStatusResponse\"\x1a\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
+	"/v1/status\x12_\n" +
+	"\tListNodes\x12\x1a.assay.v1.ListNodesRequest\x1a\x1b.assay.v1.ListNodesResponse\"\x19\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\v\x12\t/v1/nodesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_node_proto_rawDescOnce sync.Once
@@ -753,6 +755,7 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_conveyor_proto_init()
 	file_assay_v1_devices_proto_init()
 	file_assay_v1_members_proto_init()
+	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}

@@ -7,8 +7,10 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -1613,6 +1615,86 @@ func (x *WatchPartsRequest) GetDetails() bool {
 	return false
 }
 
+type ListPartChangesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cursor of the previous response. 0: from the first change. Empty: from now on.
+	Cursor string `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// How long to wait for a change, such as 30s; at most 60s.
+	Wait *durationpb.Duration `protobuf:"bytes,2,opt,name=wait,proto3" json:"wait,omitempty"`
+	// Parts in one response, 1 to 1000; 0 means 100.
+	PageSize int32       `protobuf:"varint,3,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	Filter   *PartFilter `protobuf:"bytes,4,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Set each part's details, as in the messages of consumers. A response then has at most 100 parts.
+	Details       bool `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPartChangesRequest) Reset() {
+	*x = ListPartChangesRequest{}
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPartChangesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPartChangesRequest) ProtoMessage() {}
+
+func (x *ListPartChangesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPartChangesRequest.ProtoReflect.Descriptor instead.
+func (*ListPartChangesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ListPartChangesRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *ListPartChangesRequest) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *ListPartChangesRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListPartChangesRequest) GetFilter() *PartFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *ListPartChangesRequest) GetDetails() bool {
+	if x != nil {
+		return x.Details
+	}
+	return false
+}
+
 type WatchPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order of their changes.
@@ -1625,7 +1707,7 @@ type WatchPartsResponse struct {
 
 func (x *WatchPartsResponse) Reset() {
 	*x = WatchPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1719,7 @@ func (x *WatchPartsResponse) String() string {
 func (*WatchPartsResponse) ProtoMessage() {}
 
 func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1732,7 @@ func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsResponse.ProtoReflect.Descriptor instead.
 func (*WatchPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchPartsResponse) GetParts() []*Part {
@@ -1678,7 +1760,7 @@ type SetSerialRequest struct {
 
 func (x *SetSerialRequest) Reset() {
 	*x = SetSerialRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1772,7 @@ func (x *SetSerialRequest) String() string {
 func (*SetSerialRequest) ProtoMessage() {}
 
 func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1785,7 @@ func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialRequest.ProtoReflect.Descriptor instead.
 func (*SetSerialRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetSerialRequest) GetId() string {
@@ -1729,7 +1811,7 @@ type SetSerialResponse struct {
 
 func (x *SetSerialResponse) Reset() {
 	*x = SetSerialResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1741,7 +1823,7 @@ func (x *SetSerialResponse) String() string {
 func (*SetSerialResponse) ProtoMessage() {}
 
 func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1754,7 +1836,7 @@ func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialResponse.ProtoReflect.Descriptor instead.
 func (*SetSerialResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetSerialResponse) GetPart() *Part {
@@ -1778,7 +1860,7 @@ type RecordPartDispositionsRequest struct {
 
 func (x *RecordPartDispositionsRequest) Reset() {
 	*x = RecordPartDispositionsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1790,7 +1872,7 @@ func (x *RecordPartDispositionsRequest) String() string {
 func (*RecordPartDispositionsRequest) ProtoMessage() {}
 
 func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1803,7 +1885,7 @@ func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsRequest.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RecordPartDispositionsRequest) GetId() string {
@@ -1837,7 +1919,7 @@ type RecordPartDispositionsResponse struct {
 
 func (x *RecordPartDispositionsResponse) Reset() {
 	*x = RecordPartDispositionsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1849,7 +1931,7 @@ func (x *RecordPartDispositionsResponse) String() string {
 func (*RecordPartDispositionsResponse) ProtoMessage() {}
 
 func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1862,7 +1944,7 @@ func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsResponse.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecordPartDispositionsResponse) GetPart() *Part {
@@ -1892,7 +1974,7 @@ type CheckInterlockRequest struct {
 
 func (x *CheckInterlockRequest) Reset() {
 	*x = CheckInterlockRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1904,7 +1986,7 @@ func (x *CheckInterlockRequest) String() string {
 func (*CheckInterlockRequest) ProtoMessage() {}
 
 func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1917,7 +1999,7 @@ func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockRequest.ProtoReflect.Descriptor instead.
 func (*CheckInterlockRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckInterlockRequest) GetSerial() string {
@@ -1993,7 +2075,7 @@ type CheckInterlockResponse struct {
 
 func (x *CheckInterlockResponse) Reset() {
 	*x = CheckInterlockResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2087,7 @@ func (x *CheckInterlockResponse) String() string {
 func (*CheckInterlockResponse) ProtoMessage() {}
 
 func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2100,7 @@ func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockResponse.ProtoReflect.Descriptor instead.
 func (*CheckInterlockResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckInterlockResponse) GetAllowed() bool {
@@ -2096,7 +2178,7 @@ type PartFindings struct {
 
 func (x *PartFindings) Reset() {
 	*x = PartFindings{}
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2190,7 @@ func (x *PartFindings) String() string {
 func (*PartFindings) ProtoMessage() {}
 
 func (x *PartFindings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2203,7 @@ func (x *PartFindings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartFindings.ProtoReflect.Descriptor instead.
 func (*PartFindings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PartFindings) GetDefectClass() string {
@@ -2173,7 +2255,7 @@ type UnitResult struct {
 
 func (x *UnitResult) Reset() {
 	*x = UnitResult{}
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2267,7 @@ func (x *UnitResult) String() string {
 func (*UnitResult) ProtoMessage() {}
 
 func (x *UnitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2280,7 @@ func (x *UnitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
 func (*UnitResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UnitResult) GetUnit() string {
@@ -2235,7 +2317,7 @@ type ReleasePartsRequest struct {
 
 func (x *ReleasePartsRequest) Reset() {
 	*x = ReleasePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2329,7 @@ func (x *ReleasePartsRequest) String() string {
 func (*ReleasePartsRequest) ProtoMessage() {}
 
 func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2342,7 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
 func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReleasePartsRequest) GetSerials() []string {
@@ -2292,7 +2374,7 @@ type ReleasePartsResponse struct {
 
 func (x *ReleasePartsResponse) Reset() {
 	*x = ReleasePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2386,7 @@ func (x *ReleasePartsResponse) String() string {
 func (*ReleasePartsResponse) ProtoMessage() {}
 
 func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2399,7 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
 func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
 type ListDeliveriesRequest struct {
@@ -2328,7 +2410,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2422,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2435,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
 }
 
 type ListDeliveriesResponse struct {
@@ -2365,7 +2447,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2459,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2472,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -2420,7 +2502,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2432,7 +2514,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2445,7 +2527,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Delivery) GetName() string {
@@ -2509,7 +2591,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2521,7 +2603,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2534,7 +2616,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -2576,7 +2658,7 @@ type RedeliverRequest struct {
 
 func (x *RedeliverRequest) Reset() {
 	*x = RedeliverRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2588,7 +2670,7 @@ func (x *RedeliverRequest) String() string {
 func (*RedeliverRequest) ProtoMessage() {}
 
 func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2601,7 +2683,7 @@ func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
 func (*RedeliverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RedeliverRequest) GetName() string {
@@ -2626,7 +2708,7 @@ type RedeliverResponse struct {
 
 func (x *RedeliverResponse) Reset() {
 	*x = RedeliverResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
+	mi := &file_assay_v1_parts_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2720,7 @@ func (x *RedeliverResponse) String() string {
 func (*RedeliverResponse) ProtoMessage() {}
 
 func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
+	mi := &file_assay_v1_parts_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,14 +2733,14 @@ func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
 func (*RedeliverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{33}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\a\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/api/field_behavior.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\a\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2795,6 +2877,12 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1b\n" +
 	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x18\n" +
+	"\adetails\x18\x05 \x01(\bR\adetails\"\xc4\x01\n" +
+	"\x16ListPartChangesRequest\x12\x16\n" +
+	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12-\n" +
+	"\x04wait\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x12\x1b\n" +
+	"\tpage_size\x18\x03 \x01(\x05R\bpageSize\x12,\n" +
+	"\x06filter\x18\x04 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x18\n" +
 	"\adetails\x18\x05 \x01(\bR\adetails\"R\n" +
 	"\x12WatchPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x16\n" +
@@ -2809,11 +2897,11 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +
 	"\fdispositions\x18\x03 \x03(\v2\x18.assay.v1.NewDispositionR\fdispositions\"D\n" +
 	"\x1eRecordPartDispositionsResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xd9\x01\n" +
-	"\x15CheckInterlockRequest\x12\x16\n" +
-	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
-	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xeb\x01\n" +
+	"\x15CheckInterlockRequest\x12\x1c\n" +
+	"\x06serial\x18\x01 \x01(\tB\x04\xe2A\x01\x02R\x06serial\x12\x18\n" +
+	"\x04line\x18\x02 \x01(\tB\x04\xe2A\x01\x02R\x04line\x12\x1e\n" +
+	"\astation\x18\x03 \x01(\tB\x04\xe2A\x01\x02R\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
 	"\x05units\x18\x14 \x01(\bR\x05units\x12\x1a\n" +
@@ -2874,19 +2962,21 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
 	"\x11FINDING_KIND_HELD\x10\x03\x12\x1a\n" +
-	"\x16FINDING_KIND_CONTAINED\x10\x042\x9f\x06\n" +
-	"\vPartService\x12>\n" +
-	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
-	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +
+	"\x16FINDING_KIND_CONTAINED\x10\x042\xcb\t\n" +
+	"\vPartService\x12^\n" +
+	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\"\x1e\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/parts/{id}\x12_\n" +
+	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\"\x19\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\v\x12\t/v1/parts\x12S\n" +
 	"\n" +
-	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse0\x01\x12S\n" +
-	"\x0eCheckInterlock\x12\x1f.assay.v1.CheckInterlockRequest\x1a .assay.v1.CheckInterlockResponse\x12D\n" +
-	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\x12k\n" +
-	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\x12M\n" +
-	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\x12M\n" +
-	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\x12S\n" +
-	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12D\n" +
-	"\tRedeliver\x12\x1a.assay.v1.RedeliverRequest\x1a\x1b.assay.v1.RedeliverResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"WatchParts\x12\x1b.assay.v1.WatchPartsRequest\x1a\x1c.assay.v1.WatchPartsResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12v\n" +
+	"\x0fListPartChanges\x12 .assay.v1.ListPartChangesRequest\x1a\x1c.assay.v1.WatchPartsResponse\"#\x8a\xb5\x18\x06\b\x04\x10\x01 \x01\x82\xd3\xe4\x93\x02\x13\x12\x11/v1/parts/changes\x12_\n" +
+	"\x0eCheckInterlock\x12\x1f.assay.v1.CheckInterlockRequest\x1a .assay.v1.CheckInterlockResponse\"\n" +
+	"\x8a\xb5\x18\x06\b\x04\x10\x01\x18\x01\x12n\n" +
+	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\"(\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/parts/{id}/serial\x12\x9b\x01\n" +
+	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\".\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/parts/{id}/dispositions\x12m\n" +
+	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\"\x1e\x8a\xb5\x18\x04\b\x06\x10\x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/repairs\x12l\n" +
+	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\"\x1d\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/releases\x12q\n" +
+	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\"\x1c\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/deliveries\x12o\n" +
+	"\tRedeliver\x12\x1a.assay.v1.RedeliverRequest\x1a\x1b.assay.v1.RedeliverResponse\")\x8a\xb5\x18\x02\b\a\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/v1/deliveries/redeliverB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_parts_proto_rawDescOnce sync.Once
@@ -2901,7 +2991,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
@@ -2920,96 +3010,102 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*ListPartsRequest)(nil),               // 14: assay.v1.ListPartsRequest
 	(*ListPartsResponse)(nil),              // 15: assay.v1.ListPartsResponse
 	(*WatchPartsRequest)(nil),              // 16: assay.v1.WatchPartsRequest
-	(*WatchPartsResponse)(nil),             // 17: assay.v1.WatchPartsResponse
-	(*SetSerialRequest)(nil),               // 18: assay.v1.SetSerialRequest
-	(*SetSerialResponse)(nil),              // 19: assay.v1.SetSerialResponse
-	(*RecordPartDispositionsRequest)(nil),  // 20: assay.v1.RecordPartDispositionsRequest
-	(*RecordPartDispositionsResponse)(nil), // 21: assay.v1.RecordPartDispositionsResponse
-	(*CheckInterlockRequest)(nil),          // 22: assay.v1.CheckInterlockRequest
-	(*CheckInterlockResponse)(nil),         // 23: assay.v1.CheckInterlockResponse
-	(*PartFindings)(nil),                   // 24: assay.v1.PartFindings
-	(*UnitResult)(nil),                     // 25: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),            // 26: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),           // 27: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),          // 28: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),         // 29: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),                       // 30: assay.v1.Delivery
-	(*RefusedPart)(nil),                    // 31: assay.v1.RefusedPart
-	(*RedeliverRequest)(nil),               // 32: assay.v1.RedeliverRequest
-	(*RedeliverResponse)(nil),              // 33: assay.v1.RedeliverResponse
-	(Verdict)(0),                           // 34: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 35: google.protobuf.Timestamp
-	(*Box)(nil),                            // 36: assay.v1.Box
-	(DispositionKind)(0),                   // 37: assay.v1.DispositionKind
-	(*EffectiveVerdict)(nil),               // 38: assay.v1.EffectiveVerdict
-	(*NewDisposition)(nil),                 // 39: assay.v1.NewDisposition
+	(*ListPartChangesRequest)(nil),         // 17: assay.v1.ListPartChangesRequest
+	(*WatchPartsResponse)(nil),             // 18: assay.v1.WatchPartsResponse
+	(*SetSerialRequest)(nil),               // 19: assay.v1.SetSerialRequest
+	(*SetSerialResponse)(nil),              // 20: assay.v1.SetSerialResponse
+	(*RecordPartDispositionsRequest)(nil),  // 21: assay.v1.RecordPartDispositionsRequest
+	(*RecordPartDispositionsResponse)(nil), // 22: assay.v1.RecordPartDispositionsResponse
+	(*CheckInterlockRequest)(nil),          // 23: assay.v1.CheckInterlockRequest
+	(*CheckInterlockResponse)(nil),         // 24: assay.v1.CheckInterlockResponse
+	(*PartFindings)(nil),                   // 25: assay.v1.PartFindings
+	(*UnitResult)(nil),                     // 26: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),            // 27: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),           // 28: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),          // 29: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),         // 30: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),                       // 31: assay.v1.Delivery
+	(*RefusedPart)(nil),                    // 32: assay.v1.RefusedPart
+	(*RedeliverRequest)(nil),               // 33: assay.v1.RedeliverRequest
+	(*RedeliverResponse)(nil),              // 34: assay.v1.RedeliverResponse
+	(Verdict)(0),                           // 35: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 36: google.protobuf.Timestamp
+	(*Box)(nil),                            // 37: assay.v1.Box
+	(DispositionKind)(0),                   // 38: assay.v1.DispositionKind
+	(*EffectiveVerdict)(nil),               // 39: assay.v1.EffectiveVerdict
+	(*durationpb.Duration)(nil),            // 40: google.protobuf.Duration
+	(*NewDisposition)(nil),                 // 41: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	34, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	35, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	10, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	35, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	35, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	35, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	36, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	36, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	36, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
 	6,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	7,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
 	3,  // 8: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
 	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
 	5,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
-	36, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	37, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	38, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	37, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	38, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	39, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
 	0,  // 14: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	34, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	35, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	35, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	36, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
 	1,  // 17: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	34, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	34, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	35, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	35, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	35, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	35, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	36, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	36, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
 	1,  // 22: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
 	11, // 23: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 24: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
 	11, // 25: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 26: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 27: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	39, // 28: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 29: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	35, // 30: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 31: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	35, // 32: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	25, // 33: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	24, // 34: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	30, // 35: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	35, // 36: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	31, // 37: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	35, // 38: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	35, // 39: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
-	12, // 40: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	14, // 41: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	16, // 42: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	22, // 43: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	18, // 44: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	20, // 45: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	8,  // 46: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	26, // 47: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	28, // 48: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	32, // 49: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
-	13, // 50: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	15, // 51: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	17, // 52: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	23, // 53: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	19, // 54: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	21, // 55: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	9,  // 56: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	27, // 57: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	29, // 58: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	33, // 59: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
-	50, // [50:60] is the sub-list for method output_type
-	40, // [40:50] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	40, // 26: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	11, // 27: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 28: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 29: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	41, // 30: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 31: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	36, // 32: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 33: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	36, // 34: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	26, // 35: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	25, // 36: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	31, // 37: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	36, // 38: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	32, // 39: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	36, // 40: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	36, // 41: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
+	12, // 42: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	14, // 43: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	16, // 44: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	17, // 45: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	23, // 46: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	19, // 47: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	21, // 48: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	8,  // 49: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	27, // 50: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	29, // 51: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	33, // 52: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
+	13, // 53: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	15, // 54: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	18, // 55: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	18, // 56: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	24, // 57: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	20, // 58: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	22, // 59: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	9,  // 60: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	28, // 61: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	30, // 62: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	34, // 63: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
+	53, // [53:64] is the sub-list for method output_type
+	42, // [42:53] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -3017,6 +3113,7 @@ func file_assay_v1_parts_proto_init() {
 	if File_assay_v1_parts_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
@@ -3025,7 +3122,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ const (
 	PartService_GetPart_FullMethodName                = "/assay.v1.PartService/GetPart"
 	PartService_ListParts_FullMethodName              = "/assay.v1.PartService/ListParts"
 	PartService_WatchParts_FullMethodName             = "/assay.v1.PartService/WatchParts"
+	PartService_ListPartChanges_FullMethodName        = "/assay.v1.PartService/ListPartChanges"
 	PartService_CheckInterlock_FullMethodName         = "/assay.v1.PartService/CheckInterlock"
 	PartService_SetSerial_FullMethodName              = "/assay.v1.PartService/SetSerial"
 	PartService_RecordPartDispositions_FullMethodName = "/assay.v1.PartService/RecordPartDispositions"
@@ -40,11 +41,14 @@ const (
 type PartServiceClient interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(ctx context.Context, in *GetPartRequest, opts ...grpc.CallOption) (*GetPartResponse, error)
-	// Parts page by page, the newest run first.
+	// Returns a page of parts, the newest run first. All given filters must match.
 	ListParts(ctx context.Context, in *ListPartsRequest, opts ...grpc.CallOption) (*ListPartsResponse, error)
 	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left
 	// out.
 	WatchParts(ctx context.Context, in *WatchPartsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchPartsResponse], error)
+	// Returns the parts that changed after a cursor, and can wait for a change (long polling). Changes are delivered at
+	// least once, each with the part's current state.
+	ListPartChanges(ctx context.Context, in *ListPartChangesRequest, opts ...grpc.CallOption) (*WatchPartsResponse, error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	CheckInterlock(ctx context.Context, in *CheckInterlockRequest, opts ...grpc.CallOption) (*CheckInterlockResponse, error)
 	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
@@ -55,7 +59,7 @@ type PartServiceClient interface {
 	RecordPartDispositions(ctx context.Context, in *RecordPartDispositionsRequest, opts ...grpc.CallOption) (*RecordPartDispositionsResponse, error)
 	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
 	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
-	// where the id is that of a different repair. HTTP: POST /v1/repairs.
+	// where the id is that of a different repair.
 	RecordRepair(ctx context.Context, in *RecordRepairRequest, opts ...grpc.CallOption) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
@@ -112,6 +116,16 @@ func (c *partServiceClient) WatchParts(ctx context.Context, in *WatchPartsReques
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PartService_WatchPartsClient = grpc.ServerStreamingClient[WatchPartsResponse]
+
+func (c *partServiceClient) ListPartChanges(ctx context.Context, in *ListPartChangesRequest, opts ...grpc.CallOption) (*WatchPartsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WatchPartsResponse)
+	err := c.cc.Invoke(ctx, PartService_ListPartChanges_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *partServiceClient) CheckInterlock(ctx context.Context, in *CheckInterlockRequest, opts ...grpc.CallOption) (*CheckInterlockResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -192,11 +206,14 @@ func (c *partServiceClient) Redeliver(ctx context.Context, in *RedeliverRequest,
 type PartServiceServer interface {
 	// The part of a frame, by the frame's result id. NOT_FOUND when there is none.
 	GetPart(context.Context, *GetPartRequest) (*GetPartResponse, error)
-	// Parts page by page, the newest run first.
+	// Returns a page of parts, the newest run first. All given filters must match.
 	ListParts(context.Context, *ListPartsRequest) (*ListPartsResponse, error)
 	// Every change from a cursor on, in order, each part as it is then. At least once; a state in between may be left
 	// out.
 	WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error
+	// Returns the parts that changed after a cursor, and can wait for a change (long polling). Changes are delivered at
+	// least once, each with the part's current state.
+	ListPartChanges(context.Context, *ListPartChangesRequest) (*WatchPartsResponse, error)
 	// The interlock: reports whether a part may leave a station. A refusal is a normal response, not an error.
 	CheckInterlock(context.Context, *CheckInterlockRequest) (*CheckInterlockResponse, error)
 	// Sets the serial of a part that was measured without one. Its frames get it too, and so do the late views of
@@ -207,7 +224,7 @@ type PartServiceServer interface {
 	RecordPartDispositions(context.Context, *RecordPartDispositionsRequest) (*RecordPartDispositionsResponse, error)
 	// Records that a part was repaired. A passing run that is taken after it ends the part's standing findings, in the
 	// views that it shows. The node dates the repair at receipt. NOT_FOUND for a serial without a run, ALREADY_EXISTS
-	// where the id is that of a different repair. HTTP: POST /v1/repairs.
+	// where the id is that of a different repair.
 	RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
@@ -234,6 +251,9 @@ func (UnimplementedPartServiceServer) ListParts(context.Context, *ListPartsReque
 }
 func (UnimplementedPartServiceServer) WatchParts(*WatchPartsRequest, grpc.ServerStreamingServer[WatchPartsResponse]) error {
 	return status.Error(codes.Unimplemented, "method WatchParts not implemented")
+}
+func (UnimplementedPartServiceServer) ListPartChanges(context.Context, *ListPartChangesRequest) (*WatchPartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListPartChanges not implemented")
 }
 func (UnimplementedPartServiceServer) CheckInterlock(context.Context, *CheckInterlockRequest) (*CheckInterlockResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckInterlock not implemented")
@@ -323,6 +343,24 @@ func _PartService_WatchParts_Handler(srv interface{}, stream grpc.ServerStream) 
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type PartService_WatchPartsServer = grpc.ServerStreamingServer[WatchPartsResponse]
+
+func _PartService_ListPartChanges_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListPartChangesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PartServiceServer).ListPartChanges(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PartService_ListPartChanges_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PartServiceServer).ListPartChanges(ctx, req.(*ListPartChangesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _PartService_CheckInterlock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CheckInterlockRequest)
@@ -464,6 +502,10 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListParts",
 			Handler:    _PartService_ListParts_Handler,
+		},
+		{
+			MethodName: "ListPartChanges",
+			Handler:    _PartService_ListPartChanges_Handler,
 		},
 		{
 			MethodName: "CheckInterlock",

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -1836,7 +1837,7 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\"0\n" +
+	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\"0\n" +
 	"\x13ListProductsRequest\x12\x19\n" +
 	"\brates_of\x18\x01 \x01(\tR\aratesOf\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
@@ -1987,12 +1988,12 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcb\x02\n" +
-	"\x0eProductService\x12M\n" +
-	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\x128\n" +
-	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\x12U\n" +
-	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse(\x01\x12Y\n" +
-	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcf\x03\n" +
+	"\x0eProductService\x12i\n" +
+	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12f\n" +
+	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/products/{name}/learn\x12]\n" +
+	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x8a\x01\n" +
+	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activateB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_products_proto_rawDescOnce sync.Once
@@ -2092,6 +2093,7 @@ func file_assay_v1_products_proto_init() {
 		return
 	}
 	file_assay_v1_models_proto_init()
+	file_assay_v1_options_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_products_proto_msgTypes[14].OneofWrappers = []any{

@@ -31,16 +31,15 @@ const (
 //
 // Improves taught models with operator decisions: see docs/how-to/learn.md. A product has the name of its model.
 type ProductServiceClient interface {
-	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
+	// Lists the taught models that judge on this node.
 	ListProducts(ctx context.Context, in *ListProductsRequest, opts ...grpc.CallOption) (*ListProductsResponse, error)
-	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing.
-	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
+	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing. It
+	// takes seconds to minutes; a cancelled call leaves nothing.
 	Learn(ctx context.Context, in *LearnRequest, opts ...grpc.CallOption) (*LearnResponse, error)
 	// Is Learn with further labelled images, of up to 1 GiB in all.
 	LearnFromFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse], error)
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
-	// with its changes to recipes.
-	// FAILED_PRECONDITION if it is out of date. HTTP: POST /v1/products/{name}/activate.
+	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
 }
 
@@ -101,16 +100,15 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 //
 // Improves taught models with operator decisions: see docs/how-to/learn.md. A product has the name of its model.
 type ProductServiceServer interface {
-	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
+	// Lists the taught models that judge on this node.
 	ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error)
-	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing.
-	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
+	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing. It
+	// takes seconds to minutes; a cancelled call leaves nothing.
 	Learn(context.Context, *LearnRequest) (*LearnResponse, error)
 	// Is Learn with further labelled images, of up to 1 GiB in all.
 	LearnFromFiles(grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]) error
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
-	// with its changes to recipes.
-	// FAILED_PRECONDITION if it is out of date. HTTP: POST /v1/products/{name}/activate.
+	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
 	mustEmbedUnimplementedProductServiceServer()
 }

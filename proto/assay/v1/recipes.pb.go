@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -887,6 +888,42 @@ func (x *ListRecipeRevisionsRequest) GetName() string {
 	return ""
 }
 
+type ListAllRecipeRevisionsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListAllRecipeRevisionsRequest) Reset() {
+	*x = ListAllRecipeRevisionsRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListAllRecipeRevisionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
+
+func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
+func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+}
+
 type ListRecipeRevisionsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The latest first. One that retires its recipe has the digest "retired".
@@ -897,7 +934,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +946,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +959,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -943,7 +980,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +992,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +1005,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -998,7 +1035,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1010,7 +1047,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1023,7 +1060,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1068,7 +1105,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1080,7 +1117,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1093,7 +1130,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1150,7 +1187,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1199,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1212,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1211,7 +1248,7 @@ type RollbackRecipeRequest struct {
 
 func (x *RollbackRecipeRequest) Reset() {
 	*x = RollbackRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1260,7 @@ func (x *RollbackRecipeRequest) String() string {
 func (*RollbackRecipeRequest) ProtoMessage() {}
 
 func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1273,7 @@ func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackRecipeRequest) GetName() string {
@@ -1293,7 +1330,7 @@ type RollbackRecipeResponse struct {
 
 func (x *RollbackRecipeResponse) Reset() {
 	*x = RollbackRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1305,7 +1342,7 @@ func (x *RollbackRecipeResponse) String() string {
 func (*RollbackRecipeResponse) ProtoMessage() {}
 
 func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1318,7 +1355,7 @@ func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RollbackRecipeResponse) GetRevision() *Revision {
@@ -1352,7 +1389,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1364,7 +1401,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1377,7 +1414,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1427,7 +1464,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1476,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1489,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1473,7 +1510,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xda\a\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\xda\a\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1562,7 +1599,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"0\n" +
 	"\x1aListRecipeRevisionsRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"O\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x1f\n" +
+	"\x1dListAllRecipeRevisionsRequest\"O\n" +
 	"\x1bListRecipeRevisionsResponse\x120\n" +
 	"\trevisions\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\trevisions\"E\n" +
 	"\x13ExportRecipeRequest\x12\x12\n" +
@@ -1600,15 +1638,16 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05force\x18\x05 \x01(\bR\x05force\"`\n" +
 	"\x14RetireRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged2\xc8\x04\n" +
-	"\rRecipeService\x12J\n" +
-	"\vListRecipes\x12\x1c.assay.v1.ListRecipesRequest\x1a\x1d.assay.v1.ListRecipesResponse\x12D\n" +
-	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponse\x12b\n" +
-	"\x13ListRecipeRevisions\x12$.assay.v1.ListRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\x12O\n" +
-	"\fExportRecipe\x12\x1d.assay.v1.ExportRecipeRequest\x1a\x1e.assay.v1.ExportRecipeResponse0\x01\x12L\n" +
-	"\vApplyRecipe\x12\x1c.assay.v1.ApplyRecipeRequest\x1a\x1d.assay.v1.ApplyRecipeResponse(\x01\x12S\n" +
-	"\x0eRollbackRecipe\x12\x1f.assay.v1.RollbackRecipeRequest\x1a .assay.v1.RollbackRecipeResponse\x12M\n" +
-	"\fRetireRecipe\x12\x1d.assay.v1.RetireRecipeRequest\x1a\x1e.assay.v1.RetireRecipeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\achanged\x18\x02 \x01(\bR\achanged2\xce\a\n" +
+	"\rRecipeService\x12g\n" +
+	"\vListRecipes\x12\x1c.assay.v1.ListRecipesRequest\x1a\x1d.assay.v1.ListRecipesResponse\"\x1b\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\r\x12\v/v1/recipes\x12}\n" +
+	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponse\"7\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02)\x12'/v1/recipes/{name}/revisions/{revision}\x12\x90\x01\n" +
+	"\x13ListRecipeRevisions\x12$.assay.v1.ListRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\",\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/recipes/{name}/revisions\x12\x8f\x01\n" +
+	"\x16ListAllRecipeRevisions\x12'.assay.v1.ListAllRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\"%\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x17\x12\x15/v1/recipes/revisions\x12Y\n" +
+	"\fExportRecipe\x12\x1d.assay.v1.ExportRecipeRequest\x1a\x1e.assay.v1.ExportRecipeResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x020\x01\x12T\n" +
+	"\vApplyRecipe\x12\x1c.assay.v1.ApplyRecipeRequest\x1a\x1d.assay.v1.ApplyRecipeResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x83\x01\n" +
+	"\x0eRollbackRecipe\x12\x1f.assay.v1.RollbackRecipeRequest\x1a .assay.v1.RollbackRecipeResponse\".\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/recipes/{name}/rollback\x12y\n" +
+	"\fRetireRecipe\x12\x1d.assay.v1.RetireRecipeRequest\x1a\x1e.assay.v1.RetireRecipeResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/recipes/{name}/retireB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_recipes_proto_rawDescOnce sync.Once
@@ -1622,86 +1661,89 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_recipes_proto_goTypes = []any{
-	(*Recipe)(nil),                      // 0: assay.v1.Recipe
-	(*Tool)(nil),                        // 1: assay.v1.Tool
-	(*ClassRule)(nil),                   // 2: assay.v1.ClassRule
-	(*Region)(nil),                      // 3: assay.v1.Region
-	(*Point)(nil),                       // 4: assay.v1.Point
-	(*ListRecipesRequest)(nil),          // 5: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),         // 6: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),            // 7: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),           // 8: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                // 9: assay.v1.TemplateFile
-	(*ListRecipeRevisionsRequest)(nil),  // 10: assay.v1.ListRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil), // 11: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),         // 12: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),        // 13: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),          // 14: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),         // 15: assay.v1.ApplyRecipeResponse
-	(*RollbackRecipeRequest)(nil),       // 16: assay.v1.RollbackRecipeRequest
-	(*RollbackRecipeResponse)(nil),      // 17: assay.v1.RollbackRecipeResponse
-	(*RetireRecipeRequest)(nil),         // 18: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),        // 19: assay.v1.RetireRecipeResponse
-	nil,                                 // 20: assay.v1.Recipe.ClassesEntry
-	nil,                                 // 21: assay.v1.Recipe.PxPerMmEntry
-	nil,                                 // 22: assay.v1.Recipe.ToolsEntry
-	nil,                                 // 23: assay.v1.Recipe.NounEntry
-	nil,                                 // 24: assay.v1.Tool.ClassesEntry
-	nil,                                 // 25: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                   // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                    // 27: assay.v1.ModelRef
-	(Verdict)(0),                        // 28: assay.v1.Verdict
-	(*durationpb.Duration)(nil),         // 29: google.protobuf.Duration
-	(*Revision)(nil),                    // 30: assay.v1.Revision
-	(*CountRange)(nil),                  // 31: assay.v1.CountRange
+	(*Recipe)(nil),                        // 0: assay.v1.Recipe
+	(*Tool)(nil),                          // 1: assay.v1.Tool
+	(*ClassRule)(nil),                     // 2: assay.v1.ClassRule
+	(*Region)(nil),                        // 3: assay.v1.Region
+	(*Point)(nil),                         // 4: assay.v1.Point
+	(*ListRecipesRequest)(nil),            // 5: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 6: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
+	(*ListRecipeRevisionsRequest)(nil),    // 10: assay.v1.ListRecipeRevisionsRequest
+	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
+	(*RollbackRecipeRequest)(nil),         // 17: assay.v1.RollbackRecipeRequest
+	(*RollbackRecipeResponse)(nil),        // 18: assay.v1.RollbackRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 19: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 20: assay.v1.RetireRecipeResponse
+	nil,                                   // 21: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 22: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 23: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 24: assay.v1.Recipe.NounEntry
+	nil,                                   // 25: assay.v1.Tool.ClassesEntry
+	nil,                                   // 26: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 27: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 28: assay.v1.ModelRef
+	(Verdict)(0),                          // 29: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 30: google.protobuf.Duration
+	(*Revision)(nil),                      // 31: assay.v1.Revision
+	(*CountRange)(nil),                    // 32: assay.v1.CountRange
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	30, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	20, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	21, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	27, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	28, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	29, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	30, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	31, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	21, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	22, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	3,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	22, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	23, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	27, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	24, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	25, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	31, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	23, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	24, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	28, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	25, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	26, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	32, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
 	4,  // 14: assay.v1.Region.polygon:type_name -> assay.v1.Point
 	0,  // 15: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
 	0,  // 16: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
 	9,  // 17: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	30, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	30, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	31, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
 	9,  // 20: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
 	9,  // 21: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	30, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	30, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	30, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	31, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
 	2,  // 25: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
 	1,  // 26: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
 	2,  // 27: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
 	5,  // 28: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
 	7,  // 29: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
 	10, // 30: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	12, // 31: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	14, // 32: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	16, // 33: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	18, // 34: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	6,  // 35: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	8,  // 36: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	11, // 37: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	13, // 38: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	15, // 39: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	17, // 40: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	19, // 41: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	35, // [35:42] is the sub-list for method output_type
-	28, // [28:35] is the sub-list for method input_type
+	11, // 31: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	13, // 32: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	15, // 33: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	17, // 34: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	19, // 35: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	6,  // 36: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	8,  // 37: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	12, // 38: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	12, // 39: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	14, // 40: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	16, // 41: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	18, // 42: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	20, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	36, // [36:44] is the sub-list for method output_type
+	28, // [28:36] is the sub-list for method input_type
 	28, // [28:28] is the sub-list for extension type_name
 	28, // [28:28] is the sub-list for extension extendee
 	0,  // [0:28] is the sub-list for field type_name
@@ -1712,6 +1754,7 @@ func file_assay_v1_recipes_proto_init() {
 	if File_assay_v1_recipes_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
@@ -1720,7 +1763,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,13 +19,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	RecipeService_ListRecipes_FullMethodName         = "/assay.v1.RecipeService/ListRecipes"
-	RecipeService_GetRecipe_FullMethodName           = "/assay.v1.RecipeService/GetRecipe"
-	RecipeService_ListRecipeRevisions_FullMethodName = "/assay.v1.RecipeService/ListRecipeRevisions"
-	RecipeService_ExportRecipe_FullMethodName        = "/assay.v1.RecipeService/ExportRecipe"
-	RecipeService_ApplyRecipe_FullMethodName         = "/assay.v1.RecipeService/ApplyRecipe"
-	RecipeService_RollbackRecipe_FullMethodName      = "/assay.v1.RecipeService/RollbackRecipe"
-	RecipeService_RetireRecipe_FullMethodName        = "/assay.v1.RecipeService/RetireRecipe"
+	RecipeService_ListRecipes_FullMethodName            = "/assay.v1.RecipeService/ListRecipes"
+	RecipeService_GetRecipe_FullMethodName              = "/assay.v1.RecipeService/GetRecipe"
+	RecipeService_ListRecipeRevisions_FullMethodName    = "/assay.v1.RecipeService/ListRecipeRevisions"
+	RecipeService_ListAllRecipeRevisions_FullMethodName = "/assay.v1.RecipeService/ListAllRecipeRevisions"
+	RecipeService_ExportRecipe_FullMethodName           = "/assay.v1.RecipeService/ExportRecipe"
+	RecipeService_ApplyRecipe_FullMethodName            = "/assay.v1.RecipeService/ApplyRecipe"
+	RecipeService_RollbackRecipe_FullMethodName         = "/assay.v1.RecipeService/RollbackRecipe"
+	RecipeService_RetireRecipe_FullMethodName           = "/assay.v1.RecipeService/RetireRecipe"
 )
 
 // RecipeServiceClient is the client API for RecipeService service.
@@ -39,10 +40,12 @@ const (
 type RecipeServiceClient interface {
 	// Returns all recipes at their current revision.
 	ListRecipes(ctx context.Context, in *ListRecipesRequest, opts ...grpc.CallOption) (*ListRecipesResponse, error)
-	// NOT_FOUND when the name or revision is unknown.
+	// Returns one revision of a recipe. NOT_FOUND when the name or revision is unknown.
 	GetRecipe(ctx context.Context, in *GetRecipeRequest, opts ...grpc.CallOption) (*GetRecipeResponse, error)
-	// NOT_FOUND when the name is unknown.
+	// Returns who changed a recipe when and why, the latest revision first. NOT_FOUND when the name is unknown.
 	ListRecipeRevisions(ctx context.Context, in *ListRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error)
+	// Returns the revisions of all recipes, also of retired ones, the latest first.
+	ListAllRecipeRevisions(ctx context.Context, in *ListAllRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error)
 	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
 	ExportRecipe(ctx context.Context, in *ExportRecipeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportRecipeResponse], error)
 	// Makes a revision of a text and its templates. Messages after the first carry only templates.
@@ -85,6 +88,16 @@ func (c *recipeServiceClient) ListRecipeRevisions(ctx context.Context, in *ListR
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListRecipeRevisionsResponse)
 	err := c.cc.Invoke(ctx, RecipeService_ListRecipeRevisions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *recipeServiceClient) ListAllRecipeRevisions(ctx context.Context, in *ListAllRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRecipeRevisionsResponse)
+	err := c.cc.Invoke(ctx, RecipeService_ListAllRecipeRevisions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -154,10 +167,12 @@ func (c *recipeServiceClient) RetireRecipe(ctx context.Context, in *RetireRecipe
 type RecipeServiceServer interface {
 	// Returns all recipes at their current revision.
 	ListRecipes(context.Context, *ListRecipesRequest) (*ListRecipesResponse, error)
-	// NOT_FOUND when the name or revision is unknown.
+	// Returns one revision of a recipe. NOT_FOUND when the name or revision is unknown.
 	GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error)
-	// NOT_FOUND when the name is unknown.
+	// Returns who changed a recipe when and why, the latest revision first. NOT_FOUND when the name is unknown.
 	ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error)
+	// Returns the revisions of all recipes, also of retired ones, the latest first.
+	ListAllRecipeRevisions(context.Context, *ListAllRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error)
 	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
 	ExportRecipe(*ExportRecipeRequest, grpc.ServerStreamingServer[ExportRecipeResponse]) error
 	// Makes a revision of a text and its templates. Messages after the first carry only templates.
@@ -184,6 +199,9 @@ func (UnimplementedRecipeServiceServer) GetRecipe(context.Context, *GetRecipeReq
 }
 func (UnimplementedRecipeServiceServer) ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRecipeRevisions not implemented")
+}
+func (UnimplementedRecipeServiceServer) ListAllRecipeRevisions(context.Context, *ListAllRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListAllRecipeRevisions not implemented")
 }
 func (UnimplementedRecipeServiceServer) ExportRecipe(*ExportRecipeRequest, grpc.ServerStreamingServer[ExportRecipeResponse]) error {
 	return status.Error(codes.Unimplemented, "method ExportRecipe not implemented")
@@ -272,6 +290,24 @@ func _RecipeService_ListRecipeRevisions_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RecipeService_ListAllRecipeRevisions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListAllRecipeRevisionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecipeServiceServer).ListAllRecipeRevisions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RecipeService_ListAllRecipeRevisions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecipeServiceServer).ListAllRecipeRevisions(ctx, req.(*ListAllRecipeRevisionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RecipeService_ExportRecipe_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ExportRecipeRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -344,6 +380,10 @@ var RecipeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListRecipeRevisions",
 			Handler:    _RecipeService_ListRecipeRevisions_Handler,
+		},
+		{
+			MethodName: "ListAllRecipeRevisions",
+			Handler:    _RecipeService_ListAllRecipeRevisions_Handler,
 		},
 		{
 			MethodName: "RollbackRecipe",

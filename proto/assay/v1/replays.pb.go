@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -1642,7 +1643,7 @@ var File_assay_v1_replays_proto protoreflect.FileDescriptor
 
 const file_assay_v1_replays_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/replays.proto\x12\bassay.v1\x1a\x17assay/v1/products.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaa\x01\n" +
+	"\x16assay/v1/replays.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaa\x01\n" +
 	"\fReplayFilter\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1779,13 +1780,13 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x17REPLAY_IMAGE_STATE_SAME\x10\x02\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_CHANGED\x10\x03\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_MISSING\x10\x04\x12\x1f\n" +
-	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\x97\x03\n" +
-	"\rReplayService\x12J\n" +
-	"\vStartReplay\x12\x1c.assay.v1.StartReplayRequest\x1a\x1d.assay.v1.StartReplayResponse\x12D\n" +
-	"\tGetReplay\x12\x1a.assay.v1.GetReplayRequest\x1a\x1b.assay.v1.GetReplayResponse\x12J\n" +
-	"\vListReplays\x12\x1c.assay.v1.ListReplaysRequest\x1a\x1d.assay.v1.ListReplaysResponse\x12M\n" +
-	"\fCancelReplay\x12\x1d.assay.v1.CancelReplayRequest\x1a\x1e.assay.v1.CancelReplayResponse\x12Y\n" +
-	"\x10ListReplayImages\x12!.assay.v1.ListReplayImagesRequest\x1a\".assay.v1.ListReplayImagesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\xc6\x04\n" +
+	"\rReplayService\x12j\n" +
+	"\vStartReplay\x12\x1c.assay.v1.StartReplayRequest\x1a\x1d.assay.v1.StartReplayResponse\"\x1e\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/replays\x12f\n" +
+	"\tGetReplay\x12\x1a.assay.v1.GetReplayRequest\x1a\x1b.assay.v1.GetReplayResponse\" \x8a\xb5\x18\x04\b\x04 \x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/replays/{id}\x12e\n" +
+	"\vListReplays\x12\x1c.assay.v1.ListReplaysRequest\x1a\x1d.assay.v1.ListReplaysResponse\"\x19\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\r\x12\v/v1/replays\x12w\n" +
+	"\fCancelReplay\x12\x1d.assay.v1.CancelReplayRequest\x1a\x1e.assay.v1.CancelReplayResponse\"(\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/replays/{id}/cancel\x12\x80\x01\n" +
+	"\x10ListReplayImages\x12!.assay.v1.ListReplayImagesRequest\x1a\".assay.v1.ListReplayImagesResponse\"%\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/replays/{id}/imagesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_replays_proto_rawDescOnce sync.Once
@@ -1893,6 +1894,7 @@ func file_assay_v1_replays_proto_init() {
 	if File_assay_v1_replays_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_products_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()

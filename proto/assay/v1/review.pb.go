@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -22,6 +23,159 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ClaimRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The result id: 32 hexadecimal digits.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Required without a credential. With one, its name or empty.
+	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
+	// Distinguishes the screens of one operator.
+	Client        string `protobuf:"bytes,3,opt,name=client,proto3" json:"client,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimRequest) Reset() {
+	*x = ClaimRequest{}
+	mi := &file_assay_v1_review_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimRequest) ProtoMessage() {}
+
+func (x *ClaimRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_review_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimRequest.ProtoReflect.Descriptor instead.
+func (*ClaimRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ClaimRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ClaimRequest) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ClaimRequest) GetClient() string {
+	if x != nil {
+		return x.Client
+	}
+	return ""
+}
+
+type ReleaseClaimResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseClaimResponse) Reset() {
+	*x = ReleaseClaimResponse{}
+	mi := &file_assay_v1_review_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseClaimResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseClaimResponse) ProtoMessage() {}
+
+func (x *ReleaseClaimResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_review_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseClaimResponse.ProtoReflect.Descriptor instead.
+func (*ReleaseClaimResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{1}
+}
+
+type WithdrawBulkDecisionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id of the bulk decision.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Required without a credential. With one, its name or empty.
+	Operator      string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WithdrawBulkDecisionRequest) Reset() {
+	*x = WithdrawBulkDecisionRequest{}
+	mi := &file_assay_v1_review_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WithdrawBulkDecisionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WithdrawBulkDecisionRequest) ProtoMessage() {}
+
+func (x *WithdrawBulkDecisionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_review_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WithdrawBulkDecisionRequest.ProtoReflect.Descriptor instead.
+func (*WithdrawBulkDecisionRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WithdrawBulkDecisionRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *WithdrawBulkDecisionRequest) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
 // Who is reviewing a result. A claim is advisory: it refuses no disposition.
 type Claim struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -36,7 +190,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_assay_v1_review_proto_msgTypes[0]
+	mi := &file_assay_v1_review_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -48,7 +202,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[0]
+	mi := &file_assay_v1_review_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -61,7 +215,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Claim) GetResultId() string {
@@ -92,7 +246,6 @@ func (x *Claim) GetExpiresIn() *durationpb.Duration {
 	return nil
 }
 
-// The response of PUT /v1/results/{id}/claim.
 type ClaimResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Granted bool                   `protobuf:"varint,1,opt,name=granted,proto3" json:"granted,omitempty"`
@@ -106,7 +259,7 @@ type ClaimResponse struct {
 
 func (x *ClaimResponse) Reset() {
 	*x = ClaimResponse{}
-	mi := &file_assay_v1_review_proto_msgTypes[1]
+	mi := &file_assay_v1_review_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -118,7 +271,7 @@ func (x *ClaimResponse) String() string {
 func (*ClaimResponse) ProtoMessage() {}
 
 func (x *ClaimResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[1]
+	mi := &file_assay_v1_review_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -131,7 +284,7 @@ func (x *ClaimResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimResponse.ProtoReflect.Descriptor instead.
 func (*ClaimResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClaimResponse) GetGranted() bool {
@@ -155,10 +308,9 @@ func (x *ClaimResponse) GetResult() *Result {
 	return nil
 }
 
-// The body of POST /v1/bulk-decisions/{id}.
 type BulkDecisionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// From the path. Chosen by the client, such as a random UUID. Calls with the same id add to one decision.
+	// Chosen by the client, such as a random UUID. Calls with the same id add to one decision.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// As in RecordDispositionsRequest.
 	Operator string `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
@@ -173,7 +325,7 @@ type BulkDecisionRequest struct {
 
 func (x *BulkDecisionRequest) Reset() {
 	*x = BulkDecisionRequest{}
-	mi := &file_assay_v1_review_proto_msgTypes[2]
+	mi := &file_assay_v1_review_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -185,7 +337,7 @@ func (x *BulkDecisionRequest) String() string {
 func (*BulkDecisionRequest) ProtoMessage() {}
 
 func (x *BulkDecisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[2]
+	mi := &file_assay_v1_review_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -198,7 +350,7 @@ func (x *BulkDecisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkDecisionRequest.ProtoReflect.Descriptor instead.
 func (*BulkDecisionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BulkDecisionRequest) GetId() string {
@@ -249,7 +401,7 @@ type BulkTarget struct {
 
 func (x *BulkTarget) Reset() {
 	*x = BulkTarget{}
-	mi := &file_assay_v1_review_proto_msgTypes[3]
+	mi := &file_assay_v1_review_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -261,7 +413,7 @@ func (x *BulkTarget) String() string {
 func (*BulkTarget) ProtoMessage() {}
 
 func (x *BulkTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[3]
+	mi := &file_assay_v1_review_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -274,7 +426,7 @@ func (x *BulkTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkTarget.ProtoReflect.Descriptor instead.
 func (*BulkTarget) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BulkTarget) GetId() string {
@@ -298,7 +450,6 @@ func (x *BulkTarget) GetShown() bool {
 	return false
 }
 
-// The response of POST and DELETE /v1/bulk-decisions/{id}.
 type BulkDecisionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Results decided or withdrawn, including those of an earlier attempt.
@@ -311,7 +462,7 @@ type BulkDecisionResponse struct {
 
 func (x *BulkDecisionResponse) Reset() {
 	*x = BulkDecisionResponse{}
-	mi := &file_assay_v1_review_proto_msgTypes[4]
+	mi := &file_assay_v1_review_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -323,7 +474,7 @@ func (x *BulkDecisionResponse) String() string {
 func (*BulkDecisionResponse) ProtoMessage() {}
 
 func (x *BulkDecisionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[4]
+	mi := &file_assay_v1_review_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -336,7 +487,7 @@ func (x *BulkDecisionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BulkDecisionResponse.ProtoReflect.Descriptor instead.
 func (*BulkDecisionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BulkDecisionResponse) GetRecorded() int32 {
@@ -367,7 +518,7 @@ type QueueStatus struct {
 
 func (x *QueueStatus) Reset() {
 	*x = QueueStatus{}
-	mi := &file_assay_v1_review_proto_msgTypes[5]
+	mi := &file_assay_v1_review_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -379,7 +530,7 @@ func (x *QueueStatus) String() string {
 func (*QueueStatus) ProtoMessage() {}
 
 func (x *QueueStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[5]
+	mi := &file_assay_v1_review_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -392,7 +543,7 @@ func (x *QueueStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueStatus.ProtoReflect.Descriptor instead.
 func (*QueueStatus) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_review_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *QueueStatus) GetOpen() int32 {
@@ -416,83 +567,19 @@ func (x *QueueStatus) GetClaims() []*Claim {
 	return nil
 }
 
-// The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with.
-type TaughtImageResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part.
-	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The size to which the image must be stretched, in px of the frame.
-	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
-	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
-	// Lays the stretched image over the part. Absent while the result has no stored image to compare.
-	Pose          *Pose `protobuf:"bytes,4,opt,name=pose,proto3" json:"pose,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TaughtImageResponse) Reset() {
-	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_review_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TaughtImageResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TaughtImageResponse) ProtoMessage() {}
-
-func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_review_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
-func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_review_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *TaughtImageResponse) GetKey() string {
-	if x != nil {
-		return x.Key
-	}
-	return ""
-}
-
-func (x *TaughtImageResponse) GetWidth() int32 {
-	if x != nil {
-		return x.Width
-	}
-	return 0
-}
-
-func (x *TaughtImageResponse) GetHeight() int32 {
-	if x != nil {
-		return x.Height
-	}
-	return 0
-}
-
-func (x *TaughtImageResponse) GetPose() *Pose {
-	if x != nil {
-		return x.Pose
-	}
-	return nil
-}
-
 var File_assay_v1_review_proto protoreflect.FileDescriptor
 
 const file_assay_v1_review_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/review.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x92\x01\n" +
+	"\x15assay/v1/review.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"R\n" +
+	"\fClaimRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
+	"\x06client\x18\x03 \x01(\tR\x06client\"\x16\n" +
+	"\x14ReleaseClaimResponse\"I\n" +
+	"\x1bWithdrawBulkDecisionRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\"\x92\x01\n" +
 	"\x05Claim\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
@@ -520,12 +607,12 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\vQueueStatus\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x05R\x04open\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x05R\x04held\x12'\n" +
-	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims\"y\n" +
-	"\x13TaughtImageResponse\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
-	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
-	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04poseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims2\x85\x04\n" +
+	"\rReviewService\x12f\n" +
+	"\vClaimResult\x12\x16.assay.v1.ClaimRequest\x1a\x17.assay.v1.ClaimResponse\"&\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x18\x1a\x16/v1/results/{id}/claim\x12x\n" +
+	"\fReleaseClaim\x12\x16.assay.v1.ClaimRequest\x1a\x1e.assay.v1.ReleaseClaimResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/claim/remove\x12\x7f\n" +
+	"\x12RecordBulkDecision\x12\x1d.assay.v1.BulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"*\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/bulk-decisions/{id}\x12\x90\x01\n" +
+	"\x14WithdrawBulkDecision\x12%.assay.v1.WithdrawBulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"1\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/bulk-decisions/{id}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_review_proto_rawDescOnce sync.Once
@@ -539,33 +626,41 @@ func file_assay_v1_review_proto_rawDescGZIP() []byte {
 	return file_assay_v1_review_proto_rawDescData
 }
 
-var file_assay_v1_review_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_assay_v1_review_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_review_proto_goTypes = []any{
-	(*Claim)(nil),                // 0: assay.v1.Claim
-	(*ClaimResponse)(nil),        // 1: assay.v1.ClaimResponse
-	(*BulkDecisionRequest)(nil),  // 2: assay.v1.BulkDecisionRequest
-	(*BulkTarget)(nil),           // 3: assay.v1.BulkTarget
-	(*BulkDecisionResponse)(nil), // 4: assay.v1.BulkDecisionResponse
-	(*QueueStatus)(nil),          // 5: assay.v1.QueueStatus
-	(*TaughtImageResponse)(nil),  // 6: assay.v1.TaughtImageResponse
-	(*durationpb.Duration)(nil),  // 7: google.protobuf.Duration
-	(*Result)(nil),               // 8: assay.v1.Result
-	(DispositionKind)(0),         // 9: assay.v1.DispositionKind
-	(*Pose)(nil),                 // 10: assay.v1.Pose
+	(*ClaimRequest)(nil),                // 0: assay.v1.ClaimRequest
+	(*ReleaseClaimResponse)(nil),        // 1: assay.v1.ReleaseClaimResponse
+	(*WithdrawBulkDecisionRequest)(nil), // 2: assay.v1.WithdrawBulkDecisionRequest
+	(*Claim)(nil),                       // 3: assay.v1.Claim
+	(*ClaimResponse)(nil),               // 4: assay.v1.ClaimResponse
+	(*BulkDecisionRequest)(nil),         // 5: assay.v1.BulkDecisionRequest
+	(*BulkTarget)(nil),                  // 6: assay.v1.BulkTarget
+	(*BulkDecisionResponse)(nil),        // 7: assay.v1.BulkDecisionResponse
+	(*QueueStatus)(nil),                 // 8: assay.v1.QueueStatus
+	(*durationpb.Duration)(nil),         // 9: google.protobuf.Duration
+	(*Result)(nil),                      // 10: assay.v1.Result
+	(DispositionKind)(0),                // 11: assay.v1.DispositionKind
 }
 var file_assay_v1_review_proto_depIdxs = []int32{
-	7,  // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
-	0,  // 1: assay.v1.ClaimResponse.claim:type_name -> assay.v1.Claim
-	8,  // 2: assay.v1.ClaimResponse.result:type_name -> assay.v1.Result
-	9,  // 3: assay.v1.BulkDecisionRequest.kind:type_name -> assay.v1.DispositionKind
-	3,  // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
-	0,  // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
-	10, // 6: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	7,  // [7:7] is the sub-list for method output_type
-	7,  // [7:7] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	9,  // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
+	3,  // 1: assay.v1.ClaimResponse.claim:type_name -> assay.v1.Claim
+	10, // 2: assay.v1.ClaimResponse.result:type_name -> assay.v1.Result
+	11, // 3: assay.v1.BulkDecisionRequest.kind:type_name -> assay.v1.DispositionKind
+	6,  // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
+	3,  // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
+	0,  // 6: assay.v1.ReviewService.ClaimResult:input_type -> assay.v1.ClaimRequest
+	0,  // 7: assay.v1.ReviewService.ReleaseClaim:input_type -> assay.v1.ClaimRequest
+	5,  // 8: assay.v1.ReviewService.RecordBulkDecision:input_type -> assay.v1.BulkDecisionRequest
+	2,  // 9: assay.v1.ReviewService.WithdrawBulkDecision:input_type -> assay.v1.WithdrawBulkDecisionRequest
+	4,  // 10: assay.v1.ReviewService.ClaimResult:output_type -> assay.v1.ClaimResponse
+	1,  // 11: assay.v1.ReviewService.ReleaseClaim:output_type -> assay.v1.ReleaseClaimResponse
+	7,  // 12: assay.v1.ReviewService.RecordBulkDecision:output_type -> assay.v1.BulkDecisionResponse
+	7,  // 13: assay.v1.ReviewService.WithdrawBulkDecision:output_type -> assay.v1.BulkDecisionResponse
+	10, // [10:14] is the sub-list for method output_type
+	6,  // [6:10] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_review_proto_init() }
@@ -573,17 +668,17 @@ func file_assay_v1_review_proto_init() {
 	if File_assay_v1_review_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
-	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_review_proto_rawDesc), len(file_assay_v1_review_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   9,
 			NumExtensions: 0,
-			NumServices:   0,
+			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_review_proto_goTypes,
 		DependencyIndexes: file_assay_v1_review_proto_depIdxs,

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -623,7 +624,7 @@ var File_assay_v1_settings_proto protoreflect.FileDescriptor
 
 const file_assay_v1_settings_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/settings.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\"U\n" +
+	"\x17assay/v1/settings.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x18assay/v1/revisions.proto\x1a\x1cgoogle/api/annotations.proto\"U\n" +
 	"\x0fSettingsSection\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x12\n" +
 	"\x04yaml\x18\x02 \x01(\tR\x04yaml\"J\n" +
@@ -657,12 +658,12 @@ const file_assay_v1_settings_proto_rawDesc = "" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12%\n" +
 	"\x0edelete_history\x18\x06 \x01(\bR\rdeleteHistory\"O\n" +
 	"\x18RollbackSettingsResponse\x123\n" +
-	"\aoutcome\x18\x01 \x01(\v2\x19.assay.v1.SettingsOutcomeR\aoutcome2\xf4\x02\n" +
-	"\x0fSettingsService\x12J\n" +
-	"\vGetSettings\x12\x1c.assay.v1.GetSettingsRequest\x1a\x1d.assay.v1.GetSettingsResponse\x12h\n" +
-	"\x15ListSettingsRevisions\x12&.assay.v1.ListSettingsRevisionsRequest\x1a'.assay.v1.ListSettingsRevisionsResponse\x12P\n" +
-	"\rApplySettings\x12\x1e.assay.v1.ApplySettingsRequest\x1a\x1f.assay.v1.ApplySettingsResponse\x12Y\n" +
-	"\x10RollbackSettings\x12!.assay.v1.RollbackSettingsRequest\x1a\".assay.v1.RollbackSettingsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\aoutcome\x18\x01 \x01(\v2\x19.assay.v1.SettingsOutcomeR\aoutcome2\xff\x03\n" +
+	"\x0fSettingsService\x12f\n" +
+	"\vGetSettings\x12\x1c.assay.v1.GetSettingsRequest\x1a\x1d.assay.v1.GetSettingsResponse\"\x1a\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/settings\x12\x8e\x01\n" +
+	"\x15ListSettingsRevisions\x12&.assay.v1.ListSettingsRevisionsRequest\x1a'.assay.v1.ListSettingsRevisionsResponse\"$\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x18\x12\x16/v1/settings/revisions\x12o\n" +
+	"\rApplySettings\x12\x1e.assay.v1.ApplySettingsRequest\x1a\x1f.assay.v1.ApplySettingsResponse\"\x1d\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/settings\x12\x81\x01\n" +
+	"\x10RollbackSettings\x12!.assay.v1.RollbackSettingsRequest\x1a\".assay.v1.RollbackSettingsResponse\"&\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/settings/rollbackB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_settings_proto_rawDescOnce sync.Once
@@ -719,6 +720,7 @@ func file_assay_v1_settings_proto_init() {
 	if File_assay_v1_settings_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_revisions_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -34,7 +34,7 @@ const (
 type SettingsServiceClient interface {
 	// Sections with their values. It is answered from memory, so also while the database is unreachable.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
-	// Who changed what, when and why.
+	// Returns who changed what, when and why, the latest first.
 	ListSettingsRevisions(ctx context.Context, in *ListSettingsRevisionsRequest, opts ...grpc.CallOption) (*ListSettingsRevisionsResponse, error)
 	// Replaces sections, all or none. This node uses them when the call returns, and the others within a second.
 	// ABORTED: a base is not the active revision. FAILED_PRECONDITION: see delete_history.
@@ -100,7 +100,7 @@ func (c *settingsServiceClient) RollbackSettings(ctx context.Context, in *Rollba
 type SettingsServiceServer interface {
 	// Sections with their values. It is answered from memory, so also while the database is unreachable.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)
-	// Who changed what, when and why.
+	// Returns who changed what, when and why, the latest first.
 	ListSettingsRevisions(context.Context, *ListSettingsRevisionsRequest) (*ListSettingsRevisionsResponse, error)
 	// Replaces sections, all or none. This node uses them when the call returns, and the others within a second.
 	// ABORTED: a base is not the active revision. FAILED_PRECONDITION: see delete_history.

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -1217,7 +1218,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1310,13 +1311,13 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\vStationMode\x12\x1c\n" +
 	"\x18STATION_MODE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17STATION_MODE_PRODUCTION\x10\x01\x12\x16\n" +
-	"\x12STATION_MODE_SETUP\x10\x022\xae\x03\n" +
-	"\fSetupService\x12M\n" +
-	"\fListStations\x12\x1d.assay.v1.ListStationsRequest\x1a\x1e.assay.v1.ListStationsResponse\x12P\n" +
-	"\rCreateStation\x12\x1e.assay.v1.CreateStationRequest\x1a\x1f.assay.v1.CreateStationResponse\x12S\n" +
-	"\x0eSetStationMode\x12\x1f.assay.v1.SetStationModeRequest\x1a .assay.v1.SetStationModeResponse\x12P\n" +
-	"\rRemoveStation\x12\x1e.assay.v1.RemoveStationRequest\x1a\x1f.assay.v1.RemoveStationResponse\x12V\n" +
-	"\x0fListSetupFrames\x12 .assay.v1.ListSetupFramesRequest\x1a!.assay.v1.ListSetupFramesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x12STATION_MODE_SETUP\x10\x022\xe0\x04\n" +
+	"\fSetupService\x12k\n" +
+	"\fListStations\x12\x1d.assay.v1.ListStationsRequest\x1a\x1e.assay.v1.ListStationsResponse\"\x1c\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/stations\x12q\n" +
+	"\rCreateStation\x12\x1e.assay.v1.CreateStationRequest\x1a\x1f.assay.v1.CreateStationResponse\"\x1f\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/stations\x12y\n" +
+	"\x0eSetStationMode\x12\x1f.assay.v1.SetStationModeRequest\x1a .assay.v1.SetStationModeResponse\"$\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/v1/stations/mode\x12x\n" +
+	"\rRemoveStation\x12\x1e.assay.v1.RemoveStationRequest\x1a\x1f.assay.v1.RemoveStationResponse\"&\x8a\xb5\x18\x04\b\t\x10\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/stations/remove\x12{\n" +
+	"\x0fListSetupFrames\x12 .assay.v1.ListSetupFramesRequest\x1a!.assay.v1.ListSetupFramesResponse\"#\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x15\x12\x13/v1/stations/framesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_station_modes_proto_rawDescOnce sync.Once
@@ -1404,6 +1405,7 @@ func file_assay_v1_station_modes_proto_init() {
 	}
 	file_assay_v1_handshake_proto_init()
 	file_assay_v1_jobs_proto_init()
+	file_assay_v1_options_proto_init()
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
@@ -378,7 +379,7 @@ var File_assay_v1_stations_proto protoreflect.FileDescriptor
 
 const file_assay_v1_stations_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x14\n" +
+	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"\x14\n" +
 	"\x12ListHoldersRequest\"^\n" +
 	"\x13ListHoldersResponse\x121\n" +
 	"\aholders\x18\x01 \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12\x14\n" +
@@ -405,10 +406,10 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x11ARM_PHASE_WAITING\x10\x00\x12\x13\n" +
 	"\x0fARM_PHASE_ARMED\x10\x01\x12\x18\n" +
 	"\x14ARM_PHASE_INSPECTING\x10\x02\x12\x15\n" +
-	"\x11ARM_PHASE_DECIDED\x10\x032\x92\x01\n" +
-	"\x0eStationService\x124\n" +
-	"\x03Arm\x12\x14.assay.v1.ArmRequest\x1a\x15.assay.v1.ArmResponse0\x01\x12J\n" +
-	"\vListHolders\x12\x1c.assay.v1.ListHoldersRequest\x1a\x1d.assay.v1.ListHoldersResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x11ARM_PHASE_DECIDED\x10\x032\xc2\x01\n" +
+	"\x0eStationService\x12>\n" +
+	"\x03Arm\x12\x14.assay.v1.ArmRequest\x1a\x15.assay.v1.ArmResponse\"\b\x8a\xb5\x18\x04\b\a\x10\x010\x01\x12p\n" +
+	"\vListHolders\x12\x1c.assay.v1.ListHoldersRequest\x1a\x1d.assay.v1.ListHoldersResponse\"$\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x16\x12\x14/v1/stations/holdersB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_stations_proto_rawDescOnce sync.Once
@@ -459,6 +460,7 @@ func file_assay_v1_stations_proto_init() {
 	if File_assay_v1_stations_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}

@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1231,7 +1232,7 @@ func (x *RemoveTestItemsResponse) GetRemoved() int32 {
 	return 0
 }
 
-type DeleteTestSetRequest struct {
+type RemoveTestSetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
@@ -1241,20 +1242,20 @@ type DeleteTestSetRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DeleteTestSetRequest) Reset() {
-	*x = DeleteTestSetRequest{}
+func (x *RemoveTestSetRequest) Reset() {
+	*x = RemoveTestSetRequest{}
 	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DeleteTestSetRequest) String() string {
+func (x *RemoveTestSetRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DeleteTestSetRequest) ProtoMessage() {}
+func (*RemoveTestSetRequest) ProtoMessage() {}
 
-func (x *DeleteTestSetRequest) ProtoReflect() protoreflect.Message {
+func (x *RemoveTestSetRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_testsets_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1266,53 +1267,53 @@ func (x *DeleteTestSetRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DeleteTestSetRequest.ProtoReflect.Descriptor instead.
-func (*DeleteTestSetRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoveTestSetRequest.ProtoReflect.Descriptor instead.
+func (*RemoveTestSetRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{15}
 }
 
-func (x *DeleteTestSetRequest) GetName() string {
+func (x *RemoveTestSetRequest) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *DeleteTestSetRequest) GetBy() string {
+func (x *RemoveTestSetRequest) GetBy() string {
 	if x != nil {
 		return x.By
 	}
 	return ""
 }
 
-func (x *DeleteTestSetRequest) GetReason() string {
+func (x *RemoveTestSetRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
 	return ""
 }
 
-type DeleteTestSetResponse struct {
+type RemoveTestSetResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Removed       int32                  `protobuf:"varint,1,opt,name=removed,proto3" json:"removed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *DeleteTestSetResponse) Reset() {
-	*x = DeleteTestSetResponse{}
+func (x *RemoveTestSetResponse) Reset() {
+	*x = RemoveTestSetResponse{}
 	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *DeleteTestSetResponse) String() string {
+func (x *RemoveTestSetResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*DeleteTestSetResponse) ProtoMessage() {}
+func (*RemoveTestSetResponse) ProtoMessage() {}
 
-func (x *DeleteTestSetResponse) ProtoReflect() protoreflect.Message {
+func (x *RemoveTestSetResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_testsets_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1324,12 +1325,12 @@ func (x *DeleteTestSetResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use DeleteTestSetResponse.ProtoReflect.Descriptor instead.
-func (*DeleteTestSetResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoveTestSetResponse.ProtoReflect.Descriptor instead.
+func (*RemoveTestSetResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_testsets_proto_rawDescGZIP(), []int{16}
 }
 
-func (x *DeleteTestSetResponse) GetRemoved() int32 {
+func (x *RemoveTestSetResponse) GetRemoved() int32 {
 	if x != nil {
 		return x.Removed
 	}
@@ -1340,7 +1341,7 @@ var File_assay_v1_testsets_proto protoreflect.FileDescriptor
 
 const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/testsets.proto\x12\bassay.v1\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
+	"\x17assay/v1/testsets.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x93\x01\n" +
 	"\n" +
 	"TestCounts\x12\x18\n" +
 	"\aescapes\x18\x01 \x01(\x05R\aescapes\x12\x18\n" +
@@ -1427,11 +1428,11 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\"3\n" +
 	"\x17RemoveTestItemsResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\x05R\aremoved\"R\n" +
-	"\x14DeleteTestSetRequest\x12\x12\n" +
+	"\x14RemoveTestSetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"1\n" +
-	"\x15DeleteTestSetResponse\x12\x18\n" +
+	"\x15RemoveTestSetResponse\x12\x18\n" +
 	"\aremoved\x18\x01 \x01(\x05R\aremoved*\x98\x01\n" +
 	"\bTestKind\x12\x19\n" +
 	"\x15TEST_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
@@ -1439,15 +1440,15 @@ const file_assay_v1_testsets_proto_rawDesc = "" +
 	"\x10TEST_KIND_DEFECT\x10\x02\x12\x18\n" +
 	"\x14TEST_KIND_FALSE_CALL\x10\x03\x12\x12\n" +
 	"\x0eTEST_KIND_GOOD\x10\x04\x12\x17\n" +
-	"\x13TEST_KIND_UNDECIDED\x10\x052\xf8\x03\n" +
-	"\x0eTestSetService\x12M\n" +
-	"\fListTestSets\x12\x1d.assay.v1.ListTestSetsRequest\x1a\x1e.assay.v1.ListTestSetsResponse\x12G\n" +
+	"\x13TEST_KIND_UNDECIDED\x10\x052\xd5\x05\n" +
+	"\x0eTestSetService\x12k\n" +
+	"\fListTestSets\x12\x1d.assay.v1.ListTestSetsRequest\x1a\x1e.assay.v1.ListTestSetsResponse\"\x1c\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/testsets\x12l\n" +
 	"\n" +
-	"GetTestSet\x12\x1b.assay.v1.GetTestSetRequest\x1a\x1c.assay.v1.GetTestSetResponse\x12S\n" +
-	"\x0eAddTestResults\x12\x1f.assay.v1.AddTestResultsRequest\x1a .assay.v1.AddTestResultsResponse\x12O\n" +
-	"\fAddTestFiles\x12\x1d.assay.v1.AddTestFilesRequest\x1a\x1e.assay.v1.AddTestFilesResponse(\x01\x12V\n" +
-	"\x0fRemoveTestItems\x12 .assay.v1.RemoveTestItemsRequest\x1a!.assay.v1.RemoveTestItemsResponse\x12P\n" +
-	"\rDeleteTestSet\x12\x1e.assay.v1.DeleteTestSetRequest\x1a\x1f.assay.v1.DeleteTestSetResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"GetTestSet\x12\x1b.assay.v1.GetTestSetRequest\x1a\x1c.assay.v1.GetTestSetResponse\"#\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x15\x12\x13/v1/testsets/{name}\x12\x83\x01\n" +
+	"\x0eAddTestResults\x12\x1f.assay.v1.AddTestResultsRequest\x1a .assay.v1.AddTestResultsResponse\".\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/testsets/{name}/results\x12W\n" +
+	"\fAddTestFiles\x12\x1d.assay.v1.AddTestFilesRequest\x1a\x1e.assay.v1.AddTestFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x89\x01\n" +
+	"\x0fRemoveTestItems\x12 .assay.v1.RemoveTestItemsRequest\x1a!.assay.v1.RemoveTestItemsResponse\"1\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02%:\x01*\" /v1/testsets/{name}/items/remove\x12}\n" +
+	"\rRemoveTestSet\x12\x1e.assay.v1.RemoveTestSetRequest\x1a\x1f.assay.v1.RemoveTestSetResponse\"+\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/testsets/{name}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_testsets_proto_rawDescOnce sync.Once
@@ -1480,8 +1481,8 @@ var file_assay_v1_testsets_proto_goTypes = []any{
 	(*AddTestFilesResponse)(nil),    // 13: assay.v1.AddTestFilesResponse
 	(*RemoveTestItemsRequest)(nil),  // 14: assay.v1.RemoveTestItemsRequest
 	(*RemoveTestItemsResponse)(nil), // 15: assay.v1.RemoveTestItemsResponse
-	(*DeleteTestSetRequest)(nil),    // 16: assay.v1.DeleteTestSetRequest
-	(*DeleteTestSetResponse)(nil),   // 17: assay.v1.DeleteTestSetResponse
+	(*RemoveTestSetRequest)(nil),    // 16: assay.v1.RemoveTestSetRequest
+	(*RemoveTestSetResponse)(nil),   // 17: assay.v1.RemoveTestSetResponse
 	(*FrameKey)(nil),                // 18: assay.v1.FrameKey
 	(*ImageInfo)(nil),               // 19: assay.v1.ImageInfo
 	(*Box)(nil),                     // 20: assay.v1.Box
@@ -1511,13 +1512,13 @@ var file_assay_v1_testsets_proto_depIdxs = []int32{
 	9,  // 18: assay.v1.TestSetService.AddTestResults:input_type -> assay.v1.AddTestResultsRequest
 	11, // 19: assay.v1.TestSetService.AddTestFiles:input_type -> assay.v1.AddTestFilesRequest
 	14, // 20: assay.v1.TestSetService.RemoveTestItems:input_type -> assay.v1.RemoveTestItemsRequest
-	16, // 21: assay.v1.TestSetService.DeleteTestSet:input_type -> assay.v1.DeleteTestSetRequest
+	16, // 21: assay.v1.TestSetService.RemoveTestSet:input_type -> assay.v1.RemoveTestSetRequest
 	5,  // 22: assay.v1.TestSetService.ListTestSets:output_type -> assay.v1.ListTestSetsResponse
 	7,  // 23: assay.v1.TestSetService.GetTestSet:output_type -> assay.v1.GetTestSetResponse
 	10, // 24: assay.v1.TestSetService.AddTestResults:output_type -> assay.v1.AddTestResultsResponse
 	13, // 25: assay.v1.TestSetService.AddTestFiles:output_type -> assay.v1.AddTestFilesResponse
 	15, // 26: assay.v1.TestSetService.RemoveTestItems:output_type -> assay.v1.RemoveTestItemsResponse
-	17, // 27: assay.v1.TestSetService.DeleteTestSet:output_type -> assay.v1.DeleteTestSetResponse
+	17, // 27: assay.v1.TestSetService.RemoveTestSet:output_type -> assay.v1.RemoveTestSetResponse
 	22, // [22:28] is the sub-list for method output_type
 	16, // [16:22] is the sub-list for method input_type
 	16, // [16:16] is the sub-list for extension type_name
@@ -1530,6 +1531,7 @@ func file_assay_v1_testsets_proto_init() {
 	if File_assay_v1_testsets_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_products_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()

@@ -24,7 +24,7 @@ const (
 	TestSetService_AddTestResults_FullMethodName  = "/assay.v1.TestSetService/AddTestResults"
 	TestSetService_AddTestFiles_FullMethodName    = "/assay.v1.TestSetService/AddTestFiles"
 	TestSetService_RemoveTestItems_FullMethodName = "/assay.v1.TestSetService/RemoveTestItems"
-	TestSetService_DeleteTestSet_FullMethodName   = "/assay.v1.TestSetService/DeleteTestSet"
+	TestSetService_RemoveTestSet_FullMethodName   = "/assay.v1.TestSetService/RemoveTestSet"
 )
 
 // TestSetServiceClient is the client API for TestSetService service.
@@ -34,19 +34,18 @@ const (
 // Keeps images with their truth, on which drafts are replayed: see docs/how-to/release.md#test-sets. A recipe's own set
 // has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
 type TestSetServiceClient interface {
-	// Lists the sets that have an item. HTTP: GET /v1/testsets.
+	// Lists the sets that have an item.
 	ListTestSets(ctx context.Context, in *ListTestSetsRequest, opts ...grpc.CallOption) (*ListTestSetsResponse, error)
-	// Returns a set with a page of its items, escapes and defects first. HTTP: GET /v1/testsets/{name}.
+	// Returns a set with a page of its items, escapes and defects first.
 	GetTestSet(ctx context.Context, in *GetTestSetRequest, opts ...grpc.CallOption) (*GetTestSetResponse, error)
 	// Adds decided results to a set, and creates it if needed. It may be repeated.
-	// HTTP: POST /v1/testsets/{name}/results.
 	AddTestResults(ctx context.Context, in *AddTestResultsRequest, opts ...grpc.CallOption) (*AddTestResultsResponse, error)
-	// Adds up to 1000 labelled images with 1 GiB in all. It may be repeated. HTTP: POST /v1/testsets/{name}/files.
+	// Adds up to 1000 labelled images with 1 GiB in all. It may be repeated.
 	AddTestFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[AddTestFilesRequest, AddTestFilesResponse], error)
-	// Removes items, all or none. A defective one needs a reason. HTTP: POST /v1/testsets/{name}/remove.
+	// Removes items, all or none. A defective one needs a reason.
 	RemoveTestItems(ctx context.Context, in *RemoveTestItemsRequest, opts ...grpc.CallOption) (*RemoveTestItemsResponse, error)
-	// Removes all items of a set. A defective one needs a reason. HTTP: POST /v1/testsets/{name}/delete.
-	DeleteTestSet(ctx context.Context, in *DeleteTestSetRequest, opts ...grpc.CallOption) (*DeleteTestSetResponse, error)
+	// Removes all items of a set. A defective one needs a reason.
+	RemoveTestSet(ctx context.Context, in *RemoveTestSetRequest, opts ...grpc.CallOption) (*RemoveTestSetResponse, error)
 }
 
 type testSetServiceClient struct {
@@ -110,10 +109,10 @@ func (c *testSetServiceClient) RemoveTestItems(ctx context.Context, in *RemoveTe
 	return out, nil
 }
 
-func (c *testSetServiceClient) DeleteTestSet(ctx context.Context, in *DeleteTestSetRequest, opts ...grpc.CallOption) (*DeleteTestSetResponse, error) {
+func (c *testSetServiceClient) RemoveTestSet(ctx context.Context, in *RemoveTestSetRequest, opts ...grpc.CallOption) (*RemoveTestSetResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(DeleteTestSetResponse)
-	err := c.cc.Invoke(ctx, TestSetService_DeleteTestSet_FullMethodName, in, out, cOpts...)
+	out := new(RemoveTestSetResponse)
+	err := c.cc.Invoke(ctx, TestSetService_RemoveTestSet_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -127,19 +126,18 @@ func (c *testSetServiceClient) DeleteTestSet(ctx context.Context, in *DeleteTest
 // Keeps images with their truth, on which drafts are replayed: see docs/how-to/release.md#test-sets. A recipe's own set
 // has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
 type TestSetServiceServer interface {
-	// Lists the sets that have an item. HTTP: GET /v1/testsets.
+	// Lists the sets that have an item.
 	ListTestSets(context.Context, *ListTestSetsRequest) (*ListTestSetsResponse, error)
-	// Returns a set with a page of its items, escapes and defects first. HTTP: GET /v1/testsets/{name}.
+	// Returns a set with a page of its items, escapes and defects first.
 	GetTestSet(context.Context, *GetTestSetRequest) (*GetTestSetResponse, error)
 	// Adds decided results to a set, and creates it if needed. It may be repeated.
-	// HTTP: POST /v1/testsets/{name}/results.
 	AddTestResults(context.Context, *AddTestResultsRequest) (*AddTestResultsResponse, error)
-	// Adds up to 1000 labelled images with 1 GiB in all. It may be repeated. HTTP: POST /v1/testsets/{name}/files.
+	// Adds up to 1000 labelled images with 1 GiB in all. It may be repeated.
 	AddTestFiles(grpc.ClientStreamingServer[AddTestFilesRequest, AddTestFilesResponse]) error
-	// Removes items, all or none. A defective one needs a reason. HTTP: POST /v1/testsets/{name}/remove.
+	// Removes items, all or none. A defective one needs a reason.
 	RemoveTestItems(context.Context, *RemoveTestItemsRequest) (*RemoveTestItemsResponse, error)
-	// Removes all items of a set. A defective one needs a reason. HTTP: POST /v1/testsets/{name}/delete.
-	DeleteTestSet(context.Context, *DeleteTestSetRequest) (*DeleteTestSetResponse, error)
+	// Removes all items of a set. A defective one needs a reason.
+	RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error)
 	mustEmbedUnimplementedTestSetServiceServer()
 }
 
@@ -165,8 +163,8 @@ func (UnimplementedTestSetServiceServer) AddTestFiles(grpc.ClientStreamingServer
 func (UnimplementedTestSetServiceServer) RemoveTestItems(context.Context, *RemoveTestItemsRequest) (*RemoveTestItemsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveTestItems not implemented")
 }
-func (UnimplementedTestSetServiceServer) DeleteTestSet(context.Context, *DeleteTestSetRequest) (*DeleteTestSetResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method DeleteTestSet not implemented")
+func (UnimplementedTestSetServiceServer) RemoveTestSet(context.Context, *RemoveTestSetRequest) (*RemoveTestSetResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveTestSet not implemented")
 }
 func (UnimplementedTestSetServiceServer) mustEmbedUnimplementedTestSetServiceServer() {}
 func (UnimplementedTestSetServiceServer) testEmbeddedByValue()                        {}
@@ -268,20 +266,20 @@ func _TestSetService_RemoveTestItems_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
-func _TestSetService_DeleteTestSet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(DeleteTestSetRequest)
+func _TestSetService_RemoveTestSet_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveTestSetRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(TestSetServiceServer).DeleteTestSet(ctx, in)
+		return srv.(TestSetServiceServer).RemoveTestSet(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: TestSetService_DeleteTestSet_FullMethodName,
+		FullMethod: TestSetService_RemoveTestSet_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(TestSetServiceServer).DeleteTestSet(ctx, req.(*DeleteTestSetRequest))
+		return srv.(TestSetServiceServer).RemoveTestSet(ctx, req.(*RemoveTestSetRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -310,8 +308,8 @@ var TestSetService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _TestSetService_RemoveTestItems_Handler,
 		},
 		{
-			MethodName: "DeleteTestSet",
-			Handler:    _TestSetService_DeleteTestSet_Handler,
+			MethodName: "RemoveTestSet",
+			Handler:    _TestSetService_RemoveTestSet_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

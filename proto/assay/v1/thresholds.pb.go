@@ -7,6 +7,7 @@
 package assayv1
 
 import (
+	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
@@ -842,7 +843,7 @@ var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
 
 const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/thresholds.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\"F\n" +
+	"\x19assay/v1/thresholds.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\"F\n" +
 	"\n" +
 	"Thresholds\x12\x1b\n" +
 	"\treview_at\x18\x01 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -919,10 +920,10 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\n" +
 	"TRUTH_GOOD\x10\x02\x12\x13\n" +
 	"\x0fTRUTH_DEFECTIVE\x10\x03\x12\x16\n" +
-	"\x12TRUTH_OTHER_DEFECT\x10\x042\xad\x01\n" +
-	"\x10ThresholdService\x12D\n" +
-	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\x12S\n" +
-	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x12TRUTH_OTHER_DEFECT\x10\x042\x8f\x02\n" +
+	"\x10ThresholdService\x12q\n" +
+	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\"+\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x1d\x12\x1b/v1/recipes/{recipe}/scores\x12\x87\x01\n" +
+	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponse\"2\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02$:\x01*\"\x1f/v1/recipes/{recipe}/thresholdsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_thresholds_proto_rawDescOnce sync.Once
@@ -981,6 +982,7 @@ func file_assay_v1_thresholds_proto_init() {
 	if File_assay_v1_thresholds_proto != nil {
 		return
 	}
+	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -29,7 +29,8 @@ const (
 //
 // How parts scored, and the thresholds that follow from it. See docs/how-to/learn.md#thresholds.
 type ThresholdServiceClient interface {
-	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
+	// Returns how the newest parts scored, and the thresholds that follow from it. NOT_FOUND for an unknown recipe or
+	// class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(ctx context.Context, in *GetScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
 	// Makes a new revision of the recipe. ABORTED if the recipe or its model changed since the caller saw it.
 	SaveThresholds(ctx context.Context, in *SaveThresholdsRequest, opts ...grpc.CallOption) (*SaveThresholdsResponse, error)
@@ -69,7 +70,8 @@ func (c *thresholdServiceClient) SaveThresholds(ctx context.Context, in *SaveThr
 //
 // How parts scored, and the thresholds that follow from it. See docs/how-to/learn.md#thresholds.
 type ThresholdServiceServer interface {
-	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
+	// Returns how the newest parts scored, and the thresholds that follow from it. NOT_FOUND for an unknown recipe or
+	// class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(context.Context, *GetScoresRequest) (*GetScoresResponse, error)
 	// Makes a new revision of the recipe. ABORTED if the recipe or its model changed since the caller saw it.
 	SaveThresholds(context.Context, *SaveThresholdsRequest) (*SaveThresholdsResponse, error)

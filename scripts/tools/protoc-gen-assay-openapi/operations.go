@@ -7,58 +7,75 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
 	"google.golang.org/genproto/googleapis/api/annotations"
 	"google.golang.org/protobuf/compiler/protogen"
 	"google.golang.org/protobuf/proto"
 )
 
-const restPackage = "assay.rest.v1"
-
 var capital = regexp.MustCompile(`\B[A-Z]`)
 
-// services returns the sections of the HTTP API, in the order of routes.proto.
-func services(plugin *protogen.Plugin) (all []*protogen.Service) {
+// tag is a section of the HTTP API.
+type tag struct {
+	Name        string   `yaml:"name"`
+	Description string   `yaml:"description"`
+	Services    []string `yaml:"services,omitempty"` // of assay.v1; the service of routes.proto has the tag's name
+}
+
+// routedMethods returns the methods that have a route.
+func routedMethods(plugin *protogen.Plugin) (all []*protogen.Method) {
 	for _, file := range plugin.Files {
-		if file.Desc.Package() == restPackage {
-			all = append(all, file.Services...)
+		for _, service := range file.Services {
+			for _, method := range service.Methods {
+				if proto.HasExtension(method.Desc.Options(), annotations.E_Http) {
+					all = append(all, method)
+				}
+			}
 		}
 	}
 	return all
 }
 
-// adjustOperations adjusts each operation, and puts tags and paths in the order of routes.proto.
+// adjustOperations adjusts each operation, and puts the paths in the order of the overlay's tags.
 func adjustOperations(doc node, plugin *protogen.Plugin, extra overlay) error {
+	tagOf := func(method *protogen.Method) int {
+		service := method.Parent.GoName
+		return slices.IndexFunc(extra.Tags, func(t tag) bool {
+			return t.Name == service || slices.Contains(t.Services, service)
+		})
+	}
+	methods := routedMethods(plugin)
+	slices.SortStableFunc(methods, func(a, b *protogen.Method) int { return tagOf(a) - tagOf(b) })
+
 	schemas := doc.get("components").get("schemas")
 	unused := maps.Clone(extra.Operations)
 	paths := toNode(map[string]any{})
 	paths.Style = 0
-	var tags []map[string]string
-	for _, service := range services(plugin) {
-		tags = append(tags, map[string]string{
-			"name":        service.GoName,
-			"description": unwrap(string(service.Comments.Leading)),
-		})
-		for _, method := range service.Methods {
-			path, verb := findOperation(doc, service.GoName+"_"+method.GoName)
-			if path == "" {
-				return fmt.Errorf("%s has no route: add the option google.api.http", method.GoName)
-			}
-			paths.set(path, doc.get("paths").get(path))
-			operation := paths.get(path).get(verb)
-
-			id := strings.ToLower(method.GoName[:1]) + method.GoName[1:]
-			operation.set("operationId", id)
-			operation.set("summary", splitWords(method.GoName, " "))
-			unwrapDescription(operation)
-			adjustParameters(operation, method, schemas, extra)
-			applyOverlay(operation, path, verb, extra)
-			delete(unused, id)
+	for _, method := range methods {
+		if tagOf(method) < 0 {
+			return fmt.Errorf("%s is in no section: add it to the tags of overlay.yaml", method.Parent.GoName)
 		}
+		path, verb := findOperation(doc, method.Parent.GoName+"_"+method.GoName)
+		paths.set(path, doc.get("paths").get(path))
+		operation := paths.get(path).get(verb)
+
+		id := strings.ToLower(method.GoName[:1]) + method.GoName[1:]
+		operation.set("tags", []string{extra.Tags[tagOf(method)].Name})
+		operation.set("operationId", id)
+		operation.set("summary", splitWords(method.GoName, " "))
+		unwrapDescription(operation)
+		adjustParameters(operation, method, schemas, extra)
+		applyOverlay(operation, path, verb, extra)
+		delete(unused, id)
 	}
 	if len(unused) > 0 {
 		return fmt.Errorf("the overlay names operations that do not exist: %v", slices.Sorted(maps.Keys(unused)))
 	}
 	doc.set("paths", paths)
+	var tags []tag
+	for _, t := range extra.Tags {
+		tags = append(tags, tag{Name: t.Name, Description: t.Description})
+	}
 	doc.set("tags", tags)
 	return nil
 }
@@ -78,9 +95,24 @@ func findOperation(doc node, id string) (path, verb string) {
 func adjustParameters(operation node, method *protogen.Method, schemas node, extra overlay) {
 	bodyRef := operation.get("requestBody").get("content").get("application/json").get("schema").get("$ref")
 	body := schemas.get(strings.TrimPrefix(bodyRef.text(), schemaPrefix))
-	for _, parameter := range operation.get("parameters").items() {
+	parameters := operation.get("parameters").items()
+	for _, name := range queryBesideBody(method) {
+		parameter := toNode(map[string]any{"name": name, "in": "query", "required": true})
+		parameter.set("schema", map[string]string{"type": "string"})
+		parameters = append(parameters, parameter)
+	}
+	var kept []*yaml.Node
+	for _, parameter := range parameters {
+		// The names are those of httpjson.ParametersOf.
 		fieldPath := parameter.get("name").text()
 		name := splitWords(strings.TrimPrefix(fieldPath, "filter."), "_")
+		if strings.Contains(name, ".") {
+			continue
+		}
+		if name == "verdicts" {
+			name = "verdict"
+		}
+		kept = append(kept, parameter.Node)
 		parameter.set("name", name)
 		unwrapDescription(parameter)
 		parameter.get("schema").remove("description")
@@ -95,6 +127,23 @@ func adjustParameters(operation node, method *protogen.Method, schemas node, ext
 			body.get("properties").remove(fieldPath)
 		}
 	}
+	if len(kept) > 0 {
+		operation.set("parameters", node{&yaml.Node{Kind: yaml.SequenceNode, Content: kept}})
+	}
+}
+
+// queryBesideBody returns CallOptions.query. This module lacks its Go type, so protogen has read it dynamically.
+func queryBesideBody(method *protogen.Method) (names []string) {
+	for option, value := range method.Desc.Options().ProtoReflect().Range {
+		if option.FullName() != "assay.v1.call" {
+			continue
+		}
+		list := value.Message().Get(option.Message().Fields().ByName("query")).List()
+		for i := range list.Len() {
+			names = append(names, list.Get(i).String())
+		}
+	}
+	return names
 }
 
 // applyOverlay adds the common responses, and merges the overlay's own entry for the operation.

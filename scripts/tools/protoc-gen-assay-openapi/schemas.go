@@ -68,10 +68,8 @@ func responseMessages(plugin *protogen.Plugin) map[*protogen.Message]bool {
 			visit(field.Message)
 		}
 	}
-	for _, service := range services(plugin) {
-		for _, method := range service.Methods {
-			visit(method.Output)
-		}
+	for _, method := range routedMethods(plugin) {
+		visit(method.Output)
 	}
 	return found
 }

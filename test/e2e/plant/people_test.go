@@ -181,7 +181,7 @@ func (c *cell) contain(op operation, request *assayv1.CreateContainmentRequest, 
 	if created == nil {
 		return
 	}
-	id := created.GetContainment().GetId()
+	id := created.GetId()
 	c.awaitContainment(id, func(got *assayv1.Containment) bool {
 		return got.GetState() != assayv1.ContainmentState_CONTAINMENT_STATE_PLANNING
 	})
@@ -202,7 +202,7 @@ func (c *cell) awaitContainment(id string, isDone func(*assayv1.Containment) boo
 	c.await("a containment gets on without absent nodes", func() error {
 		request := &assayv1.GetContainmentRequest{Id: id}
 		got := call(c, operation{}, assayv1.NewContainmentServiceClient, client.GetContainment, request)
-		if !isDone(got.GetContainment()) {
+		if !isDone(got) {
 			return fmt.Errorf("it is %v", got)
 		}
 		return nil

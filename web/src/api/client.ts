@@ -76,8 +76,8 @@ export const apiClient = {
   /** The request is sent even if the tab is closing. */
   async release(id: string, operator: string, client: string): Promise<void> {
     await fetchJSON(
-      claimURL(id, operator, client),
-      { method: 'DELETE', keepalive: true },
+      `${resultURL(id)}/claim/remove`,
+      { method: 'POST', body: JSON.stringify({ operator, client }), keepalive: true },
       claimTimeout,
     )
   },
@@ -118,8 +118,8 @@ export const apiClient = {
   },
 
   withdrawBulk(id: string, operator: string): Promise<BulkDecisionResponse> {
-    const url = `/v1/bulk-decisions/${id}?operator=${encodeURIComponent(operator)}`
-    return fetchJSON(url, { method: 'DELETE' }, bulkTimeout)
+    const request = { method: 'POST', body: JSON.stringify({ operator }) }
+    return fetchJSON(`/v1/bulk-decisions/${id}/remove`, request, bulkTimeout)
   },
 
   async getRecipe(name: string, revision: number): Promise<ReviewRecipe> {

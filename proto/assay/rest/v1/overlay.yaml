@@ -1,4 +1,4 @@
-# What routes.proto cannot say. `make generate` merges it into proto/openapi.yaml as a JSON Merge Patch (RFC 7386): a
+# What the .proto files cannot say. `make generate` merges it into proto/openapi.yaml as a JSON Merge Patch (RFC 7386): a
 # mapping is merged key by key, and null removes a key.
 
 # Merged into the document.
@@ -16,6 +16,8 @@ document:
         until it is empty.
       - **JSON.** Fields are in lowerCamelCase; a request may also use snake_case. 64-bit integers are strings. Times are
         RFC 3339, and durations are seconds such as `"1.5s"`. An absent object is `null`.
+      - **Parameters.** An enum may be given without its prefix, in any case: `verdict=fail`.
+      - **Removal.** It is a `POST` to a path that ends in `/remove`.
       - **Errors.** The body has a gRPC status `code` and a `message` that names the remedy. An unknown field or filter is
         refused with 400. Retry after 503.
       - **Verdicts.** Treat `VERDICT_UNDETERMINED`, and any value that you do not know, as not good.
@@ -123,10 +125,89 @@ document:
         properties:
           image: { items: { format: binary } }
 
+# The sections of the reference, in order. Each has the calls of some services, and of its namesake in routes.proto.
+tags:
+  - name: Parts
+    services: [PartService]
+    description: >-
+      What an MES needs. A part is one run: one inspection of a serial at one station, made up of its frames.
+  - name: Jobs
+    services: [JobService]
+    description: >-
+      The MES sets lot, product and recipe once per station, so that cameras need not send them with each frame.
+  - name: Results
+    services: [ResultService]
+    description: >-
+      A result is the record of one frame: its verdict, defects and dispositions.
+  - name: Images
+    description: The images of results and recipes.
+  - name: Review
+    services: [ReviewService]
+    description: For operators who share the review queue.
+  - name: Containments
+    services: [ContainmentService]
+    description: >-
+      Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is
+      none of PLANNING, APPLYING and UNDOING.
+  - name: Cameras
+    services: [CameraService]
+    description: >-
+      The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that
+      changes something needs `inProduction` and a reason.
+  - name: Stations
+    services: [SetupService, StationService, HandshakeService, ConveyorService]
+    description: The plant's stations, their setup mode, and their handshake with a PLC.
+  - name: Challenges
+    services: [ChallengeService]
+    description: The stations' checks with master parts.
+  - name: Reports
+    description: Statistics and downloads.
+  - name: Alarms
+    services: [AlarmService]
+    description: Trouble at a station, a disk or a consumer.
+  - name: Access
+    services: [AccessService, CertificateService]
+    description: Accounts for people, and keys and certificates for programs.
+  - name: Audit
+    services: [AuditService]
+    description: >-
+      The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
+  - name: Settings
+    services: [SettingsService]
+    description: >-
+      The plant's settings: parts, arming, alarms, delivery, stats and retention. Only an admin may read or change them.
+  - name: Recipes
+    services: [RecipeService, ThresholdService]
+    description: >-
+      A recipe holds a product's settings: model, thresholds and regions.
+  - name: Models
+    services: [ModelService]
+    description: The model repository.
+  - name: Trials
+    description: For editing a recipe. Nothing here changes what judges on the line.
+  - name: Drafts
+    services: [DraftService]
+    description: Changes of recipes and model versions that are live nowhere yet.
+  - name: TestSets
+    services: [TestSetService]
+    description: >-
+      Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with
+      the operators' decisions. Any other set is named RECIPE:LABEL.
+  - name: Products
+    services: [ProductService]
+    description: Models that are taught from good images, and improved with operator decisions.
+  - name: Sessions
+    description: Logins of the review page. A program uses an API key instead.
+  - name: Replays
+    services: [ReplayService]
+    description: A replay tries a draft on kept images, and compares it with the active revision.
+  - name: Node
+    services: [NodeService, ClusterService]
+    description: The node and its cluster.
+
 # Merged into every parameter of that name.
 parameters:
   page_size: { schema: { minimum: 0, maximum: 1000 } }
-  simulated: { schema: { enum: [exclude, only, include] } }
   width: { schema: { minimum: 1, maximum: 4096 } }
   level: { schema: { minimum: 0 } }
   revision: { schema: { minimum: 0 } }

@@ -1,7 +1,7 @@
 import { fetchJSON } from '../../api/http.ts'
 
 /** Sends a JSON body, and returns the JSON answer. */
-export const send = <T>(method: 'POST' | 'PUT' | 'DELETE', url: string, body?: object) =>
+export const send = <T>(method: 'POST' | 'PUT', url: string, body?: object) =>
   fetchJSON<T>(url, { method, body: body && JSON.stringify(body) })
 
 /** A template tag that escapes each value as one segment of a path. */

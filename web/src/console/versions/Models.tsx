@@ -1,7 +1,6 @@
 // The versions of a product's models, or of all models.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
-import { fetchJSON } from '../../api/http.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
@@ -69,8 +68,7 @@ function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
   const { models: text } = useTexts(texts)
   const submit = async (reason: string) => {
     if (action === 'remove') {
-      const query = new URLSearchParams({ by: user.by, reason })
-      await fetchJSON(`${versionURL(model)}?${query}`, { method: 'DELETE' })
+      await post(`${versionURL(model)}/remove`, { by: user.by, reason })
       reload()
     } else {
       const version = action === 'activate' ? model.version : undefined

@@ -120,7 +120,8 @@ export function TestSets(props: TabProps) {
   }
   const remove = async (reason: string) => {
     const items = dialog === 'remove' ? [item!.id] : undefined
-    await post(path`/v1/testsets/${name}/${dialog!}`, { items, by: user.by, reason })
+    const url = items ? path`/v1/testsets/${name}/items/remove` : path`/v1/testsets/${name}/remove`
+    await post(url, { items, by: user.by, reason })
     setAddition(undefined)
     // A set exists for as long as it has an image.
     show(items && total(set?.counts) > 1 ? name : product.name)

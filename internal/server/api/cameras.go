@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/agents"
-	"github.com/assay-vision/assay/internal/server/transport"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -24,30 +22,6 @@ const (
 	agentChangeTimeout = 100 * time.Second
 )
 
-func (s *AgentService) registerRoutes(mux transport.Router) {
-	mux.Handle("GET /v1/agents", withoutBody(s.Errors, s.handleList))
-	mux.Handle("GET /v1/agents/{id}/devices", withoutBody(s.Errors, s.handleDevices))
-	mux.Handle("GET /v1/agents/{id}/cameras/{name}/preview", withoutBody(s.Errors, s.handlePreview))
-	mux.Handle("GET /v1/agents/{id}/cameras/{name}/settings", withoutBody(s.Errors, s.handleSettings))
-
-	post := func(pattern string, h http.Handler) { mux.Handle(pattern, longRunning(s.Errors, h)) }
-	post("POST /v1/agents/{id}/cameras", withBody(s.Errors, "name, line, station and source", s.handleAdd))
-	post("POST /v1/agents/{id}/cameras/{name}/settings", withBody(s.Errors, "settings",
-		func(r *http.Request, body *assayv1.ChangeCameraRequest) (*assayv1.CameraActionResponse, error) {
-			change := &assayv1.AgentCommand_Change{Change: cmp.Or(body.GetSettings(), &assayv1.CameraChange{})}
-			return s.act(r, "camera.change", &assayv1.AgentCommand{Action: change}, body)
-		}))
-	post("POST /v1/agents/{id}/cameras/{name}/trigger", withBody(s.Errors, "inProduction and reason",
-		func(r *http.Request, body *assayv1.CameraActionRequest) (*assayv1.CameraActionResponse, error) {
-			trigger := &assayv1.AgentCommand_Trigger{Trigger: true}
-			return s.act(r, "camera.trigger", &assayv1.AgentCommand{Action: trigger}, body)
-		}))
-	post("POST /v1/agents/{id}/cameras/{name}/remove", withBody(s.Errors, "inProduction and reason",
-		func(r *http.Request, body *assayv1.CameraActionRequest) (*assayv1.CameraActionResponse, error) {
-			remove := &assayv1.AgentCommand_Remove{Remove: true}
-			return s.act(r, "camera.remove", &assayv1.AgentCommand{Action: remove}, body)
-		}))
-}
 
 func (s *AgentService) inSetup(line, station string) bool {
 	return s.InSetup != nil && s.InSetup(line, station)
@@ -79,19 +53,15 @@ func confine(who access.Principal, attached *assayv1.AttachedAgent) bool {
 	return a.GetCanAdd() || len(a.GetCameras()) > 0
 }
 
-func (s *AgentService) handleList(r *http.Request) (*assayv1.ListAgentsResponse, error) {
-	var line, station string
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"line":    textField(&line),
-		"station": textField(&station),
-	})
-	if err != nil {
-		return nil, err
-	}
-	line = inspection.CleanName(line)
-	station = inspection.CleanName(station)
-	who := access.Caller(r.Context())
-	all, unreachable := s.attachedAnywhere(r.Context())
+// ListAgents implements assayv1.CameraServiceServer.
+func (s *AgentService) ListAgents(
+	ctx context.Context,
+	r *assayv1.ListAgentsRequest,
+) (*assayv1.ListAgentsResponse, error) {
+	line := inspection.CleanName(r.GetLine())
+	station := inspection.CleanName(r.GetStation())
+	who := access.Caller(ctx)
+	all, unreachable := s.attachedAnywhere(ctx)
 	resp := &assayv1.ListAgentsResponse{
 		Unreachable: unreachable,
 		Setup:       who.CanAccessLine(line) && s.inSetup(line, station),
@@ -115,20 +85,19 @@ func (s *AgentService) handleList(r *http.Request) (*assayv1.ListAgentsResponse,
 	return resp, nil
 }
 
-// findAgent returns the agent in a request's path, as its caller may see it.
-func (s *AgentService) findAgent(r *http.Request) (*assayv1.AttachedAgent, error) {
-	id := r.PathValue("id")
+// findAgent returns an agent as the caller may see it.
+func (s *AgentService) findAgent(ctx context.Context, id string) (*assayv1.AttachedAgent, error) {
 	node := agents.NodeOf(id)
 	if node != s.Node &&
 		!slices.ContainsFunc(s.peers(), func(m inspection.MemberStatus) bool { return m.Name == node }) {
 		return nil, agents.NotFound(id)
 	}
-	list, err := s.attachedAt(r.Context(), node)
+	list, err := s.attachedAt(ctx, node)
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range list {
-		if a.GetAgent().GetId() == id && confine(access.Caller(r.Context()), a) {
+		if a.GetAgent().GetId() == id && confine(access.Caller(ctx), a) {
 			return a, nil
 		}
 	}
@@ -136,8 +105,8 @@ func (s *AgentService) findAgent(r *http.Request) (*assayv1.AttachedAgent, error
 }
 
 // findOpenAgent is findAgent for an agent to which the caller may add cameras.
-func (s *AgentService) findOpenAgent(r *http.Request) (*assayv1.AttachedAgent, error) {
-	a, err := s.findAgent(r)
+func (s *AgentService) findOpenAgent(ctx context.Context, id string) (*assayv1.AttachedAgent, error) {
+	a, err := s.findAgent(ctx, id)
 	if err == nil && !a.GetAgent().GetCanAdd() {
 		return nil, fmt.Errorf("%w: the agent also serves other lines or nodes: ask an engineer for all lines, "+
 			"or edit its file", inspection.ErrForbidden)
@@ -145,116 +114,161 @@ func (s *AgentService) findOpenAgent(r *http.Request) (*assayv1.AttachedAgent, e
 	return a, err
 }
 
-// address directs a command to the camera in a request's path.
-func (s *AgentService) address(r *http.Request, c *assayv1.AgentCommand) error {
-	a, err := s.findAgent(r)
+// cameraRequest names an agent and one of its cameras.
+type cameraRequest interface {
+	GetId() string
+	GetName() string
+}
+
+// address directs a command to the camera that a request names.
+func (s *AgentService) address(ctx context.Context, r cameraRequest, c *assayv1.AgentCommand) error {
+	a, err := s.findAgent(ctx, r.GetId())
 	if err != nil {
 		return err
 	}
 	for _, camera := range a.GetAgent().GetCameras() {
-		if camera.GetName() == r.PathValue("name") {
+		if camera.GetName() == r.GetName() {
 			c.Line = camera.GetLine()
 			c.Station = camera.GetStation()
 			c.Camera = camera.GetName()
 			return nil
 		}
 	}
-	return fmt.Errorf("camera %q: %w", r.PathValue("name"), inspection.ErrNotFound)
+	return fmt.Errorf("camera %q: %w", r.GetName(), inspection.ErrNotFound)
 }
 
 // read sends a command that changes nothing. The agent carries it out even if the caller leaves, so it stays pending.
 // Otherwise callers who leave could fill the agent's link, and a PLC's trigger would wait behind their previews.
-func (s *AgentService) read(r *http.Request, c *assayv1.AgentCommand) (*assayv1.AgentReply, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), agentReadTimeout)
+func (s *AgentService) read(ctx context.Context, id string, c *assayv1.AgentCommand) (*assayv1.AgentReply, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), agentReadTimeout)
 	defer cancel()
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
-		return s.call(ctx, r.PathValue("id"), c)
+		return s.call(ctx, id, c)
 	})
 }
 
-func (s *AgentService) handleDevices(r *http.Request) (*assayv1.ListDevicesResponse, error) {
-	if _, err := s.findOpenAgent(r); err != nil {
+// ListDevices implements assayv1.CameraServiceServer.
+func (s *AgentService) ListDevices(
+	ctx context.Context,
+	r *assayv1.ListDevicesRequest,
+) (*assayv1.ListDevicesResponse, error) {
+	if _, err := s.findOpenAgent(ctx, r.GetId()); err != nil {
 		return nil, err
 	}
-	reply, err := s.read(r, &assayv1.AgentCommand{Action: &assayv1.AgentCommand_Discover{Discover: true}})
+	reply, err := s.read(ctx, r.GetId(), &assayv1.AgentCommand{Action: &assayv1.AgentCommand_Discover{Discover: true}})
 	return reply.GetDevices(), err
 }
 
-func (s *AgentService) handleSettings(r *http.Request) (*assayv1.CameraSettings, error) {
+// GetCameraSettings implements assayv1.CameraServiceServer.
+func (s *AgentService) GetCameraSettings(
+	ctx context.Context,
+	r *assayv1.GetCameraSettingsRequest,
+) (*assayv1.CameraSettings, error) {
 	c := &assayv1.AgentCommand{Action: &assayv1.AgentCommand_GetSettings{GetSettings: true}}
-	if err := s.address(r, c); err != nil {
+	if err := s.address(ctx, r, c); err != nil {
 		return nil, err
 	}
-	reply, err := s.read(r, c)
+	reply, err := s.read(ctx, r.GetId(), c)
 	return reply.GetSettings(), err
 }
 
-func (s *AgentService) handlePreview(r *http.Request) (*assayv1.CameraPreview, error) {
-	request := &assayv1.GetPreviewRequest{}
-	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-		"after":  textField(&request.After),
-		"region": rectField(&request.Region),
-		"zoom":   rectField(&request.Zoom),
-	})
-	if err != nil {
+// GetPreview implements assayv1.CameraServiceServer.
+func (s *AgentService) GetPreview(
+	ctx context.Context,
+	r *assayv1.GetPreviewRequest,
+) (*assayv1.CameraPreview, error) {
+	region, errRegion := parseRect("region", r.GetRegion())
+	zoom, errZoom := parseRect("zoom", r.GetZoom())
+	if err := cmp.Or(errRegion, errZoom); err != nil {
 		return nil, err
 	}
-	request.After = strings.ToValidUTF8(request.GetAfter(), "") // or it could not be sent
+	after := strings.ToValidUTF8(r.GetAfter(), "") // or it could not be sent
+	request := &assayv1.PreviewCommand{After: after, Region: region, Zoom: zoom}
 	c := &assayv1.AgentCommand{Action: &assayv1.AgentCommand_Preview{Preview: request}}
-	if err := s.address(r, c); err != nil {
+	if err := s.address(ctx, r, c); err != nil {
 		return nil, err
 	}
-	reply, err := s.read(r, c)
+	reply, err := s.read(ctx, r.GetId(), c)
 	return reply.GetPreview(), err
 }
 
-func rectField(field **assayv1.PixelRect) func(string) error {
-	return func(v string) error {
-		r := &assayv1.PixelRect{}
-		_, err := fmt.Sscanf(v, "%d,%d,%d,%d", &r.X, &r.Y, &r.Width, &r.Height)
-		if err != nil || r.GetWidth() < 1 || r.GetHeight() < 1 {
-			return fmt.Errorf("%w: write x,y,width,height in pixels", inspection.ErrInvalid)
-		}
-		*field = r
-		return nil
+// parseRect reads x,y,width,height in px. An empty text gives nil.
+func parseRect(field, text string) (*assayv1.PixelRect, error) {
+	if text == "" {
+		return nil, nil
 	}
+	r := &assayv1.PixelRect{}
+	_, err := fmt.Sscanf(text, "%d,%d,%d,%d", &r.X, &r.Y, &r.Width, &r.Height)
+	if err != nil || r.GetWidth() < 1 || r.GetHeight() < 1 {
+		return nil, fmt.Errorf("%w: %s is %.40q: write x,y,width,height in pixels", inspection.ErrInvalid, field, text)
+	}
+	return r, nil
 }
 
-func (s *AgentService) handleAdd(
-	r *http.Request,
-	body *assayv1.AddCameraRequest,
+// AddCamera implements assayv1.CameraServiceServer.
+func (s *AgentService) AddCamera(
+	ctx context.Context,
+	r *assayv1.AddCameraRequest,
 ) (*assayv1.CameraActionResponse, error) {
 	key := inspection.FrameKey{
-		Line:    inspection.CleanName(body.GetLine()),
-		Station: inspection.CleanName(body.GetStation()),
-		Camera:  body.GetName(),
+		Line:    inspection.CleanName(r.GetLine()),
+		Station: inspection.CleanName(r.GetStation()),
+		Camera:  r.GetName(),
 	}
-	if key.Line == "" || key.Station == "" || key.Camera == "" || body.GetSource() == nil {
+	if key.Line == "" || key.Station == "" || key.Camera == "" || r.GetSource() == nil {
 		return nil, fmt.Errorf("%w: give name, line, station and source", inspection.ErrInvalid)
 	}
-	_, err := allowedLines(r.Context(), []string{key.Line})
+	_, err := allowedLines(ctx, []string{key.Line})
 	err = cmp.Or(err, inspection.ValidName("line", key.Line), inspection.ValidName("station", key.Station),
 		inspection.ValidName("name", key.Camera))
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.findOpenAgent(r)
+	a, err := s.findOpenAgent(ctx, r.GetId())
 	if err != nil {
 		return nil, err
 	}
 	if err := credentialOf(a).CheckCamera(key); err != nil {
 		return nil, err
 	}
-	return s.change(r, "camera.add", &assayv1.AgentCommand{
+	return s.change(ctx, "camera.add", &assayv1.AgentCommand{
 		Line:    key.Line,
 		Station: key.Station,
 		Camera:  key.Camera,
-		Action:  &assayv1.AgentCommand_Add{Add: body.GetSource()},
-	}, body)
+		Action:  &assayv1.AgentCommand_Add{Add: r.GetSource()},
+	}, r)
 }
 
-// confirmation is what the bodies of all changes have.
+// ChangeCamera implements assayv1.CameraServiceServer.
+func (s *AgentService) ChangeCamera(
+	ctx context.Context,
+	r *assayv1.ChangeCameraRequest,
+) (*assayv1.CameraActionResponse, error) {
+	change := &assayv1.AgentCommand_Change{Change: cmp.Or(r.GetSettings(), &assayv1.CameraChange{})}
+	return s.act(ctx, "camera.change", &assayv1.AgentCommand{Action: change}, r)
+}
+
+// TriggerCamera implements assayv1.CameraServiceServer.
+func (s *AgentService) TriggerCamera(
+	ctx context.Context,
+	r *assayv1.CameraActionRequest,
+) (*assayv1.CameraActionResponse, error) {
+	trigger := &assayv1.AgentCommand_Trigger{Trigger: true}
+	return s.act(ctx, "camera.trigger", &assayv1.AgentCommand{Action: trigger}, r)
+}
+
+// RemoveCamera implements assayv1.CameraServiceServer.
+func (s *AgentService) RemoveCamera(
+	ctx context.Context,
+	r *assayv1.CameraActionRequest,
+) (*assayv1.CameraActionResponse, error) {
+	remove := &assayv1.AgentCommand_Remove{Remove: true}
+	return s.act(ctx, "camera.remove", &assayv1.AgentCommand{Action: remove}, r)
+}
+
+// confirmation is what the requests of all changes have.
 type confirmation interface {
+	cameraRequest
 	GetInProduction() bool
 	GetReason() string
 	GetBy() string
@@ -268,22 +282,22 @@ var productionRisks = map[string]string{
 	"camera.remove":  "parts are no longer seen by this camera",
 }
 
-// act is change for the camera in a request's path.
+// act is change for the camera that a request names.
 func (s *AgentService) act(
-	r *http.Request,
+	ctx context.Context,
 	action string,
 	c *assayv1.AgentCommand,
 	body confirmation,
 ) (*assayv1.CameraActionResponse, error) {
-	if err := s.address(r, c); err != nil {
+	if err := s.address(ctx, body, c); err != nil {
 		return nil, err
 	}
-	return s.change(r, action, c, body)
+	return s.change(ctx, action, c, body)
 }
 
 // change sends a command that affects a station, and records it in the audit log.
 func (s *AgentService) change(
-	r *http.Request,
+	ctx context.Context,
 	action string,
 	c *assayv1.AgentCommand,
 	body confirmation,
@@ -299,11 +313,11 @@ func (s *AgentService) change(
 	}
 
 	// A caller who leaves does not undo the change, so the entry must not depend on that caller.
-	detached := context.WithoutCancel(r.Context())
+	detached := context.WithoutCancel(ctx)
 	ctx, cancel := context.WithTimeout(detached, agentChangeTimeout)
 	defer cancel()
 	reply, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
-		return s.call(ctx, r.PathValue("id"), c)
+		return s.call(ctx, body.GetId(), c)
 	})
 	entry := inspection.AuditEntry{
 		Action:  action,

@@ -1,4 +1,4 @@
-package api
+package httpjson
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	pb "google.golang.org/protobuf/proto"
 
@@ -13,6 +14,11 @@ import (
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
+
+func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
+	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
+	return req, ParametersOf(req).Read(raw)
+}
 
 // formatQuery writes a request as a query string; parseQuery must read it back.
 func formatQuery(req *assayv1.ListResultsRequest) string {
@@ -36,18 +42,23 @@ func formatQuery(req *assayv1.ListResultsRequest) string {
 		"search":        req.Search,
 		"ascending":     strconv.FormatBool(req.Ascending),
 		"open":          strconv.FormatBool(f.Open),
+		"held": strconv.FormatBool(f.Held),
+		"decided": strconv.FormatBool(f.Decided),
+		"flagged": strconv.FormatBool(f.Flagged),
+		"products": strconv.FormatBool(f.Products),
 		"simulated":     []string{"exclude", "only", "include"}[f.Simulated],
 	} {
 		v.Set(name, value)
 	}
+	v["lines"] = f.Lines
 	for _, verdict := range f.Verdicts {
 		v.Add("verdict", verdict.String())
 	}
 	if f.From != nil {
-		v.Set("from", f.From.AsTime().Format(timeFormat))
+		v.Set("from", f.From.AsTime().Format(time.RFC3339Nano))
 	}
 	if f.To != nil {
-		v.Set("to", f.To.AsTime().Format(timeFormat))
+		v.Set("to", f.To.AsTime().Format(time.RFC3339Nano))
 	}
 	return v.Encode()
 }
@@ -66,6 +77,7 @@ func FuzzQuery(f *testing.F) {
 		"page_size=99999999999",
 		"from=0000-01-01T00:00:00Z",
 		"lot=a&lot=b",
+		"lines=a&lines=b&held=true",
 	} {
 		f.Add(s)
 	}

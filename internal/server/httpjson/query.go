@@ -1,0 +1,173 @@
+package httpjson
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxQueryBytes bounds a query string: every parameter at its longest, percent-encoded, fits.
+const maxQueryBytes = 8 << 10
+
+// Parameter is one parameter of a URL.
+type Parameter struct {
+	Set      func(text string) error // the error is ErrInvalid
+	Repeated bool
+}
+
+// Parameters are those that a route takes, by name.
+type Parameters map[string]Parameter
+
+// ParametersOf returns a parameter for each field of m that has a text form. It has the field's name in the .proto
+// file, but for verdict, which fills verdicts. The fields of a message named filter count as those of m.
+func ParametersOf(m proto.Message) Parameters {
+	params := Parameters{}
+	params.add(m.ProtoReflect().Descriptor(), m.ProtoReflect)
+	return params
+}
+
+// add takes a function for the message, so that a filter without parameters stays unset.
+func (params Parameters) add(of protoreflect.MessageDescriptor, message func() protoreflect.Message) {
+	for i := range of.Fields().Len() {
+		field := of.Fields().Get(i)
+		name := string(field.Name())
+		switch name {
+		case "filter":
+			params.add(field.Message(), func() protoreflect.Message { return message().Mutable(field).Message() })
+		case "verdicts":
+			name = "verdict"
+		}
+		parse := parserOf(field)
+		if parse == nil {
+			continue
+		}
+		set := func(text string) error {
+			value, err := parse(text)
+			switch {
+			case err != nil:
+			case field.IsList():
+				message().Mutable(field).List().Append(value)
+			default:
+				message().Set(field, value)
+			}
+			return err
+		}
+		params[name] = Parameter{Set: set, Repeated: field.IsList()}
+	}
+}
+
+// Read sets the parameters from a query string. The error is ErrInvalid and names the parameter.
+func (params Parameters) Read(raw string) error {
+	if len(raw) > maxQueryBytes {
+		return fmt.Errorf("%w: the query has %d bytes: at most %d are allowed",
+			inspection.ErrInvalid, len(raw), maxQueryBytes)
+	}
+	values, err := url.ParseQuery(raw)
+	if err != nil {
+		return fmt.Errorf("%w: the query is not well formed: %w", inspection.ErrInvalid, err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) { // sorted, so that the error is deterministic
+		param, ok := params[name]
+		switch {
+		case len(params) == 0:
+			return fmt.Errorf("%w: unknown parameter %q: this route takes none", inspection.ErrInvalid, name)
+		case !ok:
+			known := strings.Join(slices.Sorted(maps.Keys(params)), ", ")
+			return fmt.Errorf("%w: unknown parameter %q: use %s", inspection.ErrInvalid, name, known)
+		case len(values[name]) > 1 && !param.Repeated:
+			return fmt.Errorf("%w: parameter %s is given %d times", inspection.ErrInvalid, name, len(values[name]))
+		}
+		for _, text := range values[name] {
+			if err := param.Set(text); err != nil {
+				return fmt.Errorf("parameter %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// parser reads the text of a parameter.
+type parser func(text string) (protoreflect.Value, error)
+
+// parserOf returns nil for a field without a text form.
+func parserOf(field protoreflect.FieldDescriptor) parser {
+	switch field.Kind() {
+	case protoreflect.StringKind:
+		return func(text string) (protoreflect.Value, error) { return protoreflect.ValueOfString(text), nil }
+	case protoreflect.BoolKind:
+		return func(text string) (protoreflect.Value, error) {
+			b, err := strconv.ParseBool(text)
+			return protoreflect.ValueOfBool(b), explain(err, text, "true or false")
+		}
+	case protoreflect.Int32Kind:
+		return func(text string) (protoreflect.Value, error) {
+			n, err := strconv.ParseInt(text, 10, 32)
+			return protoreflect.ValueOfInt32(int32(n)), explain(err, text, "a number")
+		}
+	case protoreflect.Uint64Kind:
+		return func(text string) (protoreflect.Value, error) {
+			n, err := strconv.ParseUint(text, 10, 64)
+			return protoreflect.ValueOfUint64(n), explain(err, text, "a number")
+		}
+	case protoreflect.EnumKind:
+		return func(text string) (protoreflect.Value, error) { return parseEnum(field.Enum().Values(), text) }
+	case protoreflect.MessageKind:
+		return wellKnownParsers[field.Message().FullName()]
+	default:
+		return nil
+	}
+}
+
+var wellKnownParsers = map[protoreflect.FullName]parser{
+	"google.protobuf.Timestamp": func(text string) (protoreflect.Value, error) {
+		t, err := ParseTime(text)
+		return protoreflect.ValueOfMessage(timestamppb.New(t).ProtoReflect()), err
+	},
+	"google.protobuf.Duration": func(text string) (protoreflect.Value, error) {
+		d, err := time.ParseDuration(text)
+		return protoreflect.ValueOfMessage(durationpb.New(d).ProtoReflect()), explain(err, text, "a duration such as 30s")
+	},
+}
+
+// ParseTime reads a time in RFC 3339. The error is ErrInvalid.
+func ParseTime(text string) (time.Time, error) {
+	// A zone's plus sign arrives as a space if the time was pasted into a URL.
+	t, err := time.Parse(time.RFC3339Nano, strings.Replace(text, " ", "+", 1))
+	return t, explain(err, text, "a time such as 2026-01-31T08:00:00Z")
+}
+
+// parseEnum takes a value's name in any case, with or without the enum's prefix: VERDICT_FAIL or fail.
+func parseEnum(values protoreflect.EnumValueDescriptors, text string) (protoreflect.Value, error) {
+	zero := string(values.Get(0).Name())
+	prefix := zero[:strings.LastIndex(zero, "_")+1]
+	name := prefix + strings.TrimPrefix(strings.ToUpper(text), prefix)
+	if value := values.ByName(protoreflect.Name(name)); value != nil {
+		return protoreflect.ValueOfEnum(value.Number()), nil
+	}
+	var names []string
+	for i := range values.Len() {
+		if name := strings.TrimPrefix(string(values.Get(i).Name()), prefix); name != "UNSPECIFIED" {
+			names = append(names, name)
+		}
+	}
+	return protoreflect.Value{}, explain(strconv.ErrSyntax, text, "one of "+strings.Join(names, ", "))
+}
+
+// explain replaces the error of a parser by one that says what is wanted.
+func explain(err error, text, want string) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %.80q is not %s", inspection.ErrInvalid, text, want)
+}
