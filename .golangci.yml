@@ -151,10 +151,11 @@ linters:
             - "!**/*test/*.go"
           deny:
             - pkg: github.com/hashicorp/memberlist
-        # SQL has one home.
+        # SQL stands in the store, and in the store*.go files of a feature.
         sql:
           files:
             - "$all"
+            - "!${base-path}/internal/**/store*.go"
             - "!${base-path}/internal/store/**"
             - "!${base-path}/internal/sim/pgserver/**"
             - "!$test"
@@ -221,6 +222,9 @@ linters:
         linters: [funlen]
       - path: _test\.go
         linters: [funlen, gocyclo, errcheck, contextcheck, exhaustive]
+      # A column is a name beside its value, and a scanner has one field. Keys would only hide that.
+      - linters: [govet]
+        text: 'store\.\w*(Column|Statement) struct literal uses unkeyed fields'
       # These names are cgo's own.
       - path: ^internal/opcua/open62541/
         linters: [staticcheck]

@@ -187,3 +187,8 @@ type ReplayLatency struct {
 	Budget     time.Duration `json:"budget_ns"`   // the draft's, or the shortest that a frame came with
 	OverBudget int           `json:"over_budget"` // images that took longer than theirs
 }
+
+// NoReplay returns the ErrNotFound for the id of a replay.
+func NoReplay(id string) error {
+	return fmt.Errorf("%w: there is no replay %.40q: see 'assay replay list'", ErrNotFound, id)
+}

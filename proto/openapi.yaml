@@ -668,6 +668,17 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Set job
+      parameters:
+        - in: query
+          name: line
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: station
+          required: true
+          schema:
+            type: string
   /v1/results/{id}:
     get:
       tags:
@@ -13751,11 +13762,6 @@ components:
     SetJobRequest:
       type: object
       properties:
-        line:
-          type: string
-          description: Both are required.
-        station:
-          type: string
         lot:
           type: string
         workOrder:

@@ -27,7 +27,7 @@ func BenchmarkEvaluate(b *testing.B) {
 		entries = append(entries, frame(code))
 	}
 	must(b, st.Commit(b.Context(), entries))
-	m := &Monitor{store: st}
+	m := &Monitor{store: SQLStore{st}}
 	e := &evaluator{tracker: tracker{wallClock: time.Now}}
 	for _, kind := range inspection.AlarmKinds() {
 		e.rules = append(e.rules, Rule{Kind: kind}.withDefaults())

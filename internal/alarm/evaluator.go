@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -58,7 +57,7 @@ type evaluator struct {
 	shared   bool   // other nodes use the same checkpoint
 	check    func(ctx context.Context, e *evaluator, elapsed time.Duration) error
 
-	saved  store.AlarmCheckpoint
+	saved  Checkpoint
 	age    time.Duration // for how long saved was seen unchanged
 	state  state
 	urgent bool // state has a change that cannot be replayed, and is saved at once

@@ -21,7 +21,7 @@ import (
 
 // testNode is a monitor on a real store. The test steps it, so time is virtual.
 type testNode struct {
-	*store.Store
+	SQLStore
 	t   *testing.T
 	m   *Monitor
 	cfg Config
@@ -55,7 +55,7 @@ func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testN
 	)
 	must(t, err)
 	t.Cleanup(func() { _ = st.Close() })
-	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
+	n := &testNode{SQLStore: SQLStore{st}, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
 	n.disk = images.DiskForecast{Space: 100 << 30, BudgetLeft: math.MaxInt64}
 	n.cameras.InSetup = func(_, _ string) bool { return false }
 	n.restart()
@@ -81,13 +81,13 @@ func (n *testNode) WallClock() time.Time { return time.Now().Round(0).Add(n.cloc
 
 func (n *testNode) SaveAlarmState(
 	ctx context.Context,
-	c store.AlarmCheckpoint,
+	c Checkpoint,
 	events []inspection.Alarm,
 ) (string, error) {
 	if n.diskFull {
 		return "", inspection.ErrDiskFull
 	}
-	token, err := n.Store.SaveAlarmState(ctx, c, events)
+	token, err := n.SQLStore.SaveAlarmState(ctx, c, events)
 	if n.loseAck {
 		return "", inspection.ErrNotReady
 	}

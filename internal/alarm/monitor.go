@@ -32,10 +32,11 @@ type Config struct {
 	ClearAfter time.Duration // off-delay: how long the trouble must be over before its alarm is cleared
 }
 
-// Store provides results, and keeps alarms and checkpoints.
+
+// Store provides results, and keeps alarms and checkpoints. SQLStore implements it.
 type Store interface {
-	AlarmState(ctx context.Context, scope, known string) (store.AlarmCheckpoint, []inspection.Alarm, error)
-	SaveAlarmState(ctx context.Context, c store.AlarmCheckpoint, events []inspection.Alarm) (string, error)
+	AlarmState(ctx context.Context, scope, known string) (Checkpoint, []inspection.Alarm, error)
+	SaveAlarmState(ctx context.Context, c Checkpoint, events []inspection.Alarm) (string, error)
 	RecordAlarms(ctx context.Context, events ...inspection.Alarm) error
 	LastRevision(ctx context.Context) (uint64, error)
 	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
@@ -92,12 +93,12 @@ func New(
 	m.lines = &evaluator{
 		shared: cfg.Shared,
 		check:  m.checkLines,
-		saved:  store.AlarmCheckpoint{Scope: "lines"},
+		saved:  Checkpoint{Scope: "lines"},
 	}
 	m.disk = &evaluator{
 		node:  cfg.Node,
 		check: m.checkDisk,
-		saved: store.AlarmCheckpoint{Scope: "disk/" + cfg.Node},
+		saved: Checkpoint{Scope: "disk/" + cfg.Node},
 	}
 	m.setRules(cfg.Rules)
 	for _, e := range [...]*evaluator{m.lines, m.disk} {

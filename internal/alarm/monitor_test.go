@@ -165,13 +165,6 @@ func TestIntegrationAlarmsAboutAnotherNode(t *testing.T) {
 	cfg := store.JournalConfig{Lease: time.Minute, Size: 64 << 20, Cameras: cameras.NewRegistry(nil, time.Now)}
 	journal, err := store.OpenJournal(t.Context(), cfg, b.Store, prometheus.NewRegistry())
 	must(t, err)
-	c, lease, err := b.AcquireConsumer(t.Context(), "drop", time.Hour)
-	must(t, err)
-	c.FailingSince = time.Now()
-	must(t, b.RenewConsumer(t.Context(), c, &lease, time.Hour))
-	if got, err := a.FailingConsumers(t.Context()); !slices.Equal(got, []string{"drop"}) {
-		t.Errorf("got %q, %v; want the consumer of b", got, err)
-	}
 	b.disk.Space = 0
 	b.run(1)
 	must(t, journal.Close(t.Context()))

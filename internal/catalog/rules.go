@@ -50,13 +50,13 @@ func (c *Catalog) lineage(of ...string) (names []string, rule *inspection.Releas
 	return names, rule
 }
 
-// Predecessors implements store.ReleaseRules.
+// Predecessors implements testset.ReleaseRules.
 func (c *Catalog) Predecessors(name string) []string {
 	names, _ := c.lineage(name)
 	return names[min(1, len(names)):]
 }
 
-// Protects implements store.ReleaseRules.
+// Protects implements testset.ReleaseRules.
 func (c *Catalog) Protects(name string) bool {
 	return slices.ContainsFunc(c.plant.AllActive(inspection.RevisionRecipe), func(rev inspection.Revision) bool {
 		names, rule := c.lineage(rev.Name)

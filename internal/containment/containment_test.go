@@ -93,7 +93,7 @@ func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
 		t.Errorf("a hold gives the truth %+v", truth.Of(r))
 	}
 
-	storetest.Repair(t, p.store, "ESCAPED")
+	storetest.Repair(t, p.store.Store, "ESCAPED")
 	p.measure("ESCAPED", defects(), nil)
 	p.apply(c.ID, true)
 	p.wantVerdicts(review, "ESCAPED", "SHED", "BLURRED")
@@ -166,7 +166,7 @@ func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {
 		t.Errorf("the confirmed defect counts as %+v, want an escape", found)
 	}
 
-	storetest.Repair(t, p.store, "B")
+	storetest.Repair(t, p.store.Store, "B")
 	p.measure("B", defects(), defects())
 	p.wantVerdicts(pass, "B")
 	p.wantListed(p.dryRun().ID, "")
@@ -460,7 +460,7 @@ func TestSearchCrossesARestore(t *testing.T) {
 	p.measure("BEFORE", defects(), defects(0))
 	p.must(s.Close())
 	p.must(os.CopyFS(copied, os.DirFS(dir)))
-	p.store = storetest.Open(t, copied)
+	p.store.Store = storetest.Open(t, copied)
 	p.measure("AFTER", defects(), defects(0))
 
 	c, err := p.PlanHold(t.Context(), inspection.ContainmentScope{From: p.start}, "eva")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/replay"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -25,7 +26,7 @@ type Replays interface {
 
 // Service plans, applies and undoes containments. Its methods only record the decision: Run does the work.
 type Service struct {
-	store     *store.Store
+	store     replay.SQLStore // it reads the outcomes of replays
 	replays   Replays
 	awayNodes func(context.Context) (map[string]time.Time, error)
 	log       *slog.Logger
@@ -34,7 +35,7 @@ type Service struct {
 
 // New returns a service on a store.
 func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
-	return &Service{store: s, replays: replays, awayNodes: s.AwayNodes, log: log, wake: make(chan struct{}, 1)}
+	return &Service{store: replay.SQLStore{Store: s}, replays: replays, awayNodes: s.AwayNodes, log: log, wake: make(chan struct{}, 1)}
 }
 
 // PlanHold begins the dry run of a containment that holds every frame of a scope without looking at it. scope.To may be

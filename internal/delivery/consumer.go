@@ -8,7 +8,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -37,7 +36,7 @@ type consumer struct {
 	saving  sync.Mutex // serialises saves, so that the last one has the latest state
 
 	mu       sync.Mutex
-	progress store.Consumer
+	progress Consumer
 	rewindTo *uint64 // cursor of a requested redelivery; nil: none
 	sent     int64   // events accepted by the receiver since the start
 
@@ -79,7 +78,7 @@ func (c *consumer) applyRewind() bool {
 }
 
 // state returns the delivery progress, including a rewind that is not applied yet.
-func (c *consumer) state() store.Consumer {
+func (c *consumer) state() Consumer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	state := c.progress

@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/delivery"
-	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
 )
@@ -91,20 +91,20 @@ func entry(f inspection.Frame, v inspection.Verdict) inspection.Entry {
 	return inspection.Entry{Key: f.Key, Frame: &f, Received: time.Now(), Judgement: new(judgement(v))}
 }
 
-func commit(t *testing.T, s *store.Store, entries ...inspection.Entry) inspection.FrameKey {
+func commit(t *testing.T, s delivery.SQLStore, entries ...inspection.Entry) inspection.FrameKey {
 	t.Helper()
 	must(t, s.Commit(t.Context(), entries))
 	return entries[0].Key
 }
 
-func appendLateFail(t *testing.T, s *store.Store, key inspection.FrameKey) {
+func appendLateFail(t *testing.T, s delivery.SQLStore, key inspection.FrameKey) {
 	t.Helper()
 	late := judgement(inspection.Fail)
 	late.Role = inspection.RoleLate
 	must(t, s.Append(t.Context(), key, late))
 }
 
-func raiseAndClear(t *testing.T, s *store.Store, station string) inspection.Alarm {
+func raiseAndClear(t *testing.T, s delivery.SQLStore, station string) inspection.Alarm {
 	t.Helper()
 	a := inspection.Alarm{
 		ID:       uuid.NewString(),
@@ -117,9 +117,9 @@ func raiseAndClear(t *testing.T, s *store.Store, station string) inspection.Alar
 			Subject: "short",
 		},
 	}
-	must(t, s.RecordAlarms(t.Context(), a))
+	must(t, alarm.SQLStore(s).RecordAlarms(t.Context(), a))
 	a.ClearedAt = a.RaisedAt.Add(time.Second)
-	must(t, s.RecordAlarms(t.Context(), a))
+	must(t, alarm.SQLStore(s).RecordAlarms(t.Context(), a))
 	return a
 }
 

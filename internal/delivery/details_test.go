@@ -20,7 +20,6 @@ import (
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/partdetails"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
-	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -89,7 +88,7 @@ func TestIntegrationDetailsExplainTheVerdict(t *testing.T) {
 	testDetailsExplainTheVerdict(t, openShared(t, pgtest.Database(t), "a"))
 }
 
-func testDetailsExplainTheVerdict(t *testing.T, s *store.Store) {
+func testDetailsExplainTheVerdict(t *testing.T, s delivery.SQLStore) {
 	r := partdetails.Reader{Site: site, Store: s}
 	decide := func(key inspection.FrameKey, d inspection.Disposition) {
 		d.ID = string(d.Kind)
@@ -198,7 +197,7 @@ func TestCSVHasTheDetails(t *testing.T) {
 
 // faultyStore fails its first read of a frame, and has lost the frames of the serial GONE.
 type faultyStore struct {
-	*store.Store
+	delivery.SQLStore
 	hasFailed atomic.Bool
 }
 
@@ -215,10 +214,10 @@ func (s *faultyStore) Get(ctx context.Context, id inspection.ResultID) (inspecti
 
 // testMessagesHaveDetails checks the bodies that a destination gets. Neither fault of a faultyStore may hold them up.
 func testMessagesHaveDetails(t *testing.T, d delivery.Destination, bodies <-chan []byte) {
-	s := &faultyStore{Store: open(t, t.TempDir())}
+	s := &faultyStore{SQLStore: open(t, t.TempDir())}
 	run(t, s, d)
 	receive := func(serial string) *assayv1.PartDetails {
-		commit(t, s.Store, failEntry(serial, defect("dust", 1, 0.9)))
+		commit(t, s.SQLStore, failEntry(serial, defect("dust", 1, 0.9)))
 		var p assayv1.Part
 		for p.GetSerial() != serial { // a message may come twice
 			must(t, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(next(t, bodies), &p))
@@ -259,7 +258,7 @@ func TestIntegrationMQTTHasTheDetails(t *testing.T) {
 
 // countingStore counts the frames that are read, and those that are asked about.
 type countingStore struct {
-	*store.Store
+	delivery.SQLStore
 	read, asked int
 }
 
@@ -277,19 +276,19 @@ func (s *countingStore) WithCodesOrDispositions(
 }
 
 func TestDetailsOfAPassReadNoFrame(t *testing.T) {
-	s := &countingStore{Store: open(t, t.TempDir())}
-	r := partdetails.Reader{Store: s}
+	s := &countingStore{SQLStore: open(t, t.TempDir())}
+	r := partdetails.Reader{SQLStore: s}
 	r.Recipe = func(string) *inspection.Recipe { return &inspection.Recipe{Revision: 7} }
 	pass := func(serial, view string) inspection.Entry {
 		e := entry(inspection.Frame{Serial: serial, View: view, RunID: serial}, inspection.Pass)
 		e.Judgement.Recipe = inspection.RecipeRef{Name: "pcb", Revision: 7}
 		return e
 	}
-	detailsOf(t, r, commit(t, s.Store, pass("A", "top")))
+	detailsOf(t, r, commit(t, s.SQLStore, pass("A", "top")))
 	if s.read+s.asked > 0 {
 		t.Errorf("one frame: %d were read and %d asked about, want none", s.read, s.asked)
 	}
-	detailsOf(t, r, commit(t, s.Store, pass("B", "top"), pass("B", "bottom")))
+	detailsOf(t, r, commit(t, s.SQLStore, pass("B", "top"), pass("B", "bottom")))
 	if s.read > 0 || s.asked != 2 {
 		t.Errorf("two frames: %d were read and %d asked about, want 0 and 2", s.read, s.asked)
 	}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/delivery"
-	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
@@ -70,7 +69,7 @@ func TestIntegrationFilesPerLotAndForChanges(t *testing.T) {
 	testFilesPerLotAndForChanges(t, openShared(t, pgtest.Database(t), "a"))
 }
 
-func testFilesPerLotAndForChanges(t *testing.T, s *store.Store) {
+func testFilesPerLotAndForChanges(t *testing.T, s delivery.SQLStore) {
 	d := tempFolder(t)
 	o, _ := run(t, s, d)
 	var entries []inspection.Entry
@@ -121,9 +120,9 @@ func TestOpenBatchSurvivesRestartAndRepeatsNoOtherLot(t *testing.T) {
 }
 
 // cursorLosingStore loses every cursor, as a node that dies between the rename and the save.
-type cursorLosingStore struct{ *store.Store }
+type cursorLosingStore struct{ delivery.SQLStore }
 
-func (cursorLosingStore) SaveConsumer(context.Context, store.Consumer) error { return nil }
+func (cursorLosingStore) SaveConsumer(context.Context, delivery.Consumer) error { return nil }
 
 func TestFileNameIsNotReusedAfterCrash(t *testing.T) {
 	s := open(t, t.TempDir())

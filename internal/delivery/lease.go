@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -73,7 +72,7 @@ func (c *consumer) competeForLease(ctx context.Context) {
 }
 
 // holdLease delivers and renews the lease until it is lost or given up. Each renewal saves the cursor.
-func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, requestedAt time.Time) {
+func (c *consumer) holdLease(ctx context.Context, lease *ConsumerLease, requestedAt time.Time) {
 	leaseCtx, end := context.WithCancel(ctx)
 	expiry := time.AfterFunc(leaseDuration-time.Since(requestedAt), end) // also while a renewal hangs
 	defer expiry.Stop()

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -25,7 +26,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
+func openShared(t *testing.T, db postgres.Config, node string) delivery.SQLStore {
 	t.Helper()
 	s, err := store.Open(
 		t.Context(),
@@ -35,7 +36,7 @@ func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
 	)
 	must(t, err)
 	t.Cleanup(func() { _ = s.Close() })
-	return s
+	return delivery.SQLStore{Store: s}
 }
 
 // waitForAttempts waits until the receiver was sent a part at least so often.
@@ -111,4 +112,29 @@ func TestIntegrationConsumerSkipsNoPartAfterDatabaseRestore(t *testing.T) {
 	)
 	record(t, openShared(t, db, "b"), "new", inspection.Fail)
 	m.waitForAttempts("new", 1)
+}
+
+func TestIntegrationNodesShareConsumers(t *testing.T) {
+	db := pgtest.Database(t)
+	a := openShared(t, db, "a")
+	b := openShared(t, db, "b")
+	ctx := t.Context()
+	c, err := b.Consumer(ctx, "mes")
+	must(t, err)
+	must(t, b.SaveConsumer(ctx, c))
+	_, lease, err := b.AcquireConsumer(ctx, "mes", time.Hour)
+	must(t, err)
+	c.FailingSince = time.Now()
+	must(t, b.RenewConsumer(ctx, c, &lease, time.Hour))
+	key := record(t, b, "SN1", inspection.Pass)
+	must(t, b.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: key.ID(), Error: "\xff", At: time.Now()}))
+
+	failing, errFailing := a.FailingConsumers(ctx)
+	refused, _, errRefused := a.DeadLetters(ctx, "mes")
+	events, errEvents := a.EventsAfter(ctx, c.Cursor)
+	_, errCursor := a.CursorAt(ctx, time.Now())
+	must(t, errors.Join(errFailing, errRefused, errEvents, errCursor))
+	if got := fmt.Sprint(failing, refused, events); got != "[mes] 1 1" {
+		t.Errorf("failing consumers, dead letters, events: got %s, want [mes] 1 1", got)
+	}
 }

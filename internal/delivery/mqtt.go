@@ -44,7 +44,7 @@ type Node struct {
 	Site      partdetails.Site
 }
 
-func (n Node) details(st Store) partdetails.Reader {
+func (n Node) details(st partdetails.Store) partdetails.Reader {
 	return partdetails.Reader{Site: n.Site, Store: st}
 }
 

@@ -14,10 +14,10 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/partdetails"
-	"github.com/assay-vision/assay/internal/store"
 )
 
-// Store provides part events and persists the consumers' cursors.
+
+// Store provides part events and persists the consumers' cursors. SQLStore implements it.
 type Store interface {
 	partdetails.Store
 	Events(
@@ -27,12 +27,12 @@ type Store interface {
 		q inspection.PartQuery,
 	) ([]inspection.Part, uint64, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
-	Consumer(ctx context.Context, name string) (store.Consumer, error)
-	SaveConsumer(ctx context.Context, c store.Consumer) error
+	Consumer(ctx context.Context, name string) (Consumer, error)
+	SaveConsumer(ctx context.Context, c Consumer) error
 	LeasesConsumers() bool
-	AcquireConsumer(ctx context.Context, name string, ttl time.Duration) (store.Consumer, store.ConsumerLease, error)
-	ConsumerElsewhere(ctx context.Context, name string, ttl time.Duration) (store.Consumer, bool, error)
-	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
+	AcquireConsumer(ctx context.Context, name string, ttl time.Duration) (Consumer, ConsumerLease, error)
+	ConsumerElsewhere(ctx context.Context, name string, ttl time.Duration) (Consumer, bool, error)
+	RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
 	AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error
 	DeadLettersAfter(

@@ -96,18 +96,18 @@ func (m *mes) waitForExactly(want ...string) {
 	})
 }
 
-func open(t *testing.T, dir string) *store.Store {
+func open(t *testing.T, dir string) delivery.SQLStore {
 	t.Helper()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	return s
+	return delivery.SQLStore{Store: s}
 }
 
 // startOutbox delivers to m until stop is called.
-func startOutbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (o *delivery.Outbox, stop func()) {
+func startOutbox(t *testing.T, s delivery.SQLStore, m *mes, filter inspection.PartQuery) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
@@ -152,7 +152,7 @@ func waitForAcks(t *testing.T, o *delivery.Outbox) {
 var seq uint64
 
 // record makes a part of one frame.
-func record(t *testing.T, s *store.Store, serial string, v inspection.Verdict) inspection.FrameKey {
+func record(t *testing.T, s delivery.SQLStore, serial string, v inspection.Verdict) inspection.FrameKey {
 	t.Helper()
 	seq++
 	key := inspection.FrameKey{

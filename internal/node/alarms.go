@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 )
@@ -25,7 +26,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 		Rules:      rules.Effective(),
 		ClearAfter: c.ClearAfter,
 	}
-	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
+	n.alarms, err = alarm.New(ctx, cfg, n.alarmStore(), alarm.Sources{
 		Orders:  n.productionOrders,
 		Failing: n.failingConsumers,
 		Disk:    n.diskForecaster(),
@@ -38,6 +39,8 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	return err
 }
 
+func (n *Node) alarmStore() alarm.SQLStore { return alarm.SQLStore{Store: n.store} }
+
 func (n *Node) liveCameras() alarm.Cameras {
 	connected, ended := n.cameras.Live()
 	return alarm.Cameras{Connected: connected, Ended: ended, InSetup: n.store.InSetup}
@@ -49,7 +52,7 @@ func (n *Node) failingConsumers(ctx context.Context) (names []string, err error)
 	if len(consumers) == 0 {
 		return nil, nil
 	}
-	cursors, err := n.store.FailingConsumers(ctx)
+	cursors, err := delivery.SQLStore{Store: n.store}.FailingConsumers(ctx)
 	for _, d := range n.outbox.Failing() {
 		cursors = append(cursors, d.Name)
 	}
@@ -89,11 +92,11 @@ type alarmView struct{ n *Node }
 func (v alarmView) Active() []inspection.Alarm { return v.n.alarms.Active() }
 
 func (v alarmView) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error) {
-	return v.n.store.AlarmHistory(ctx, q)
+	return v.n.alarmStore().AlarmHistory(ctx, q)
 }
 
 func (v alarmView) Acknowledge(ctx context.Context, ids []string, by string) ([]inspection.Alarm, error) {
-	active, err := v.n.store.AcknowledgeAlarms(ctx, ids, by)
+	active, err := v.n.alarmStore().AcknowledgeAlarms(ctx, ids, by)
 	if err == nil {
 		v.n.alarms.Refresh(ctx)
 	}
@@ -101,7 +104,7 @@ func (v alarmView) Acknowledge(ctx context.Context, ids []string, by string) ([]
 }
 
 func (v alarmView) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
-	err := v.n.store.ForgetCamera(ctx, name, by)
+	err := v.n.alarmStore().ForgetCamera(ctx, name, by)
 	if err == nil {
 		v.n.cameras.Forget(name)
 		v.n.alarms.Refresh(ctx)
@@ -130,14 +133,8 @@ func (v alarmView) SetRules(
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", inspection.ErrInvalid, err) // a limit that is no number
 	}
-	active, _, err := plantSettings{
-		v.n.settings,
-		v.n,
-	}.Apply(
-		ctx,
-		req,
-		inspection.SettingsText{YAML: text, Base: s.Revision},
-	)
+	change := inspection.SettingsText{YAML: text, Base: s.Revision}
+	active, _, err := plantSettings{v.n.settings, v.n}.Apply(ctx, req, change)
 	if err != nil {
 		return 0, err
 	}

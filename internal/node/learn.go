@@ -11,7 +11,7 @@ func (n *Node) newLearner(images testset.Images) *learn.Service {
 		Node:      n.cfg.Name(),
 		ModelsDir: n.cfg.Models.Dir,
 		NoRead:    n.noReadTexts,
-		Results:   n.store,
+		Results: learn.SQLStore{Store: n.store},
 		Images:    images,
 		TestSets:  n.testSets,
 		Replays:   n.replays,

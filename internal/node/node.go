@@ -86,6 +86,7 @@ type Node struct {
 	shared       *sharedRecordCache // nil: there is no shared database
 	certs        *certs.Manager     // nil: only local clients can connect
 
+	testSetKeeper testset.Keeper
 	liveFrames replay.Tap
 	cutOff     cutOff
 
@@ -215,7 +216,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
 	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir}
 	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
-	n.store.SetReleaseRules(n.catalog)
+	n.testSetKeeper.SetReleaseRules(n.catalog)
 	n.versions = catalog.NewVersions(n.catalog, n.models, modelPeers{n})
 	return nil
 }
@@ -356,7 +357,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 
 // openQualityServices adds the services that work on recorded images, which they read from deps.Images.
 func (n *Node) openQualityServices(deps *server.Deps) {
-	n.testSets = testset.New(n.store, deps.Images)
+	n.testSets = testset.New(n.testSetStore(), deps.Images)
 	n.replays = n.newReplays(deps.Images)
 	deps.Replays = n.replays
 	n.containments = containment.New(n.store, n.replays, n.log)

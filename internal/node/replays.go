@@ -13,7 +13,7 @@ import (
 func (n *Node) newReplays(images testset.Images) *replay.Service {
 	return replay.New(replay.Deps{
 		Node:     n.cfg.Name(),
-		Store:    n.store,
+		Store: replay.SQLStore{Store: n.store},
 		Catalog:  n.catalog,
 		TestSets: n.testSets,
 		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {

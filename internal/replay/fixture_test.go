@@ -75,7 +75,7 @@ func (p *plant) service(name string) *Service {
 	n := node{p, name}
 	s := New(Deps{
 		Node:     name,
-		Store:    p.open(name),
+		Store:    SQLStore{p.open(name)},
 		Catalog:  n,
 		TestSets: n,
 		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {

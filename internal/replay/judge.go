@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -111,7 +110,7 @@ func (t *task) unload() {
 }
 
 // judgeAll gives the images of a claim their outcomes. It returns why one of them was put off, or "".
-func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.ClaimedImage) (waitsFor string) {
+func (r *runner) judgeAll(ctx context.Context, with *setups, images []ClaimedImage) (waitsFor string) {
 	// One semaphore bounds bytes and images: no image counts for less than its share.
 	share := int64(maxBytesInFlight / max(leastImages, imagesPerThread*r.deps.Threads))
 	away, _ := r.awayNodes(ctx) // without it, an image only waits longer
@@ -142,7 +141,7 @@ func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.Clai
 }
 
 // settle gives an image its outcome, or leaves it open with a pause.
-func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImage, away map[string]time.Time) {
+func (r *runner) settle(ctx context.Context, with *setups, im *ClaimedImage, away map[string]time.Time) {
 	judged := im.ReplayImage
 	err := inspection.CatchPanic(func() error { return r.compare(ctx, with, &judged, away) })
 	if err == nil {

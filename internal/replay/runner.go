@@ -13,7 +13,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -109,7 +108,7 @@ func (r *runner) dispatch(ctx context.Context) error {
 	}
 	running = r.followLive(ctx, running)
 	for id, t := range r.tasks {
-		ended := !slices.ContainsFunc(running, func(p store.RunningReplay) bool { return p.ID == id })
+		ended := !slices.ContainsFunc(running, func(p RunningReplay) bool { return p.ID == id })
 		if t.claims.Load() == 0 && (ended || time.Since(t.lastClaim) > unloadAfter) {
 			if t.unload(); ended {
 				delete(r.tasks, id)
@@ -133,7 +132,7 @@ func (r *runner) dispatch(ctx context.Context) error {
 	return nil
 }
 
-func (r *runner) running(ctx context.Context) ([]store.RunningReplay, error) {
+func (r *runner) running(ctx context.Context) ([]RunningReplay, error) {
 	running, err := r.deps.Store.RunningReplays(ctx)
 	if err != nil || r.recovered {
 		return running, err
@@ -179,7 +178,7 @@ func (r *runner) claim(ctx context.Context, t *task, done int) (bool, error) {
 }
 
 // process judges the images of a claim, and stores the outcomes. done is the replay's progress.
-func (r *runner) process(ctx context.Context, t *task, c store.ReplayClaim, done int) {
+func (r *runner) process(ctx context.Context, t *task, c ReplayClaim, done int) {
 	renewed := c
 	renewed.Images = slices.Clone(c.Images) // those of c are about to be written to
 	stop := r.renewing(ctx, func(ctx context.Context) error {
@@ -209,7 +208,7 @@ func (r *runner) process(ctx context.Context, t *task, c store.ReplayClaim, done
 }
 
 // giveUp leaves an image unjudged that no node survives. With a second one, the fault is more likely the draft's.
-func (r *runner) giveUp(ctx context.Context, t *task, im *store.ClaimedImage) {
+func (r *runner) giveUp(ctx context.Context, t *task, im *ClaimedImage) {
 	im.State = inspection.ReplayUnjudged
 	im.Problem = fmt.Sprintf("%d times a node died or hung while it had this image", im.Abandoned)
 	r.deps.Log.Error("a replay gives up an image", "replay", t.id, "image", im.Name(), "reason", im.Problem)
@@ -239,7 +238,7 @@ func (r *runner) loadFailed(ctx context.Context, t *task, done int, err error) s
 }
 
 // startLeading lists a replay's images, or writes its report, unless another node does.
-func (r *runner) startLeading(ctx context.Context, t *task, p store.RunningReplay) {
+func (r *runner) startLeading(ctx context.Context, t *task, p RunningReplay) {
 	_, starting := r.starting.Load(p.ID)
 	needed := !p.Listed || p.Done == p.Total
 	if !needed || starting || p.Leader != "" && p.Leader != r.deps.Node || !t.leading.CompareAndSwap(false, true) {
@@ -258,7 +257,7 @@ func (r *runner) startLeading(ctx context.Context, t *task, p store.RunningRepla
 	})
 }
 
-func (r *runner) lead(ctx context.Context, p store.RunningReplay) error {
+func (r *runner) lead(ctx context.Context, p RunningReplay) error {
 	now, err := r.Get(ctx, p.ID)
 	if err != nil || now.Listed != p.Listed { // Start has finished since p was read
 		return err

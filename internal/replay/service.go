@@ -39,7 +39,7 @@ type TestSets interface {
 // Deps are what a Service works with.
 type Deps struct {
 	Node     string
-	Store    *store.Store
+	Store    SQLStore
 	Catalog  Catalog
 	TestSets TestSets
 	// ResultImage reads a result's image from whichever node or bucket has it. inspection.ErrNotFound: it is gone.

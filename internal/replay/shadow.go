@@ -11,7 +11,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 // maxUnstored bounds the outcomes that a node holds while the database is away. Further frames count as skipped.
@@ -44,9 +43,9 @@ func (s *shadow) enqueue(f *inspection.Result) bool {
 }
 
 // followLive makes this node's shadows those of the running replays, and returns the replays that are not live.
-func (r *runner) followLive(ctx context.Context, running []store.RunningReplay) []store.RunningReplay {
+func (r *runner) followLive(ctx context.Context, running []RunningReplay) []RunningReplay {
 	for id, s := range r.shadows {
-		if !slices.ContainsFunc(running, func(p store.RunningReplay) bool { return p.ID == id }) {
+		if !slices.ContainsFunc(running, func(p RunningReplay) bool { return p.ID == id }) {
 			s.stop()
 			delete(r.shadows, id)
 		}
@@ -65,7 +64,7 @@ func (r *runner) followLive(ctx context.Context, running []store.RunningReplay) 
 	} else {
 		r.deps.Tap.shadows.Store(nil)
 	}
-	return slices.DeleteFunc(running, func(p store.RunningReplay) bool { return p.Live() })
+	return slices.DeleteFunc(running, func(p RunningReplay) bool { return p.Live() })
 }
 
 // runShadow judges the frames of a shadow, and stores the outcomes, until ctx ends. What waits then is skipped.
@@ -165,7 +164,7 @@ func (r *runner) settleLive(ctx context.Context, s *shadow, with *setups, f *ins
 		im.Problem = err.Error()
 	case im.State == inspection.ReplayChanged:
 		keep := s.Filter.To.Sub(r.deps.Store.WallClock()) + keepFor
-		digest, err := r.deps.Store.PutTestImage(ctx, image.Data.Bytes(), keep)
+		digest, err := r.deps.Store.testImages().PutTestImage(ctx, image.Data.Bytes(), keep)
 		if err != nil && ctx.Err() != nil {
 			im.State = inspection.ReplayOpen
 			break

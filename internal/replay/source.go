@@ -11,7 +11,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/inspection/truth"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 // fixFilter returns the filter that a replay lists. It ends at the replay's start, or a running line would feed the
@@ -66,7 +65,7 @@ func (s *Service) keepLeading(ctx context.Context, id string) (stop func()) {
 }
 
 // listFrames adds the frames of a replay's filter, from where the last leader stopped.
-func (s *Service) listFrames(ctx context.Context, r store.RunningReplay) error {
+func (s *Service) listFrames(ctx context.Context, r RunningReplay) error {
 	q := *r.Filter
 	q.Limit = pageSize
 	q.Cursor = r.Cursor

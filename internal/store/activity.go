@@ -36,12 +36,12 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 	if err != nil {
 		return a, err
 	}
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		a = Activity{}
-		if a.Next, err = readRevision(ctx, q); err != nil || a.Next <= cursor {
+		if a.Next, err = ReadRevision(ctx, q); err != nil || a.Next <= cursor {
 			return err
 		}
-		rs, err := sel.changesQuery(cursor).all(ctx, q)
+		rs, err := sel.changesQuery(cursor).All(ctx, q)
 		if err != nil || len(rs) == 0 {
 			return err
 		}
@@ -59,7 +59,7 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 	return a, nil
 }
 
-func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*resultRow) error {
+func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*resultRow) error {
 	slices.SortFunc(rs, func(a, b *resultRow) int { return cmp.Compare(a.n, b.n) })
 	var numbers []int64
 	changed := map[int64][]*resultRow{}
@@ -69,9 +69,9 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 		}
 	}
 	parts, err := selectParts(
-		"parts p WHERE "+q.dialect().inIntegers("p.n", "$1")+" ORDER BY p.n",
-		jsonList(numbers),
-	).all(ctx, q)
+		"parts p WHERE "+q.Dialect().InIntegers("p.n", "$1")+" ORDER BY p.n",
+		JSONList(numbers),
+	).All(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -92,9 +92,9 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 }
 
 // allResults returns the results of a part's frames. It reads them unless rs has them all.
-func (p *partRow) allResults(ctx context.Context, q querier, rs []*resultRow) (results []inspection.Result, err error) {
+func (p *partRow) allResults(ctx context.Context, q Querier, rs []*resultRow) (results []inspection.Result, err error) {
 	if len(rs) < p.Frames() {
-		from, args := p.framesClause(q.dialect())
+		from, args := p.framesClause(q.Dialect())
 		frames := selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
 		if rs, err = readWithEvidence(ctx, q, frames); err != nil {
 			return nil, err
@@ -112,10 +112,10 @@ func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (compl
 	if o.Lot == "" || o.Expected == 0 {
 		return false, nil
 	}
-	query := "SELECT count(*) FROM " + s.dialect().indexed("parts p", "parts_lot") + `
+	query := "SELECT count(*) FROM " + s.dialect().Indexed("parts p", "parts_lot") + `
 		WHERE p.lot = $1 AND p.lot <> '' AND p.line = $2 AND p.station = $3 AND (p.replaced = 0 OR p.carrier = 1)
 		AND p.views <> '[]' AND p.master = 0`
-	n, err := readFirst(ctx, s, s.queryPool, selectValues[int](query, o.Lot, o.Line, o.Station))
+	n, err := ReadFirst(ctx, s.queryPool, SelectValues[int](query, o.Lot, o.Line, o.Station))
 	if err != nil {
 		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // apply writes one entry.
-func (t *tx) apply(it *preparedEntry, now time.Time) error {
+func (t *Tx) apply(it *preparedEntry, now time.Time) error {
 	if it.Drop == nil {
 		if err := t.applyGap(it, now); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (t *tx) apply(it *preparedEntry, now time.Time) error {
 }
 
 // loadForUpdate reads a result with its evidence in order to change it, or returns ErrNotFound.
-func (t *tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
+func (t *Tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
 	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
 	if err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (t *tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
 }
 
 // recordFrame records a new result, fills in a stub, or appends to what is there.
-func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
+func (t *Tx) recordFrame(it *preparedEntry, now time.Time) error {
 	t.w.vetoes.take(it.Key) // that of an earlier delivery is out of date
 	f, err := t.withBoundSerial(t.describeFrame(it, it.Frame, now))
 	if err != nil {
@@ -109,7 +109,7 @@ func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
 }
 
 // recordConflict records that a key came with another image, on which j is the judgement.
-func (t *tx) recordConflict(r *resultRow, xxh128 string, j inspection.Judgement) error {
+func (t *Tx) recordConflict(r *resultRow, xxh128 string, j inspection.Judgement) error {
 	conflict, err := encodeJudgement(inspection.Judgement{
 		Role:    inspection.RoleDuplicate,
 		Verdict: inspection.Undetermined,
@@ -135,7 +135,7 @@ func receivedAt(received, now time.Time) int64 {
 }
 
 // insertResult adds a row to results and returns its n, which is its first revision. It returns 0 if the key exists.
-func (t *tx) insertResult(
+func (t *Tx) insertResult(
 	it *preparedEntry,
 	f *inspection.Frame,
 	im inspection.ImageInfo,
@@ -162,7 +162,7 @@ func (t *tx) insertResult(
 	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
 	master := t.isMaster(f, to)
 
-	inserted, err := t.insertResultOnce(it.id, slices.Concat([]column{
+	inserted, err := t.insertResultOnce(it.id, slices.Concat([]Column{
 		{"n", n},
 		{"id", it.id},
 		{"line", it.Key.Line},
@@ -208,7 +208,7 @@ func (t *tx) insertResult(
 }
 
 // insertResultOnce adds a row to results unless the frame has one.
-func (t *tx) insertResultOnce(id inspection.ResultID, columns []column) (inserted bool, err error) {
+func (t *Tx) insertResultOnce(id inspection.ResultID, columns []Column) (inserted bool, err error) {
 	if !t.w.shared {
 		return t.tryInsert("results", columns)
 	}
@@ -216,12 +216,12 @@ func (t *tx) insertResultOnce(id inspection.ResultID, columns []column) (inserte
 	if exists, err := t.hasFrame(id); exists || err != nil {
 		return false, err
 	}
-	return true, t.insert("results", columns)
+	return true, t.Insert("results", columns)
 }
 
 // frameColumns are the columns of results that a frame and its image fill.
-func (t *tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref string) []column {
-	return []column{
+func (t *Tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref string) []Column {
+	return []Column{
 		{"attempt", f.Attempt},
 		{"view", f.View},
 		{"reference", f.Reference},
@@ -231,7 +231,7 @@ func (t *tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"work_order", f.WorkOrder},
 		{"product", f.Product},
 		{"recipe", f.Recipe},
-		{"captured_at", micros(f.CapturedAt)},
+		{"captured_at", Micros(f.CapturedAt)},
 		{"encoder", f.Encoder},
 		{"budget_ns", int64(f.Budget)},
 		{"simulated", f.Simulated},
@@ -259,19 +259,19 @@ func imageRef(it *preparedEntry, now time.Time) string {
 }
 
 // completeStub adds the frame and its judgement to a result that had only a key.
-func (t *tx) completeStub(r *resultRow, it *preparedEntry, now time.Time) error {
+func (t *Tx) completeStub(r *resultRow, it *preparedEntry, now time.Time) error {
 	if err := t.fillFrame(r, it, now); err != nil {
 		return err
 	}
 	return t.appendUnseen(r, it.judgement)
 }
 
-func (t *tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
+func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	f := it.Frame
 	im := it.Image
 	state := imageState(it.Image)
-	columns := append(t.frameColumns(f, im, imageRef(it, now)), column{"stub", false})
-	if err := t.update("results", columns, column{"n", r.n}); err != nil {
+	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false})
+	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}
 	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
@@ -292,7 +292,7 @@ func (t *tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 }
 
 // appendJudgement adds a judgement to a fully loaded result and updates its effective verdict.
-func (t *tx) appendJudgement(r *resultRow, j *judgementRow) error {
+func (t *Tx) appendJudgement(r *resultRow, j *judgementRow) error {
 	for _, known := range r.Judgements {
 		if j.equals(known) {
 			return nil
@@ -312,8 +312,8 @@ func (t *tx) appendJudgement(r *resultRow, j *judgementRow) error {
 }
 
 // insertJudgement writes a result's judgement with the given index, counted from 0.
-func (t *tx) insertJudgement(result int64, index int, received int64, j *judgementRow) error {
-	err := t.insert("judgements", []column{
+func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgementRow) error {
+	err := t.Insert("judgements", []Column{
 		{"n", result<<judgementBits + int64(index)},
 		{"result", result},
 		{"role", j.Role.String()},
@@ -335,7 +335,7 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"node", j.Node},
 		{"device", j.Device},
 		{"spot_check", j.SpotCheck},
-		{"at", micros(j.At)},
+		{"at", Micros(j.At)},
 		{"heatmap", j.heatmap},
 		{"heatmap_png", j.heatmapPNG()},
 	})
@@ -346,7 +346,7 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		if !d.Called {
 			continue
 		}
-		err := t.insertIfNew("called_defects", []column{
+		err := t.InsertIfNew("called_defects", []Column{
 			{"class", d.Class},
 			{"received", received},
 			{"result", result},
@@ -359,24 +359,24 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 }
 
 // updateEffective recomputes the effective verdict of a fully loaded result and writes it under a new revision.
-func (t *tx) updateEffective(r *resultRow) error {
+func (t *Tx) updateEffective(r *resultRow) error {
 	e := inspection.Effective(r.Judgements, r.Announced, r.Dispositions)
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
 	needsReview := !r.duplicate && !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
-	err = t.update("results", []column{
+	err = t.Update("results", []Column{
 		{"effective_verdict", e.Verdict.String()},
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
 		{"reviewed", r.isReviewed()},
-		{"open", compute("CAST(%s AS BIGINT) * (1 - "+partLeftQueue+")", needsReview)},
-		{"superseded", compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
+		{"open", Compute("CAST(%s AS BIGINT) * (1 - "+partLeftQueue+")", needsReview)},
+		{"superseded", Compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
 		{"revision", revision},
 		{"held", inspection.IsHeld(r.Dispositions)},
 		{"labelled", r.isLabelled()},
-	}, column{"n", r.n})
+	}, Column{"n", r.n})
 	if err != nil {
 		return fmt.Errorf("write effective verdict: %w", err)
 	}
@@ -390,7 +390,7 @@ func (t *tx) updateEffective(r *resultRow) error {
 }
 
 // recordAnnouncement records a verdict that was sent to the line. It is idempotent.
-func (t *tx) recordAnnouncement(it *preparedEntry, now time.Time) error {
+func (t *Tx) recordAnnouncement(it *preparedEntry, now time.Time) error {
 	r, err := t.loadForUpdate(it.id)
 	if errors.Is(err, inspection.ErrNotFound) {
 		r, err = t.insertStub(it, it.Simulated, now)
@@ -401,7 +401,7 @@ func (t *tx) recordAnnouncement(it *preparedEntry, now time.Time) error {
 	return t.addAnnouncement(r, *it.Announcement)
 }
 
-func (t *tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
+func (t *Tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
 	if redundantAnnouncement(r, a) {
 		return nil
 	}
@@ -409,7 +409,7 @@ func (t *tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
 	if !a.At.IsZero() {
 		at = a.At.UnixMicro()
 	}
-	inserted, err := t.tryInsert("announced", []column{
+	inserted, err := t.tryInsert("announced", []Column{
 		{"result", r.n},
 		{"verdict", a.Verdict.String()},
 		{"source", a.Source.String()},
@@ -424,7 +424,7 @@ func (t *tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
 }
 
 // insertStub makes a result of which only the key is known.
-func (t *tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resultRow, error) {
+func (t *Tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resultRow, error) {
 	f := &inspection.Frame{Key: it.Key, Simulated: simulated}
 	e := inspection.Effective(nil, nil, nil)
 	n, err := t.insertResult(it, f, inspection.ImageInfo{}, e, true, now)
@@ -446,7 +446,7 @@ func (t *tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resu
 }
 
 // recordLostFrame adds the judgement of a gap to the result of one frame, which it creates if needed.
-func (t *tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection.Drop, now time.Time) error {
+func (t *Tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection.Drop, now time.Time) error {
 	lost := &inspection.Frame{
 		Key:       it.Key,
 		Simulated: d.Simulated,
@@ -471,8 +471,8 @@ func (t *tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection
 		return err // the frame did arrive
 	}
 	// An announcement has created the row.
-	known := []column{{"serial", f.Serial}, {"recipe", d.Recipe}, {"run_id", d.RunID}}
-	if err := t.update("results", known, column{"n", r.n}, column{"serial", ""}, column{"recipe", ""}); err != nil {
+	known := []Column{{"serial", f.Serial}, {"recipe", d.Recipe}, {"run_id", d.RunID}}
+	if err := t.Update("results", known, Column{"n", r.n}, Column{"serial", ""}, Column{"recipe", ""}); err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}
 	if r.part == 0 {

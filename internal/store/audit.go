@@ -15,7 +15,7 @@ import (
 
 // AppendAudit adds entries to the audit log, all or none. It is for changes that have no transaction of their own.
 func (s *Store) AppendAudit(ctx context.Context, entries ...inspection.AuditEntry) error {
-	if err := s.w.transact(ctx, func(t *tx) error { return t.audit(entries...) }); err != nil {
+	if err := s.w.transact(ctx, func(t *Tx) error { return t.Audit(entries...) }); err != nil {
 		return fmt.Errorf("store: append to the audit log: %w", err)
 	}
 	return nil
@@ -23,11 +23,11 @@ func (s *Store) AppendAudit(ctx context.Context, entries ...inspection.AuditEntr
 
 // AuditEntries returns a page of the audit log, the latest first unless q says otherwise.
 func (s *Store) AuditEntries(ctx context.Context, q inspection.AuditQuery) (page []inspection.AuditEntry, err error) {
-	if q.Limit, err = pageSize(q.Limit); err != nil {
+	if q.Limit, err = PageSize(q.Limit); err != nil {
 		return nil, err
 	}
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		page, err = readAll(ctx, s, s.queryPool, selectAuditEntries(q).cancellable(s.dialect()))
+		page, err = ReadAll(ctx, s.queryPool, selectAuditEntries(q).cancellable(s.dialect()))
 		return err
 	})
 	if err != nil {
@@ -36,7 +36,7 @@ func (s *Store) AuditEntries(ctx context.Context, q inspection.AuditQuery) (page
 	return page, nil
 }
 
-func selectAuditEntries(q inspection.AuditQuery) query[inspection.AuditEntry] {
+func selectAuditEntries(q inspection.AuditQuery) Query[inspection.AuditEntry] {
 	var terms []string
 	var args []any
 	where := func(applies bool, term string, arg any) {
@@ -45,15 +45,15 @@ func selectAuditEntries(q inspection.AuditQuery) query[inspection.AuditEntry] {
 			terms = append(terms, fmt.Sprintf("%s $%d", term, len(args)))
 		}
 	}
-	action := storableText(q.Action)
+	action := StorableText(q.Action)
 	isNoun := action != "" && !strings.Contains(action, ".")
 	where(true, "seq >", int64(min(q.After, math.MaxInt64)))
 	where(q.Before != 0, "seq <", int64(min(q.Before, math.MaxInt64)))
 	where(action != "" && !isNoun, "action =", action)
 	where(isNoun, "action >", action+".")
 	where(isNoun, "action <", action+"/") // the character after the dot
-	where(q.Actor != "", "actor =", storableText(q.Actor))
-	where(q.Subject != "", "subject =", storableText(q.Subject))
+	where(q.Actor != "", "actor =", StorableText(q.Actor))
+	where(q.Subject != "", "subject =", StorableText(q.Subject))
 	where(!q.Since.IsZero(), "at >=", q.Since.UnixMicro())
 	where(!q.Until.IsZero(), "at <", q.Until.UnixMicro())
 	where(q.Overrides, "override =", 1)
@@ -62,11 +62,11 @@ func selectAuditEntries(q inspection.AuditQuery) query[inspection.AuditEntry] {
 		order = "seq"
 	}
 	from := fmt.Sprintf("audit_log WHERE %s ORDER BY %s LIMIT $%d", strings.Join(terms, " AND "), order, len(args)+1)
-	return selectRows(func(e *inspection.AuditEntry) []column {
-		columns := []column{
+	return SelectRows(func(e *inspection.AuditEntry) []Column {
+		columns := []Column{
 			{"seq", &e.Seq},
 			{"id", &e.ID},
-			{"at", timeColumn{&e.At}},
+			{"at", TimeColumn{&e.At}},
 			{"node", &e.Node},
 			{"actor", &e.Actor.Name},
 			{"role", &e.Actor.Role},
@@ -83,21 +83,21 @@ func selectAuditEntries(q inspection.AuditQuery) query[inspection.AuditEntry] {
 		if q.Brief {
 			return columns
 		}
-		return append(columns, column{"before_text", &e.Before}, column{"after_text", &e.After})
+		return append(columns, Column{"before_text", &e.Before}, Column{"after_text", &e.After})
 	}, from, append(args, q.Limit)...)
 }
 
-var auditHeadQuery = selectRows(func(h *inspection.AuditHead) []column {
-	return []column{{"seq", &h.Seq}, {"hash", &h.Hash}}
+var auditHeadQuery = SelectRows(func(h *inspection.AuditHead) []Column {
+	return []Column{{"seq", &h.Seq}, {"hash", &h.Hash}}
 }, "audit_log ORDER BY seq DESC LIMIT 1")
 
-// audit adds entries to the audit log, so that they are recorded if and only if the transaction's change is. The write
+// Audit adds entries to the audit log, so that they are recorded if and only if the transaction's change is. The write
 // lock orders the chain: it must not be called in transactUnordered.
-func (t *tx) audit(entries ...inspection.AuditEntry) error {
+func (t *Tx) Audit(entries ...inspection.AuditEntry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	head, err := auditHeadQuery.first(t.ctx, t)
+	head, err := auditHeadQuery.First(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read the head of the audit log: %w", err)
 	}
@@ -123,13 +123,13 @@ func (t *tx) audit(entries ...inspection.AuditEntry) error {
 }
 
 // auditInJournal is audit for an entry that a restored database must have again before this node gets its lease.
-func (t *tx) auditInJournal(e inspection.AuditEntry) error {
+func (t *Tx) auditInJournal(e inspection.AuditEntry) error {
 	e = t.completeAuditEntry(e)
 	t.checks.command.Audit = append(t.checks.command.Audit, e)
-	return t.audit(e)
+	return t.Audit(e)
 }
 
-func (t *tx) knownAuditIDs(entries []inspection.AuditEntry) ([]string, error) {
+func (t *Tx) knownAuditIDs(entries []inspection.AuditEntry) ([]string, error) {
 	var ids []string
 	for _, e := range entries {
 		if e.ID != "" {
@@ -139,12 +139,12 @@ func (t *tx) knownAuditIDs(entries []inspection.AuditEntry) ([]string, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	known := "SELECT id FROM audit_log WHERE " + t.dialect().inStrings("id", "$1")
-	return selectValues[string](known, jsonList(ids)).all(t.ctx, t)
+	known := "SELECT id FROM audit_log WHERE " + t.Dialect().InStrings("id", "$1")
+	return SelectValues[string](known, JSONList(ids)).All(t.ctx, t)
 }
 
 // completeAuditEntry fills in the zero fields, and makes each text one that both databases and JSON return unchanged.
-func (t *tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
+func (t *Tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
 	if e.Actor.Role == "" { // else it is not the caller's own
 		e.Reason = cmp.Or(e.Reason, inspection.ReasonOf(t.ctx))
 	}
@@ -160,23 +160,23 @@ func (t *tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
 		&e.ID, &e.Node, &e.Actor.Name, &e.Actor.Role, &e.Actor.From,
 		&e.Action, &e.Subject, &e.Before, &e.After, &e.Detail, &e.Reason,
 	} {
-		*text = storableText(*text)
+		*text = StorableText(*text)
 	}
 	return e
 }
 
-func storableText(s string) string {
+func StorableText(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\ufffd"), "\x00", "\ufffd")
 }
 
 // auditDatabase records that the database may have gone back in time. Whoever's call notices that did not cause it.
-func (t *tx) auditDatabase(action, detail string) error {
+func (t *Tx) auditDatabase(action, detail string) error {
 	node := inspection.Actor{Name: t.w.name, Role: inspection.RoleSystem}
-	return t.audit(inspection.AuditEntry{Action: action, Subject: "database", Detail: detail, Actor: node})
+	return t.Audit(inspection.AuditEntry{Action: action, Subject: "database", Detail: detail, Actor: node})
 }
 
-func (t *tx) insertAuditEntry(e inspection.AuditEntry) error {
-	return t.insert("audit_log", []column{
+func (t *Tx) insertAuditEntry(e inspection.AuditEntry) error {
+	return t.Insert("audit_log", []Column{
 		{"seq", int64(e.Seq)},
 		{"id", e.ID},
 		{"at", e.At.UnixMicro()},

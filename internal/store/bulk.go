@@ -81,14 +81,14 @@ func (s *Store) WithdrawBulk(
 	}
 	sel := filterSQL{terms: []string{"d.operator = $2", "d.id = $3"}, args: []any{bulk, operator, d.Of}}
 	sel.restrictToLines("r.line", lines)
-	from := s.dialect().indexed("dispositions d", "dispositions_bulk") +
-		s.dialect().lookupJoin("results", "r", "r.n = d.result") +
+	from := s.dialect().Indexed("dispositions d", "dispositions_bulk") +
+		s.dialect().LookupJoin("results", "r", "r.n = d.result") +
 		" WHERE d.bulk = $1 AND d.bulk <> '' AND " + rowByRow(sel.terms...)
-	columns := func(target *inspection.BulkTarget) []column {
-		return []column{{"r.id", &target.ID}}
+	columns := func(target *inspection.BulkTarget) []Column {
+		return []Column{{"r.id", &target.ID}}
 	}
 
-	targets, err := readAll(ctx, s, s.queryPool, selectRows(columns, from, sel.args...))
+	targets, err := ReadAll(ctx, s.queryPool, SelectRows(columns, from, sel.args...))
 	if err == nil && len(targets) == 0 {
 		err = inspection.ErrNotFound
 	}
@@ -109,7 +109,7 @@ func (s *Store) inBatches(
 ) (out inspection.BulkOutcome, err error) {
 	for batch := range slices.Chunk(targets, bulkBatch) {
 		var skipped []inspection.ResultID
-		if err := s.w.transact(ctx, func(t *tx) error {
+		if err := s.w.transact(ctx, func(t *Tx) error {
 			skipped = nil
 			for _, target := range batch {
 				r, err := t.loadForUpdate(target.ID)
@@ -138,7 +138,7 @@ func (s *Store) inBatches(
 
 // withdrawBulkGood keeps a bulk decision from overriding a new judgement against the part. Its author saw at most the
 // defects that were called then, never the whole image. The caller must call updateEffective.
-func (t *tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
+func (t *Tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
 	if j.Verdict == inspection.Pass || !j.Role.Counts() {
 		return nil
 	}

@@ -10,10 +10,10 @@ import (
 
 // SaveClockOffsets keeps by how much the wall clocks of cameras usually lag behind those of their senders.
 func (s *Store) SaveClockOffsets(ctx context.Context, offsets map[inspection.CameraName]time.Duration) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		for c, offset := range offsets {
-			key := []column{{"line", c.Line}, {"station", c.Station}, {"camera", c.Camera}}
-			if err := t.upsert("camera_clocks", key, []column{{"offset_ns", int64(offset)}}); err != nil {
+			key := []Column{{"line", c.Line}, {"station", c.Station}, {"camera", c.Camera}}
+			if err := t.Upsert("camera_clocks", key, []Column{{"offset_ns", int64(offset)}}); err != nil {
 				return err
 			}
 		}
@@ -31,8 +31,8 @@ func (s *Store) ClockOffsets(ctx context.Context) (map[inspection.CameraName]tim
 		inspection.CameraName
 		offset time.Duration
 	}
-	clocks, err := readAll(ctx, s, s.nodePool, selectRows(func(c *clock) []column {
-		return []column{{"line", &c.Line}, {"station", &c.Station}, {"camera", &c.Camera}, {"offset_ns", &c.offset}}
+	clocks, err := ReadAll(ctx, s.nodePool, SelectRows(func(c *clock) []Column {
+		return []Column{{"line", &c.Line}, {"station", &c.Station}, {"camera", &c.Camera}, {"offset_ns", &c.offset}}
 	}, "camera_clocks"))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the clock offsets of cameras: %w", err)

@@ -24,18 +24,18 @@ type challengeRules struct {
 }
 
 var (
-	configStampQuery = selectValues[string]("SELECT stamp FROM config_state WHERE one = 1")
+	configStampQuery = SelectValues[string]("SELECT stamp FROM config_state WHERE one = 1")
 
 	activeRevisionsQuery = selectRevisions(`c WHERE kind IN ('recipe', 'activation') AND revision =
 		(SELECT max(revision) FROM config_revisions l WHERE l.kind = c.kind AND l.name = c.name)`)
 )
 
 // asOf returns the rules of the configuration with a stamp, which q has just read. Usually they are r.
-func (r *challengeRules) asOf(ctx context.Context, q querier, stamp string) (*challengeRules, error) {
+func (r *challengeRules) asOf(ctx context.Context, q Querier, stamp string) (*challengeRules, error) {
 	if stamp == r.stamp {
 		return r, nil
 	}
-	active, err := activeRevisionsQuery.all(ctx, q)
+	active, err := activeRevisionsQuery.All(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("read the recipes' challenges: %w", err)
 	}
@@ -79,24 +79,24 @@ func challengeRuleOf(revision inspection.Revision, active []inspection.Revision)
 // challengeStation names a station.
 type challengeStation struct{ line, name string }
 
-func selectChallengeStates(terms string, args ...any) query[inspection.ChallengeState] {
-	return selectRows(func(s *inspection.ChallengeState) []column {
-		return []column{
+func selectChallengeStates(terms string, args ...any) Query[inspection.ChallengeState] {
+	return SelectRows(func(s *inspection.ChallengeState) []Column {
+		return []Column{
 			{"line", &s.Line},
 			{"station", &s.Station},
 			{"recipe", &s.Recipe},
-			{"state", jsonColumn{s}},
+			{"state", JSONColumn{s}},
 		}
 	}, "challenge_states "+terms+" ORDER BY line, station, recipe", args...)
 }
 
 // lastLossQuery selects when the database was last found to have lost commits, or 0.
-func lastLossQuery(d dialect) query[inspection.Instant] {
+func lastLossQuery(d Dialect) Query[inspection.Instant] {
 	text := "SELECT coalesce(max(instant), 0) FROM restores"
 	if _, shared := d.(postgresDialect); shared {
 		text = "SELECT greatest(first_loss, (" + text + ")) FROM server WHERE one = 1"
 	}
-	return selectValues[inspection.Instant](text)
+	return SelectValues[inspection.Instant](text)
 }
 
 // challengeView is the rules and all states at one moment. It is never changed.
@@ -112,14 +112,14 @@ type challengeView struct {
 }
 
 // reread returns the view as q sees it.
-func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView, err error) {
+func (v *challengeView) reread(ctx context.Context, q Querier) (_ *challengeView, err error) {
 	next := &challengeView{}
 	var restored inspection.Instant
 	var stamp string
 	reads := readBatch{
 		configStampQuery.oneInto(&stamp),
 		selectChallengeStates("").allInto(&next.states),
-		lastLossQuery(q.dialect()).oneInto(&restored),
+		lastLossQuery(q.Dialect()).oneInto(&restored),
 		openSuspectsQuery.allInto(&next.suspects),
 		openContainmentsQuery.oneInto(&next.openContainments),
 	}
@@ -187,7 +187,7 @@ func (c *challengeCache) adopt(v *challengeView) {
 }
 
 func (s *Store) readChallenges(ctx context.Context) (v *challengeView, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+	err = s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
 		v, err = s.w.challenges.Load().reread(ctx, q)
 		return err
 	})
@@ -274,21 +274,21 @@ func (s storedStop) reason() string {
 }
 
 // selectStop selects the last stop that touches a run. With orOpen, an open stop counts even if it began later.
-func selectStop(p *inspection.Part, orOpen bool) query[storedStop] {
+func selectStop(p *inspection.Part, orOpen bool) Query[storedStop] {
 	const refusing = `check_marks WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
 		AND (kind <> 'overdue' OR recipe IN ($6, $7)) ORDER BY until DESC, kind DESC LIMIT 1`
 	var open inspection.Instant
 	if orOpen {
 		open = inspection.StillStopped
 	}
-	return selectRows(func(s *storedStop) []column {
-		return []column{{"recipe", &s.recipe}, {"kind", &s.kind}, {"until", &s.until}}
+	return SelectRows(func(s *storedStop) []Column {
+		return []Column{{"recipe", &s.recipe}, {"kind", &s.kind}, {"until", &s.until}}
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
 }
 
 // readChallengeHolds returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
 // that has become a master's. done must be called after them.
-func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done func(context.Context) error) {
+func (s *Store) readChallengeHolds(q Querier, p *partRow) (reads readBatch, done func(context.Context) error) {
 	suspect, suspectDone := s.readSuspect(q, p)
 	reads = readBatch{suspect, selectStop(&p.Part, true).then(func(found []storedStop) {
 		p.Stopped = firstOrZero(found).reason()
@@ -343,7 +343,7 @@ func (s *Store) KnownChallenges(q inspection.ChallengeQuery) []inspection.Challe
 
 // ChallengeEvents returns one page of the history, the latest first.
 func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error) {
-	limit, err := pageSize(q.Limit)
+	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -357,8 +357,8 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 	}
 	sel.restrictToLines("line", q.Lines)
 	from := "challenge_events WHERE " + rowByRow(sel.terms...) + " ORDER BY n DESC LIMIT " + sel.addArg(limit)
-	events, err := readAll(ctx, s, s.queryPool, selectRows(func(e *inspection.ChallengeEvent) []column {
-		return []column{
+	events, err := ReadAll(ctx, s.queryPool, SelectRows(func(e *inspection.ChallengeEvent) []Column {
+		return []Column{
 			{"n", &e.Number},
 			{"line", &e.Line},
 			{"station", &e.Station},
@@ -367,9 +367,9 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 			{"serial", &e.Serial},
 			{"part", &e.Part},
 			{"detail", &e.Detail},
-			{"at", timeColumn{&e.At}},
-			{"suspect_from", timeColumn{&e.Suspect.From}},
-			{"suspect_to", timeColumn{&e.Suspect.To}},
+			{"at", TimeColumn{&e.At}},
+			{"suspect_from", TimeColumn{&e.Suspect.From}},
+			{"suspect_to", TimeColumn{&e.Suspect.To}},
 		}
 	}, from, sel.args...))
 	if err != nil {
@@ -387,7 +387,7 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 	if err := w.Validate(); err != nil {
 		return err
 	}
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		checks, err := t.loadChecks(challengeStation{w.Line, w.Station})
 		if err != nil {
 			return err
@@ -416,7 +416,7 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 	return nil
 }
 
-func (t *tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
+func (t *Tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
 	what := "overdue check"
 	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
 		what = "failed check"

@@ -11,9 +11,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func selectMarks(where string, args ...any) query[inspection.CheckMark] {
-	return selectRows(func(m *inspection.CheckMark) []column {
-		return []column{
+func selectMarks(where string, args ...any) Query[inspection.CheckMark] {
+	return SelectRows(func(m *inspection.CheckMark) []Column {
+		return []Column{
 			{"kind", &m.Kind},
 			{"serial", &m.Serial},
 			{"taken", &m.Start.Taken},
@@ -21,7 +21,7 @@ func selectMarks(where string, args ...any) query[inspection.CheckMark] {
 			{"latest", &m.Latest},
 			{"since", &m.Stop.From},
 			{"until", &m.Stop.Until},
-			{"received", timeColumn{&m.Start.Received}},
+			{"received", TimeColumn{&m.Start.Received}},
 			{"detail", &m.Detail},
 			{"run", &m.Run},
 		}
@@ -29,11 +29,11 @@ func selectMarks(where string, args ...any) query[inspection.CheckMark] {
 }
 
 // loadMarks gives a state the history on which a mark from an instant on may bear. saveCheck must follow.
-func (t *tx) loadMarks(c *checkState, from inspection.Instant) error {
+func (t *Tx) loadMarks(c *checkState, from inspection.Instant) error {
 	const sinceCleared = `recipe = $3 AND latest >= coalesce((SELECT earliest FROM check_marks
 		WHERE line = $1 AND station = $2 AND recipe = $3 AND latest < $4 AND kind IN ('good', 'resumed')
 		ORDER BY latest DESC LIMIT 1), 0)`
-	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).all(t.ctx, t)
+	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).All(t.ctx, t)
 	c.Marks = inspection.CheckMarks(history).With(c.Marks...)
 	c.stored.Marks = c.Marks
 	return err
@@ -41,7 +41,7 @@ func (t *tx) loadMarks(c *checkState, from inspection.Instant) error {
 
 // saveCheck writes a state if it has changed, with the marks, alarms and audit entries that follow from the change.
 // Products change a state only when its grace starts to run and when it ends.
-func (t *tx) saveCheck(c *checkState) error {
+func (t *Tx) saveCheck(c *checkState) error {
 	was := c.stored
 	if reflect.DeepEqual(&c.ChallengeState, &c.stored) {
 		return nil
@@ -61,10 +61,10 @@ func (t *tx) saveCheck(c *checkState) error {
 	if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
 		return err
 	}
-	key := []column{{"line", c.Line}, {"station", c.Station}, {"recipe", c.Recipe}}
+	key := []Column{{"line", c.Line}, {"station", c.Station}, {"recipe", c.Recipe}}
 	const wrong, moved = inspection.ChallengeWrong, inspection.ChallengeMoved
 	err = cmp.Or(
-		t.upsert("challenge_states", key, []column{{"state", string(state)}}),
+		t.Upsert("challenge_states", key, []Column{{"state", string(state)}}),
 		t.saveChallengeAlarm(c, inspection.AlarmChallengeFailed, was.StoppedAt(wrong), c.StoppedAt(wrong)),
 		t.saveChallengeAlarm(c, inspection.AlarmChallengeOverdue,
 			cmp.Or(was.Overdue, was.StoppedAt(moved)), cmp.Or(c.Overdue, c.StoppedAt(moved))),
@@ -79,24 +79,24 @@ func (t *tx) saveCheck(c *checkState) error {
 }
 
 // saveMark writes a mark that is new, or whose stop has changed. was is the zero value for a new one.
-func (t *tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
+func (t *Tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
 	isNew := was.Kind == ""
 	if !isNew && was.Stop == m.Stop {
 		return nil
 	}
-	errs := []error{t.upsert("check_marks", []column{
+	errs := []error{t.Upsert("check_marks", []Column{
 		{"line", c.Line},
 		{"station", c.Station},
 		{"recipe", c.Recipe},
 		{"kind", string(m.Kind)},
 		{"serial", m.Serial},
 		{"taken", int64(m.Start.Taken)},
-	}, []column{
+	}, []Column{
 		{"earliest", int64(m.Earliest)},
 		{"latest", int64(m.Latest)},
 		{"since", int64(m.Stop.From)},
 		{"until", int64(m.Stop.Until)},
-		{"received", micros(m.Start.Received)},
+		{"received", Micros(m.Start.Received)},
 		{"detail", m.Detail},
 		{"run", string(m.Run)},
 	})}
@@ -122,7 +122,7 @@ func (c *checkState) idOf(what string, at inspection.Instant) string {
 }
 
 // auditStop audits the beginning or the end of a mark's stop, which was at an instant.
-func (t *tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Instant, action, what string) error {
+func (t *Tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Instant, action, what string) error {
 	entry := inspection.AuditEntry{
 		ID:      c.idOf(action+" "+string(m.Kind), m.Stop.From),
 		Action:  action,
@@ -132,11 +132,11 @@ func (t *tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Inst
 	if at < c.Restored { // it takes the place of the lost entry
 		entry.At = t.w.wall().Add(at.Sub(t.w.timeline.now()))
 	}
-	return t.audit(entry)
+	return t.Audit(entry)
 }
 
 // reportStop audits a new stop. One that is over when it arrives gets its alarm here, because it changes no state.
-func (t *tx) reportStop(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) reportStop(c *checkState, m inspection.CheckMark) error {
 	what := "is overdue"
 	kind := inspection.AlarmChallengeOverdue
 	if m.Kind == inspection.ChallengeWrong {
@@ -150,11 +150,11 @@ func (t *tx) reportStop(c *checkState, m inspection.CheckMark) error {
 		return err
 	}
 	raised := t.challengeAlarm(c, kind, m.Stop.From)
-	return t.recordAlarms([]inspection.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
+	return t.RecordAlarms([]inspection.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
 }
 
 // reportResume audits the end of a mark's stop, unless a later mark prolongs it. A waiver has its own entry.
-func (t *tx) reportResume(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) reportResume(c *checkState, m inspection.CheckMark) error {
 	end := c.Marks.EndOf(m)
 	cleared := end.Clears() && end.Latest <= m.Stop.Until
 	last := c.Marks.Last(m.Kind).Stop
@@ -169,23 +169,23 @@ func (t *tx) reportResume(c *checkState, m inspection.CheckMark) error {
 }
 
 // saveChallengeAlarm raises or clears an alarm. was and is say since when its condition holds, or are 0.
-func (t *tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is inspection.Instant) (err error) {
+func (t *Tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is inspection.Instant) (err error) {
 	if (is == 0) == (was == 0) {
 		return nil
 	}
 	a := t.challengeAlarm(c, kind, is)
 	if is == 0 {
 		const active = "SELECT id FROM alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
-		a.ID, err = selectValues[string](active, string(kind), c.Line, c.Station, c.Recipe).first(t.ctx, t)
+		a.ID, err = SelectValues[string](active, string(kind), c.Line, c.Station, c.Recipe).First(t.ctx, t)
 		if err != nil {
 			return err
 		}
 		a.ClearedAt = a.RaisedAt
 	}
-	return t.recordAlarms([]inspection.Alarm{a})
+	return t.RecordAlarms([]inspection.Alarm{a})
 }
 
-func (t *tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since inspection.Instant) inspection.Alarm {
+func (t *Tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since inspection.Instant) inspection.Alarm {
 	a := inspection.Alarm{
 		ID:       c.idOf(string(kind), since),
 		AlarmKey: inspection.AlarmKey{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},
@@ -205,12 +205,12 @@ func (t *tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since insp
 	return a
 }
 
-func (t *tx) addChallengeEvent(e inspection.ChallengeEvent) error {
+func (t *Tx) addChallengeEvent(e inspection.ChallengeEvent) error {
 	n, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
-	return t.insert("challenge_events", []column{
+	return t.Insert("challenge_events", []Column{
 		{"n", int64(n)},
 		{"line", e.Line},
 		{"station", e.Station},
@@ -220,7 +220,40 @@ func (t *tx) addChallengeEvent(e inspection.ChallengeEvent) error {
 		{"part", string(e.Part)},
 		{"detail", e.Detail},
 		{"at", t.w.wall().UnixMicro()},
-		{"suspect_from", micros(e.Suspect.From)},
-		{"suspect_to", micros(e.Suspect.To)},
+		{"suspect_from", Micros(e.Suspect.From)},
+		{"suspect_to", Micros(e.Suspect.To)},
 	})
+}
+
+// RecordAlarms records events in order. It is idempotent: it raises no alarm whose ID is known or whose key has an active
+// one, and clears only an active one. It is here because the commit of a failed check raises its alarm.
+func (t *Tx) RecordAlarms(events []inspection.Alarm) error {
+	for _, a := range events {
+		event, err := t.nextRevision()
+		if err != nil {
+			return err
+		}
+		if a.Active() {
+			err = t.InsertIfNew("alarms", []Column{
+				{"id", a.ID},
+				{"kind", string(a.Kind)},
+				{"line", a.Line},
+				{"station", a.Station},
+				{"node", a.Node},
+				{"subject", a.Subject},
+				{"message", a.Message},
+				{"raised_at", Micros(a.RaisedAt)},
+				{"raised", int64(event)},
+				{"cleared", 0},
+				{"acknowledged_by", ""},
+			})
+		} else {
+			cleared := []Column{{"cleared", int64(event)}, {"cleared_at", Micros(a.ClearedAt)}}
+			err = t.Update("alarms", cleared, Column{"id", a.ID}, Column{"cleared", 0})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -17,7 +17,7 @@ func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration
 	s := j.store
 	var checked []string
 	if rules := s.w.challenges.Load().challengeRules; len(rules.byRecipe) > 0 {
-		err := sharedSnapshot(ctx, s.leases, func(q querier) (err error) {
+		err := sharedSnapshot(ctx, s.leases, func(q Querier) (err error) {
 			checked, err = rules.inUseAt(ctx, q, r.conn.Key)
 			return err
 		})
@@ -35,8 +35,8 @@ func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration
 	if awaited && !p.inCurrentGeneration(holder) && !p.isReplaced(holder) {
 		return nil
 	}
-	j.commitMove(ctx, c.ID, func(t *tx) error {
-		if n, err := t.execCounting(mark, args...); n == 0 || err != nil {
+	j.commitMove(ctx, c.ID, func(t *Tx) error {
+		if n, err := t.ExecCounting(mark, args...); n == 0 || err != nil {
 			return err
 		}
 		return t.stopAfterMove(r, holder, at)
@@ -46,7 +46,7 @@ func (j *Journal) markMoved(ctx context.Context, p *clusterState, r registration
 
 // commitMove works in the background, because the lease must not wait for the write lock. Only the frames of that
 // connection wait meanwhile. After a failure the next heartbeat tries again.
-func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*tx) error) {
+func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*Tx) error) {
 	if _, isUnderWay := j.moving.LoadOrStore(conn, true); isUnderWay {
 		return
 	}
@@ -62,7 +62,7 @@ func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*tx) er
 }
 
 // stopAfterMove stops the station of a camera that leaves a node, whose journal may hold a failed check.
-func (t *tx) stopAfterMove(r registration, holder journalRow, at inspection.Instant) error {
+func (t *Tx) stopAfterMove(r registration, holder journalRow, at inspection.Instant) error {
 	key := r.conn.Key
 	clean := holder.decodeLastProcess().Stopped && !holder.mayHaveLost(stationName(key.Line, key.Station))
 	if r.moved != 0 || clean {
@@ -86,13 +86,13 @@ func (t *tx) stopAfterMove(r registration, holder journalRow, at inspection.Inst
 
 // inUseAt returns the recipes with a challenge that a camera's station runs: that of its job order, or else that of
 // its last run and those that alternate with it.
-func (r *challengeRules) inUseAt(ctx context.Context, q querier, key inspection.FrameKey) ([]string, error) {
+func (r *challengeRules) inUseAt(ctx context.Context, q Querier, key inspection.FrameKey) ([]string, error) {
 	const recent = `SELECT recipe FROM parts WHERE line = $1 AND station = $2 AND run > 0 AND recipe <> ''
 		ORDER BY began DESC, n DESC LIMIT 16`
 	var names []string
 	var order inspection.JobOrder
 	err := readBatch{
-		selectValues[string](recent, key.Line, key.Station).allInto(&names),
+		SelectValues[string](recent, key.Line, key.Station).allInto(&names),
 		selectJobOrders(ordersOfStation, key.Line, key.Station, 1).firstInto(&order),
 	}.run(ctx, q)
 	for len(names) > 0 && names[len(names)-1] != names[0] {

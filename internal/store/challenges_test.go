@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -113,7 +114,7 @@ func (c *checkedStation) wantRefusal(serial string, want inspection.Refusal) {
 
 func (c *checkedStation) wantAlarms(want ...inspection.AlarmKind) {
 	c.t.Helper()
-	_, active, err := c.interlock.AlarmState(c.t.Context(), "lines", "")
+	_, active, err := alarm.SQLStore{Store: c.interlock}.AlarmState(c.t.Context(), "lines", "")
 	noError(c.t, err)
 	var got []inspection.AlarmKind
 	for _, a := range active {

@@ -30,7 +30,7 @@ type checkNote struct {
 }
 
 // noteForChecks must see each frame that is added to a run.
-func (t *tx) noteForChecks(p *partRow, m frameInfo) {
+func (t *Tx) noteForChecks(p *partRow, m frameInfo) {
 	if p.Master {
 		t.noteMasterRun(p)
 	} else if m.judged != nil && t.challenges.byRecipe[m.frame.Recipe] != nil {
@@ -44,7 +44,7 @@ func (t *tx) noteForChecks(p *partRow, m frameInfo) {
 }
 
 // noteMasterRun has a run judged if it is a master's, and is complete or closed by the end of the transaction.
-func (t *tx) noteMasterRun(p *partRow) {
+func (t *Tx) noteMasterRun(p *partRow) {
 	note := checkNote{at: challengeStation{p.Line, p.Station}, master: p.n}
 	if p.Master && !slices.Contains(t.checks.notes, note) {
 		t.checks.notes = append(t.checks.notes, note)
@@ -71,7 +71,7 @@ type checkSet struct {
 }
 
 // loadChecks reads the states of stations, or without any of all stations.
-func (t *tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
+func (t *Tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 	set := &checkSet{}
 	add := func(states []inspection.ChallengeState) {
 		for _, s := range states {
@@ -80,7 +80,7 @@ func (t *tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 		}
 	}
 	var stamp string
-	reads := readBatch{configStampQuery.oneInto(&stamp), lastLossQuery(t.dialect()).oneInto(&set.restored)}
+	reads := readBatch{configStampQuery.oneInto(&stamp), lastLossQuery(t.Dialect()).oneInto(&set.restored)}
 	for _, at := range stations {
 		reads = append(reads, selectChallengeStates("WHERE line = $1 AND station = $2", at.line, at.name).then(add))
 	}
@@ -119,14 +119,14 @@ func (s *checkSet) at(at challengeStation) (states []inspection.ChallengeState) 
 	return states
 }
 
-func (t *tx) flushChecks() error {
+func (t *Tx) flushChecks() error {
 	if err := t.applyCheckNotes(t.checks.notes); err != nil {
 		return err
 	}
 	return t.mergeFailures(t.checks.failed)
 }
 
-func (t *tx) applyCheckNotes(notes []checkNote) error {
+func (t *Tx) applyCheckNotes(notes []checkNote) error {
 	if len(notes) == 0 {
 		return nil
 	}
@@ -154,7 +154,7 @@ func (t *tx) applyCheckNotes(notes []checkNote) error {
 }
 
 // checkProduct counts a product against the grace. It also records a stop that the frame's node did not know yet.
-func (t *tx) checkProduct(set *checkSet, note checkNote) error {
+func (t *Tx) checkProduct(set *checkSet, note checkNote) error {
 	f := note.frame
 	if rule := set.byRecipe[f.Recipe]; rule != nil {
 		c := set.state(note.at, f.Recipe, inspection.RunStart{Taken: note.taken, Received: note.received})
@@ -172,7 +172,7 @@ func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 	// A later stop must not change the verdict of a frame that a journal delivers late.
 	order := inspection.RunOrder{Start: note.taken, Latest: note.taken}
 	run := inspection.Part{Line: note.at.line, Station: note.at.name, Recipe: f.Recipe, Order: order}
-	stop, err := selectStop(&run, false).first(t.ctx, t)
+	stop, err := selectStop(&run, false).First(t.ctx, t)
 	why := stop.reason()
 	if why == "" {
 		return err
@@ -190,8 +190,8 @@ func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 }
 
 // checkMaster judges a master's run, and applies the outcome to its station.
-func (t *tx) checkMaster(set *checkSet, note checkNote) error {
-	p, err := partByNumber(note.master).first(t.ctx, t)
+func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
+	p, err := partByNumber(note.master).First(t.ctx, t)
 	if err != nil || p == nil || !p.Complete && !p.Closed {
 		return err
 	}
@@ -217,7 +217,7 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 		if err := t.saveCheck(c); err != nil {
 			return err
 		}
-		if e.Suspect, err = selectSuspects("id = $1", string(p.ID)).first(t.ctx, t); err != nil {
+		if e.Suspect, err = selectSuspects("id = $1", string(p.ID)).First(t.ctx, t); err != nil {
 			return err
 		}
 	}
@@ -228,7 +228,7 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 }
 
 // judgeMaster judges a run by the recipe revision that has inspected it. rule may be nil.
-func (t *tx) judgeMaster(
+func (t *Tx) judgeMaster(
 	p *partRow,
 	rule *inspection.ChallengeRule,
 ) (outcome inspection.ChallengeEventKind, why string, _ error) {
@@ -238,7 +238,7 @@ func (t *tx) judgeMaster(
 	r := rule.Recipe
 	if p.RecipeRevision != r.Revision {
 		key := inspection.RevisionKey{Kind: inspection.RevisionRecipe, Name: p.Recipe, Number: p.RecipeRevision}
-		revision, err := selectRevision(key).first(t.ctx, t)
+		revision, err := selectRevision(key).First(t.ctx, t)
 		if err != nil {
 			return "", "", err
 		}
@@ -247,7 +247,7 @@ func (t *tx) judgeMaster(
 		}
 	}
 
-	from, args := p.framesClause(t.dialect())
+	from, args := p.framesClause(t.Dialect())
 	rows, err := readWithEvidence(t.ctx, t, selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...))
 	if err != nil {
 		return "", "", err
@@ -261,7 +261,7 @@ func (t *tx) judgeMaster(
 }
 
 // noteRepeatedMaster records why a copy of a master's image has no run.
-func (t *tx) noteRepeatedMaster(f *inspection.Frame) error {
+func (t *Tx) noteRepeatedMaster(f *inspection.Frame) error {
 	return t.addChallengeEvent(inspection.ChallengeEvent{
 		Line:    f.Key.Line,
 		Station: f.Key.Station,
@@ -273,7 +273,7 @@ func (t *tx) noteRepeatedMaster(f *inspection.Frame) error {
 }
 
 // noteChangeover makes a station's checks due if a job order differs from the previous one. A repeated order does not.
-func (t *tx) noteChangeover(o, previous inspection.JobOrder) error {
+func (t *Tx) noteChangeover(o, previous inspection.JobOrder) error {
 	job := func(o inspection.JobOrder) [4]string { return [...]string{o.Lot, o.WorkOrder, o.Product, o.Recipe} }
 	if job(o) == job(previous) || job(o) == [4]string{} {
 		return nil
@@ -281,7 +281,7 @@ func (t *tx) noteChangeover(o, previous inspection.JobOrder) error {
 	return t.recordChangeover(o)
 }
 
-func (t *tx) recordChangeover(o inspection.JobOrder) error {
+func (t *Tx) recordChangeover(o inspection.JobOrder) error {
 	set, err := t.loadChecks(challengeStation{o.Line, o.Station})
 	if err != nil {
 		return err
@@ -293,7 +293,7 @@ func (t *tx) recordChangeover(o inspection.JobOrder) error {
 }
 
 // followRules brings all states in line with the revisions that the transaction has added.
-func (t *tx) followRules() error {
+func (t *Tx) followRules() error {
 	t.checks.changed = true
 	set, err := t.loadChecks()
 	if err != nil {
@@ -305,7 +305,7 @@ func (t *tx) followRules() error {
 	return t.saveChecks(set)
 }
 
-func (t *tx) saveChecks(set *checkSet) error {
+func (t *Tx) saveChecks(set *checkSet) error {
 	for _, c := range set.states {
 		if err := t.saveCheck(c); err != nil {
 			return err

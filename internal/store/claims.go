@@ -22,7 +22,7 @@ func (s *Store) Claim(
 	ctx context.Context,
 	c inspection.Claim,
 ) (holder inspection.Claim, result inspection.Result, err error) {
-	err = s.w.transact(ctx, func(t *tx) error {
+	err = s.w.transact(ctx, func(t *Tx) error {
 		r, err := t.loadForUpdate(c.Result)
 		if err != nil {
 			return err
@@ -30,7 +30,7 @@ func (s *Store) Claim(
 		result = r.Result
 		now := s.Now()
 		part := cmp.Or(r.part, r.n)
-		if _, err := t.exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
+		if _, err := t.Exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
 			return err
 		}
 		others, err := readClaims(
@@ -52,7 +52,7 @@ func (s *Store) Claim(
 		}
 		holder = c
 		holder.Left = inspection.ClaimDuration
-		return t.upsert("review_claims", []column{{"id", c.Result}}, []column{
+		return t.Upsert("review_claims", []Column{{"id", c.Result}}, []Column{
 			{"part", part},
 			{"line", r.Frame.Key.Line},
 			{"operator", c.Operator},
@@ -68,8 +68,8 @@ func (s *Store) Claim(
 
 // ReleaseClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
 func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
-	if err := s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(
+	if err := s.w.transact(ctx, func(t *Tx) error {
+		_, err := t.Exec(
 			"DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
 			c.Result,
 			c.Operator,
@@ -87,7 +87,7 @@ func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection
 	now := s.Now()
 	sel := filterSQL{terms: []string{claimLasts}, args: claimWindow(now)}
 	sel.restrictToLines("line", lines)
-	if err := s.snapshot(ctx, s.queryPool, func(q querier) error {
+	if err := s.queryPool.Snapshot(ctx, func(q Querier) error {
 		claims, err = readClaims(ctx, q, now, rowByRow(sel.terms...), sel.args...)
 		return err
 	}); err != nil {
@@ -98,7 +98,7 @@ func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection
 
 func readClaims(
 	ctx context.Context,
-	q querier,
+	q Querier,
 	now inspection.Instant,
 	where string,
 	args ...any,
@@ -107,9 +107,9 @@ func readClaims(
 		inspection.Claim
 		expires inspection.Instant
 	}
-	rows, err := selectRows(func(c *stored) []column {
-		return []column{{"id", &c.Result}, {"operator", &c.Operator}, {"client", &c.Client}, {"expires", &c.expires}}
-	}, "review_claims WHERE "+where+" ORDER BY id", args...).all(ctx, q)
+	rows, err := SelectRows(func(c *stored) []Column {
+		return []Column{{"id", &c.Result}, {"operator", &c.Operator}, {"client", &c.Client}, {"expires", &c.expires}}
+	}, "review_claims WHERE "+where+" ORDER BY id", args...).All(ctx, q)
 
 	var claims []inspection.Claim
 	for _, c := range rows {

@@ -60,17 +60,17 @@ func (s *Store) WatchClock(ctx context.Context) error {
 
 // lastRecorded returns when the last result was recorded; the zero time if there is none.
 func (s *Store) lastRecorded(ctx context.Context) (time.Time, error) {
-	columns := func(at *time.Time) []column {
-		return []column{{"recorded", timeColumn{at}}}
+	columns := func(at *time.Time) []Column {
+		return []Column{{"recorded", TimeColumn{at}}}
 	}
-	return readFirst(ctx, s, s.nodePool, selectRows(columns, "results ORDER BY n DESC LIMIT 1"))
+	return ReadFirst(ctx, s.nodePool, SelectRows(columns, "results ORDER BY n DESC LIMIT 1"))
 }
 
 func (s *Store) recordClockStep(ctx context.Context, by time.Duration) error {
 	const upsert = `INSERT INTO clock_steps (n, step_us) SELECT revision, $1 FROM revision_counter WHERE one = 1
 		ON CONFLICT (n) DO UPDATE SET step_us = clock_steps.step_us + excluded.step_us`
-	return s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(upsert, by.Microseconds())
+	return s.w.transact(ctx, func(t *Tx) error {
+		_, err := t.Exec(upsert, by.Microseconds())
 		return err
 	})
 }
@@ -78,7 +78,7 @@ func (s *Store) recordClockStep(ctx context.Context, by time.Duration) error {
 // readClockSteps is a read of the sum of all clock steps since a run was recorded.
 func readClockSteps(p *partRow) batchedRead {
 	const query = "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= $1"
-	return selectValues[int64](query, p.n).then(func(sum []int64) {
+	return SelectValues[int64](query, p.n).then(func(sum []int64) {
 		p.ClockSet = time.Duration(firstOrZero(sum)) * time.Microsecond
 	})
 }

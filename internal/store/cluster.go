@@ -30,8 +30,8 @@ var knownJournals = selectJournals("forgotten = '' ORDER BY node")
 // or the heartbeat misses its changes.
 func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBatch {
 	return readBatch{
-		{serverQuery.statement, func(ctx context.Context, from rowSource) (err error) {
-			p.server, err = serverQuery.one(ctx, from)
+		{serverQuery.Statement, func(ctx context.Context, from RowSource) (err error) {
+			p.server, err = serverQuery.One(ctx, from)
 			p.now = max(p.server.now(), clock.now()) // the server's clock may have been set back a moment ago
 			return err
 		}},
@@ -162,7 +162,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	s := j.store
 	var p clusterState
 	var holds []string
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 		return append(p.reads(s.w.timeline, ""), holdWarningsQuery(s.Now()).allInto(&holds)).run(ctx, q)
 	})
 	j.mu.Lock()
@@ -186,10 +186,10 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 	if !s.cfg.shared() {
 		return fmt.Errorf("%w: this node has no shared database, and waits for no other node", inspection.ErrRefused)
 	}
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		var p clusterState
 		// A node that comes back in this moment waits with its renewal.
-		if _, err := t.exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
+		if _, err := t.Exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
 			return err
 		}
 		if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
@@ -208,7 +208,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 				)
 				return
 			}
-			_, err := t.exec(query, args...)
+			_, err := t.Exec(query, args...)
 			errs = append(errs, err)
 		}
 		for _, j := range p.journals {
@@ -243,7 +243,7 @@ func (s *Store) Nodes(ctx context.Context) (names []string, err error) {
 		return nil, nil
 	}
 	const query = "SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node"
-	return readAll(ctx, s, s.queryPool, selectValues[string](query))
+	return ReadAll(ctx, s.queryPool, SelectValues[string](query))
 }
 
 // NodesBehind names the other nodes that have not seen what was committed before the call. It waits until each has
@@ -255,7 +255,7 @@ func (s *Store) NodesBehind(ctx context.Context) ([]string, error) {
 	var began inspection.Instant
 	for {
 		var p clusterState
-		if err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+		if err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 			return p.reads(s.w.timeline, "WHERE false").run(ctx, q)
 		}); err != nil {
 			return nil, fmt.Errorf("store: read the leases of the nodes: %w", err)
@@ -276,4 +276,13 @@ func (s *Store) NodesBehind(ctx context.Context) ([]string, error) {
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// KnownNodes names the nodes of a shared database, except those that were forgotten. With SQLite it is empty.
+func (s *Store) KnownNodes(ctx context.Context) ([]string, error) {
+	if !s.cfg.shared() {
+		return nil, nil
+	}
+	query := "SELECT node FROM " + s.dialect().LiveRows("journals", "id") + " WHERE forgotten = ''"
+	return ReadAll(ctx, s.nodePool, SelectValues[string](query))
 }

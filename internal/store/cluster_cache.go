@@ -47,7 +47,7 @@ func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own s
 	}
 	if version := beat.version(topicCluster); version != c.version {
 		var p clusterState
-		if err := sharedSnapshot(ctx, s.leases, func(q querier) error {
+		if err := sharedSnapshot(ctx, s.leases, func(q Querier) error {
 			return p.reads(s.w.timeline, "").run(ctx, q)
 		}); err != nil {
 			return err
@@ -62,7 +62,7 @@ func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own s
 	}) {
 		return nil
 	}
-	journals, err := knownJournals.all(ctx, s.leases)
+	journals, err := knownJournals.All(ctx, s.leases)
 	if err == nil {
 		c.journals = journals
 	}

@@ -9,84 +9,84 @@ import (
 	"time"
 )
 
-// column is a column with the value that is written to it, or with the destination that it is read into.
-type column struct {
-	name  string
-	value any
+// Column is a column with the value that is written to it, or with the destination that it is read into.
+type Column struct {
+	Name  string
+	Value any
 }
 
-func columnNames(columns []column) []string {
+func columnNames(columns []Column) []string {
 	names := make([]string, len(columns))
 	for i, c := range columns {
-		names[i] = c.name
+		names[i] = c.Name
 	}
 	return names
 }
 
-func columnValues(columns []column) []any {
+func columnValues(columns []Column) []any {
 	values := make([]any, len(columns))
 	for i, c := range columns {
-		values[i] = c.value
+		values[i] = c.Value
 	}
 	return values
 }
 
 // selectList returns the names of columns for a SELECT.
-func selectList(columns []column) string {
+func selectList(columns []Column) string {
 	return strings.Join(columnNames(columns), ", ")
 }
 
 // selectListWith is selectList with an expression in place of one column.
-func selectListWith(columns []column, name, expression string) string {
+func selectListWith(columns []Column, name, expression string) string {
 	names := columnNames(columns)
 	names[slices.Index(names, name)] = expression
 	return strings.Join(names, ", ")
 }
 
-// scanColumns scans the current row into the destinations of columns.
-func scanColumns(rows *sql.Rows, columns []column) error {
+// ScanColumns scans the current row into the destinations of columns.
+func ScanColumns(rows *sql.Rows, columns []Column) error {
 	return rows.Scan(columnValues(columns)...)
 }
 
-// textColumn scans an enum of package inspection from its name.
-type textColumn struct {
-	into interface{ UnmarshalText([]byte) error }
+// TextColumn scans an enum of package inspection from its name.
+type TextColumn struct {
+	Into interface{ UnmarshalText([]byte) error }
 }
 
-func (c textColumn) Scan(v any) error {
+func (c TextColumn) Scan(v any) error {
 	switch v := v.(type) {
 	case string:
-		return c.into.UnmarshalText([]byte(v))
+		return c.Into.UnmarshalText([]byte(v))
 	case []byte:
-		return c.into.UnmarshalText(v)
+		return c.Into.UnmarshalText(v)
 	}
 	return fmt.Errorf("an enum is stored as %T", v)
 }
 
-// jsonColumn scans JSON; NULL leaves the value as it is.
-type jsonColumn struct{ into any }
+// JSONColumn scans JSON; NULL leaves the value as it is.
+type JSONColumn struct{ Into any }
 
-func (c jsonColumn) Scan(v any) error {
+func (c JSONColumn) Scan(v any) error {
 	switch v := v.(type) {
 	case nil:
 		return nil
 	case string:
-		return json.Unmarshal([]byte(v), c.into)
+		return json.Unmarshal([]byte(v), c.Into)
 	case []byte:
-		return json.Unmarshal(v, c.into)
+		return json.Unmarshal(v, c.Into)
 	}
 	return fmt.Errorf("JSON is stored as %T", v)
 }
 
-// timeColumn scans microseconds; NULL is the zero time.
-type timeColumn struct{ into *time.Time }
+// TimeColumn scans microseconds; NULL is the zero time.
+type TimeColumn struct{ Into *time.Time }
 
-func (c timeColumn) Scan(v any) error {
+func (c TimeColumn) Scan(v any) error {
 	var n sql.NullInt64
 	if err := n.Scan(v); err != nil {
 		return err
 	}
-	*c.into = fromMicros(n)
+	*c.Into = fromMicros(n)
 	return nil
 }
 
@@ -102,8 +102,8 @@ func (c unsignedColumn) Scan(v any) error {
 	return nil
 }
 
-// micros is how a time is kept: microseconds since 1970 UTC, NULL for the zero time.
-func micros(t time.Time) any {
+// Micros is how a time is kept: microseconds since 1970 UTC, NULL for the zero time.
+func Micros(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}

@@ -24,17 +24,17 @@ func (a arrival) onTimeline() inspection.CaptureTime {
 }
 
 // arrivedBefore reports whether the transaction's command was surely received before an instant.
-func (t *tx) arrivedBefore(instant inspection.Instant) bool {
+func (t *Tx) arrivedBefore(instant inspection.Instant) bool {
 	return t.w.shared && t.arrival.onTimeline().Latest < instant
 }
 
 // checkLatestCommand fails with ErrStale if a command for the subject was received later, and is already committed.
-func (t *tx) checkLatestCommand(subject string) error {
+func (t *Tx) checkLatestCommand(subject string) error {
 	if !t.w.shared {
 		return nil
 	}
 	const query = "SELECT received FROM commands WHERE subject = $1"
-	latest, err := selectValues[inspection.Instant](query, subject).first(t.ctx, t)
+	latest, err := SelectValues[inspection.Instant](query, subject).First(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -46,12 +46,12 @@ func (t *tx) checkLatestCommand(subject string) error {
 }
 
 // recordCommand notes that the transaction's command changed the subject.
-func (t *tx) recordCommand(subject string) error {
+func (t *Tx) recordCommand(subject string) error {
 	if !t.w.shared {
 		return nil
 	}
 	received := t.arrival.onTimeline().Earliest
-	_, err := t.exec(`WITH expired AS (DELETE FROM commands WHERE received < $3 AND subject <> $1)
+	_, err := t.Exec(`WITH expired AS (DELETE FROM commands WHERE received < $3 AND subject <> $1)
 		INSERT INTO commands (subject, received) VALUES ($1, $2)
 		ON CONFLICT (subject) DO UPDATE SET received = greatest(commands.received, excluded.received)`,
 		subject, int64(received), int64(received.Add(-commandLifetime)))
@@ -66,7 +66,7 @@ func resultSubject(id inspection.ResultID) string { return "result " + string(id
 
 // checkLateDisposition refuses a late disposition, unless it calls a defect: that is never dropped. One that names a
 // revision has been checked against it.
-func (t *tx) checkLateDisposition(id inspection.ResultID, d inspection.Disposition) error {
+func (t *Tx) checkLateDisposition(id inspection.ResultID, d inspection.Disposition) error {
 	callsDefect := d.Kind == inspection.JudgedBad || d.Kind == inspection.RealDefect || d.Kind == inspection.Escape
 	if callsDefect || d.Revision != 0 {
 		return nil

@@ -31,9 +31,9 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 		written := s.seqs.beginWrite(items)
 		defer written()
 		now := s.cfg.Now()
-		err = s.w.transactFirst(ctx, func(t *tx) {
+		err = s.w.transactFirst(ctx, func(t *Tx) {
 			t.prefetchFrames(items)
-		}, func(t *tx) error {
+		}, func(t *Tx) error {
 			if err := t.readGaps(items); err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ func (s *Store) stageAttachments(ctx context.Context, all []inspection.Attachmen
 	first, size := 0, 0
 	for i, a := range all {
 		if i-first == attachmentBatch || i > first && size+len(a.Data) > attachmentBatchBytes {
-			if err := s.w.transact(ctx, func(t *tx) error { return t.insertAttachments(all[first:i]) }); err != nil {
+			if err := s.w.transact(ctx, func(t *Tx) error { return t.insertAttachments(all[first:i]) }); err != nil {
 				return err
 			}
 			first, size = i, 0
@@ -33,7 +33,7 @@ func (s *Store) stageAttachments(ctx context.Context, all []inspection.Attachmen
 }
 
 // insertAttachments checks and writes those attachments that the database lacks.
-func (t *tx) insertAttachments(all []inspection.Attachment) error {
+func (t *Tx) insertAttachments(all []inspection.Attachment) error {
 	if len(all) == 0 {
 		return nil
 	}
@@ -41,8 +41,8 @@ func (t *tx) insertAttachments(all []inspection.Attachment) error {
 	for i, a := range all {
 		digests[i] = a.Digest
 	}
-	these := "SELECT digest FROM config_attachments WHERE " + t.dialect().inStrings("digest", "$1")
-	found, err := selectValues[string](these, jsonList(digests)).all(t.ctx, t)
+	these := "SELECT digest FROM config_attachments WHERE " + t.Dialect().InStrings("digest", "$1")
+	found, err := SelectValues[string](these, JSONList(digests)).All(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (t *tx) insertAttachments(all []inspection.Attachment) error {
 		if sum := sha256.Sum256(a.Data); hex.EncodeToString(sum[:]) != a.Digest {
 			return fmt.Errorf("%w: the SHA-256 of %s is %x, not %s", inspection.ErrInvalid, a.Path, sum, a.Digest)
 		}
-		if err := t.insertIfNew("config_attachments", []column{{"digest", a.Digest}, {"data", a.Data}}); err != nil {
+		if err := t.InsertIfNew("config_attachments", []Column{{"digest", a.Digest}, {"data", a.Data}}); err != nil {
 			return err
 		}
 	}

@@ -25,31 +25,31 @@ type ConfigState struct {
 	Stamp string // changes whenever a revision is added, and goes back with a restore
 }
 
-var configStateQuery = selectRows(func(c *ConfigState) []column {
-	return []column{{"plant", &c.Plant}, {"stamp", &c.Stamp}}
+var configStateQuery = SelectRows(func(c *ConfigState) []Column {
+	return []Column{{"plant", &c.Plant}, {"stamp", &c.Stamp}}
 }, "config_state WHERE one = 1")
 
 // ConfigState reads the state with one statement.
 func (s *Store) ConfigState(ctx context.Context) (ConfigState, error) {
-	state, err := readFirst(ctx, s, s.nodePool, configStateQuery)
+	state, err := ReadFirst(ctx, s.nodePool, configStateQuery)
 	if err != nil {
 		return state, fmt.Errorf("store: read the state of the configuration: %w", err)
 	}
 	return state, nil
 }
 
-func selectRevisions(terms string, args ...any) query[inspection.Revision] {
-	return selectRows(func(r *inspection.Revision) []column {
-		return []column{
+func selectRevisions(terms string, args ...any) Query[inspection.Revision] {
+	return SelectRows(func(r *inspection.Revision) []Column {
+		return []Column{
 			{"kind", &r.Kind},
 			{"name", &r.Name},
 			{"revision", &r.Number},
 			{"digest", &r.Digest},
 			{"body", &r.Body},
-			{"attachments", jsonColumn{&r.Attachments}},
+			{"attachments", JSONColumn{&r.Attachments}},
 			{"author", &r.Author},
 			{"reason", &r.Reason},
-			{"at", timeColumn{&r.At}},
+			{"at", TimeColumn{&r.At}},
 			{"since", &r.Since},
 			{"draft", &r.Draft},
 			{"is_rollback", &r.Rollback},
@@ -57,14 +57,14 @@ func selectRevisions(terms string, args ...any) query[inspection.Revision] {
 	}, "config_revisions "+terms, args...)
 }
 
-func selectRevision(k inspection.RevisionKey) query[inspection.Revision] {
+func selectRevision(k inspection.RevisionKey) Query[inspection.Revision] {
 	return selectRevisions("WHERE kind = $1 AND name = $2 AND revision = $3", string(k.Kind), k.Name, k.Number)
 }
 
 // RevisionDigests returns the digest of every revision.
 func (s *Store) RevisionDigests(ctx context.Context) (map[inspection.RevisionKey]string, error) {
-	all, err := readAll(ctx, s, s.nodePool, selectRows(func(r *inspection.Revision) []column {
-		return []column{{"kind", &r.Kind}, {"name", &r.Name}, {"revision", &r.Number}, {"digest", &r.Digest}}
+	all, err := ReadAll(ctx, s.nodePool, SelectRows(func(r *inspection.Revision) []Column {
+		return []Column{{"kind", &r.Kind}, {"name", &r.Name}, {"revision", &r.Number}, {"digest", &r.Digest}}
 	}, "config_revisions"))
 	if err != nil {
 		return nil, fmt.Errorf("store: list revisions: %w", err)
@@ -78,7 +78,7 @@ func (s *Store) RevisionDigests(ctx context.Context) (map[inspection.RevisionKey
 
 // Revision returns a revision without the data of its attachments, or ErrNotFound.
 func (s *Store) Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error) {
-	r, err := readFirst(ctx, s, s.nodePool, selectRevision(k))
+	r, err := ReadFirst(ctx, s.nodePool, selectRevision(k))
 	if err == nil && r.Number == 0 {
 		err = inspection.ErrNotFound
 	}
@@ -90,8 +90,8 @@ func (s *Store) Revision(ctx context.Context, k inspection.RevisionKey) (inspect
 
 // Attachment returns the data with this SHA-256, or ErrNotFound.
 func (s *Store) Attachment(ctx context.Context, digest string) ([]byte, error) {
-	q := selectValues[[]byte]("SELECT data FROM config_attachments WHERE digest = $1", digest)
-	found, err := readAll(ctx, s, s.nodePool, q)
+	q := SelectValues[[]byte]("SELECT data FROM config_attachments WHERE digest = $1", digest)
+	found, err := ReadAll(ctx, s.nodePool, q)
 	if err == nil && len(found) == 0 {
 		err = inspection.ErrNotFound
 	}
@@ -117,7 +117,7 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 		return nil, err
 	}
 	active := make([]inspection.Revision, len(changes))
-	err := s.w.transact(ctx, func(t *tx) (err error) {
+	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if err := t.beginRelease(changes); err != nil {
 			return err
 		}
@@ -135,9 +135,9 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 	return active, nil
 }
 
-func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error) {
+func (t *Tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error) {
 	const latest = "WHERE kind = $1 AND name = $2 ORDER BY revision DESC LIMIT 1"
-	active, err := selectRevisions(latest, string(c.Kind), c.Name).first(t.ctx, t)
+	active, err := selectRevisions(latest, string(c.Kind), c.Name).First(t.ctx, t)
 	// Two versions of a model may have the same files, so the digest alone does not identify an activation.
 	same := active.Digest == c.Digest && (c.Kind != inspection.RevisionActivation || bytes.Equal(active.Body, c.Body))
 	if err != nil || same {
@@ -167,13 +167,13 @@ func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error)
 	if err := t.insertRevision(r); err != nil {
 		return active, err
 	}
-	return r, t.audit(c.AuditEntry(active, r))
+	return r, t.Audit(c.AuditEntry(active, r))
 }
 
 // revisionFloor returns the number above which revisions continue. It raises it once after each possible loss.
-func (t *tx) revisionFloor() (floor int, err error) {
+func (t *Tx) revisionFloor() (floor int, err error) {
 	var raised inspection.Instant
-	err = readRow(t.ctx, t, []column{{"floor", &floor}, {"floor_since", &raised}}, "config_state WHERE one = 1")
+	err = ReadRow(t.ctx, t, []Column{{"floor", &floor}, {"floor_since", &raised}}, "config_state WHERE one = 1")
 	if err != nil {
 		return 0, err
 	}
@@ -185,26 +185,26 @@ func (t *tx) revisionFloor() (floor int, err error) {
 }
 
 // raiseRevisionFloor makes the numbers of all names jump over those that may have been lost at an instant.
-func (t *tx) raiseRevisionFloor(lost inspection.Instant) (floor int, err error) {
+func (t *Tx) raiseRevisionFloor(lost inspection.Instant) (floor int, err error) {
 	var highest int
 	const last = "(SELECT coalesce(max(revision), 0) FROM config_revisions)"
-	if err := readRow(
+	if err := ReadRow(
 		t.ctx,
 		t,
-		[]column{{"floor", &floor}, {last, &highest}},
+		[]Column{{"floor", &floor}, {last, &highest}},
 		"config_state WHERE one = 1",
 	); err != nil {
 		return 0, err
 	}
 	floor = max(max(floor, highest)+numberJump, int(t.w.wall().Sub(numberEpoch).Minutes()))
-	set := []column{{"floor", floor}, {"floor_since", int64(lost)}}
-	return floor, t.update("config_state", set, column{"one", 1})
+	set := []Column{{"floor", floor}, {"floor_since", int64(lost)}}
+	return floor, t.Update("config_state", set, Column{"one", 1})
 }
 
 // revisionsLostAt returns when the database may last have lost revisions that no running node has written back, or 0.
 // Any start of a shared database may follow a restore, and a node that has not been back since may know more.
-func (t *tx) revisionsLostAt() (inspection.Instant, error) {
-	restored, err := selectValues[inspection.Instant]("SELECT coalesce(max(instant), 0) FROM restores").one(t.ctx, t)
+func (t *Tx) revisionsLostAt() (inspection.Instant, error) {
+	restored, err := SelectValues[inspection.Instant]("SELECT coalesce(max(instant), 0) FROM restores").One(t.ctx, t)
 	if err != nil || !t.w.shared {
 		return restored, err
 	}
@@ -223,7 +223,7 @@ func (t *tx) revisionsLostAt() (inspection.Instant, error) {
 // RestoreRevisions stores revisions that the database has lost, with the data of their attachments. It keeps those that
 // it has.
 func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revision) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		for _, r := range lost {
 			if err := t.insertRevision(r); err != nil {
 				return err
@@ -237,7 +237,7 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 	return nil
 }
 
-func (t *tx) insertRevision(r inspection.Revision) error {
+func (t *Tx) insertRevision(r inspection.Revision) error {
 	if err := t.insertAttachments(r.Attachments); err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (t *tx) insertRevision(r inspection.Revision) error {
 	if err != nil {
 		return err
 	}
-	err = t.insertIfNew("config_revisions", []column{
+	err = t.InsertIfNew("config_revisions", []Column{
 		{"kind", string(r.Kind)},
 		{"name", r.Name},
 		{"revision", r.Number},
@@ -262,5 +262,5 @@ func (t *tx) insertRevision(r inspection.Revision) error {
 	if err != nil {
 		return err
 	}
-	return t.update("config_state", []column{{"stamp", rand.Text()}}, column{"one", 1})
+	return t.Update("config_state", []Column{{"stamp", rand.Text()}}, Column{"one", 1})
 }

@@ -20,7 +20,7 @@ func (s *Store) ConfirmedModels(ctx context.Context) (digests []string, err erro
 			AND d.bulk = '' AND (d.kind = 'judged_bad' OR d.kind = 'real' AND j.n = ` + first + ` + d.judgement)
 			AND j.source = 'model' AND j.verdict IN ('FAIL', 'REVIEW')
 			AND NOT EXISTS (SELECT 1 FROM dispositions w WHERE w.result = d.result AND w.withdraws = d.id)`
-	digests, err = readAll(ctx, s, s.nodePool, selectValues[string](query, confirmedWindow))
+	digests, err = ReadAll(ctx, s.nodePool, SelectValues[string](query, confirmedWindow))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the models with a confirmed defect: %w", err)
 	}

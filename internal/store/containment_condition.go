@@ -14,13 +14,13 @@ import (
 const isOpenContainment = "state = 'applied' AND active = 1"
 
 // openContainmentsQuery selects 1 if a containment can refuse a part, and else 0.
-var openContainmentsQuery = selectValues[int](
+var openContainmentsQuery = SelectValues[int](
 	"SELECT coalesce((SELECT 1 FROM containments WHERE " + isOpenContainment + " LIMIT 1), 0)",
 )
 
 // refusingItems is the FROM clause for the items that refuse a frame, whose number is an SQL expression.
-func refusingItems(d dialect, frame string) string {
-	return d.indexed("containment_items i", "containment_items_unsettled") + " WHERE i.result = " + frame + `
+func refusingItems(d Dialect, frame string) string {
+	return d.Indexed("containment_items i", "containment_items_unsettled") + " WHERE i.result = " + frame + `
 		AND i.state IN ('listed', 'pending') AND i.containment IN
 		(SELECT id FROM containments WHERE ` + isOpenContainment + `) AND (i.optional = 0 OR i.containment IN
 		(SELECT id FROM containments WHERE ` + isOpenContainment + ` AND holds_unjudged = 1))`
@@ -31,11 +31,11 @@ type frameOfRun struct{ frame, run int64 }
 
 // containmentCandidates selects the frames of a part, at any station, that a containment may refuse. It tests the
 // bounds of all open containments together, so their number hardly matters. Usually it finds nothing.
-func containmentCandidates(d dialect, p *partRow) query[frameOfRun] {
+func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
 	from, args := p.framesClause(d)
 	if p.Serial != "" && !p.Carrier && !p.Master && !p.SerialInDoubt {
 		// With a bare parameter, SQLite would plan the prepared statement again for each value.
-		from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 || '' AND r.serial <> ''"
+		from = d.Indexed("results r", "results_serial") + " WHERE r.serial = $1 || '' AND r.serial <> ''"
 		args = []any{p.Serial}
 	}
 	const bounds = `(SELECT min(range_from) AS since, max(range_to) AS until, min(cursor) AS searched,
@@ -44,15 +44,15 @@ func containmentCandidates(d dialect, p *partRow) query[frameOfRun] {
 		" FROM parts p WHERE p.n = r.part) < o.until)"
 	listed := "(SELECT count(*) FROM " + refusingItems(d, "r.n") + " AND i.optional <= o.unjudged) > 0"
 	from = bounds + " CROSS JOIN " + from + " AND r.received >= o.since AND " + rowByRow(unsearched+" OR "+listed)
-	return selectRows(func(f *frameOfRun) []column {
-		return []column{{"r.n", &f.frame}, {"r.part", &f.run}}
+	return SelectRows(func(f *frameOfRun) []Column {
+		return []Column{{"r.n", &f.frame}, {"r.part", &f.run}}
 	}, from, args...)
 }
 
 // candidateQueries returns the text of containmentCandidates for each way in which a run is identified.
-func candidateQueries(d dialect) (texts []string) {
+func candidateQueries(d Dialect) (texts []string) {
 	for _, p := range []inspection.Part{{Serial: "any"}, {Serial: "any", Carrier: true}, {RunID: "any"}} {
-		texts = append(texts, containmentCandidates(d, &partRow{Part: p}).text)
+		texts = append(texts, containmentCandidates(d, &partRow{Part: p}).Text)
 	}
 	return texts
 }
@@ -60,13 +60,13 @@ func candidateQueries(d dialect) (texts []string) {
 // containmentRefusal says why a containment refuses a run, or returns "". candidates are of containmentCandidates.
 func (s *Store) containmentRefusal(
 	ctx context.Context,
-	q querier,
+	q Querier,
 	p *partRow,
 	candidates []frameOfRun,
 ) (string, error) {
 	for _, f := range candidates {
 		if f.run != p.n { // it reaches as far as its hold would
-			other, err := partByNumber(f.run).first(ctx, q)
+			other, err := partByNumber(f.run).First(ctx, q)
 			if err != nil {
 				return "", err
 			}
@@ -81,13 +81,13 @@ func (s *Store) containmentRefusal(
 	return "", nil
 }
 
-func frameRefusal(ctx context.Context, q querier, frame int64) (string, error) {
+func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
 	const unjudged = "containment %s has not judged the part yet%s: ask again, or see 'assay containments %[1]s'"
 	type item struct{ containment, state, node string }
-	d := q.dialect()
-	it, err := selectRows(func(it *item) []column {
-		return []column{{"i.containment", &it.containment}, {"i.state", &it.state}, {"i.node", &it.node}}
-	}, refusingItems(d, "$1"), frame).first(ctx, q)
+	d := q.Dialect()
+	it, err := SelectRows(func(it *item) []Column {
+		return []Column{{"i.containment", &it.containment}, {"i.state", &it.state}, {"i.node", &it.node}}
+	}, refusingItems(d, "$1"), frame).First(ctx, q)
 	switch {
 	case err != nil:
 		return "", err
@@ -102,16 +102,16 @@ func frameRefusal(ctx context.Context, q querier, frame int64) (string, error) {
 		return fmt.Sprintf(unjudged, it.containment, ""), nil
 	}
 
-	open, err := selectContainments(isOpenContainment).all(ctx, q)
+	open, err := selectContainments(isOpenContainment).All(ctx, q)
 	for _, c := range open {
 		sel := unlistedInScope(d, &c)
 		sel.addTerm("r.revision > %s", int64(c.cursor))
 		for _, replay := range c.Replays { // a clean frame stays so when it changes
-			sel.addTerm("(SELECT count(*) FROM "+d.indexed("replay_images m", "replay_images_result")+
+			sel.addTerm("(SELECT count(*) FROM "+d.Indexed("replay_images m", "replay_images_result")+
 				" WHERE m.replay = %s AND m.result = r.id AND m.state IN ('same', 'changed')) = 0", replay)
 		}
 		text := "SELECT count(*) FROM results r WHERE r.n = " + sel.addArg(frame) + " AND " + rowByRow(sel.terms...)
-		if n, err := selectValues[int](text, sel.args...).one(ctx, q); n > 0 || err != nil {
+		if n, err := SelectValues[int](text, sel.args...).One(ctx, q); n > 0 || err != nil {
 			return fmt.Sprintf(unjudged, c.ID, ""), err
 		}
 	}
@@ -119,8 +119,8 @@ func frameRefusal(ctx context.Context, q querier, frame int64) (string, error) {
 }
 
 // containmentVeto is the camera's form of containmentRefusal. It is REVIEW, as the hold would be.
-func (s *Store) containmentVeto(ctx context.Context, q querier, p *partRow) (v inspection.Veto, _ error) {
-	candidates, err := containmentCandidates(q.dialect(), p).all(ctx, q)
+func (s *Store) containmentVeto(ctx context.Context, q Querier, p *partRow) (v inspection.Veto, _ error) {
+	candidates, err := containmentCandidates(q.Dialect(), p).All(ctx, q)
 	if err != nil {
 		return v, err
 	}

@@ -41,14 +41,14 @@ func (c *containmentRow) expired(now time.Time) bool {
 }
 
 // mayRetire reports whether the containment has expired, refuses no part that lacks its hold, and awaits no journal.
-func (c *containmentRow) mayRetire(ctx context.Context, q querier, w *writer, now time.Time) (bool, error) {
+func (c *containmentRow) mayRetire(ctx context.Context, q Querier, w *writer, now time.Time) (bool, error) {
 	if expired := c.expired(now); !expired || c.State != inspection.ContainmentApplied {
 		return expired, nil
 	}
 	text := "SELECT count(*) FROM containment_items WHERE containment = $1 AND (state = 'pending' OR " + c.dueTerm() + ")"
 	var unsettled int
 	var nodes clusterState
-	reads := readBatch{selectValues[int](text, c.ID).oneInto(&unsettled)}
+	reads := readBatch{SelectValues[int](text, c.ID).oneInto(&unsettled)}
 	if w.shared {
 		reads = append(reads, nodes.reads(w.timeline, "WHERE false")...)
 	}
@@ -60,16 +60,16 @@ func (c *containmentRow) mayRetire(ctx context.Context, q querier, w *writer, no
 	}) {
 		return false, nil
 	}
-	last, err := readRevision(ctx, q)
+	last, err := ReadRevision(ctx, q)
 	if err != nil || last > c.cursor+scopeWindow {
 		return false, err
 	}
-	unsearched, err := scopeQuery(q.dialect(), c, c.cursor, last).all(ctx, q)
+	unsearched, err := scopeQuery(q.Dialect(), c, c.cursor, last).All(ctx, q)
 	return len(unsearched) == 0 && err == nil, err
 }
 
 // readDue reads a containment and the next frames that it must change.
-func readDue(ctx context.Context, q querier, id string) (c containmentRow, due []dueItem, err error) {
+func readDue(ctx context.Context, q Querier, id string) (c containmentRow, due []dueItem, err error) {
 	if c, err = readContainment(ctx, q, id); err != nil {
 		return c, nil, err
 	}
@@ -81,11 +81,11 @@ func readDue(ctx context.Context, q querier, id string) (c containmentRow, due [
 		return c, nil, nil
 	}
 	// By kind, so that the affected frames come first.
-	from := q.dialect().indexed("containment_items", "containment_items_state") +
+	from := q.Dialect().Indexed("containment_items", "containment_items_state") +
 		" WHERE containment = $1 AND " + where + " ORDER BY optional, kind, result LIMIT $2"
-	due, err = selectRows(func(it *dueItem) []column {
-		return []column{{"result", &it.result}, {"id", &it.id}, {"judgement", jsonColumn{&it.judgement}}}
-	}, from, id, bulkBatch).all(ctx, q)
+	due, err = SelectRows(func(it *dueItem) []Column {
+		return []Column{{"result", &it.result}, {"id", &it.id}, {"judgement", JSONColumn{&it.judgement}}}
+	}, from, id, bulkBatch).All(ctx, q)
 	return c, due, err
 }
 
@@ -98,7 +98,7 @@ func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, 
 	}
 	now := s.cfg.Now()
 	// Usually nothing is due, so the write lock is not taken.
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+	err = s.nodePool.Snapshot(ctx, func(q Querier) error {
 		c, due, err := readDue(ctx, q, id)
 		if worked = len(due) > 0; !worked && err == nil {
 			worked, err = c.mayRetire(ctx, q, s.w, now)
@@ -106,7 +106,7 @@ func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, 
 		return err
 	})
 	if err == nil && worked {
-		err = s.w.transact(ctx, func(t *tx) error { return t.workOnContainment(id, now) })
+		err = s.w.transact(ctx, func(t *Tx) error { return t.workOnContainment(id, now) })
 		s.changes.Notify()
 	}
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, 
 	return worked, nil
 }
 
-func (t *tx) workOnContainment(id string, now time.Time) error {
+func (t *Tx) workOnContainment(id string, now time.Time) error {
 	c, due, err := readDue(t.ctx, t, id)
 	if err != nil {
 		return err
@@ -131,12 +131,12 @@ func (t *tx) workOnContainment(id string, now time.Time) error {
 		if err != nil {
 			return fmt.Errorf("result %s: %w", it.id, err)
 		}
-		set := []column{{"state", state}, {"judgement", nil}}
-		if err := t.update(
+		set := []Column{{"state", state}, {"judgement", nil}}
+		if err := t.Update(
 			"containment_items",
 			set,
-			column{"containment", id},
-			column{"result", it.result},
+			Column{"containment", id},
+			Column{"result", it.result},
 		); err != nil {
 			return err
 		}
@@ -145,21 +145,21 @@ func (t *tx) workOnContainment(id string, now time.Time) error {
 }
 
 // retireContainment ends the work on a containment. One that was never applied is deleted.
-func (t *tx) retireContainment(c *containmentRow) error {
+func (t *Tx) retireContainment(c *containmentRow) error {
 	if c.Applied.By != "" {
 		t.checks.changed = true
-		return t.update("containments", []column{{"active", false}}, column{"id", c.ID})
+		return t.Update("containments", []Column{{"active", false}}, Column{"id", c.ID})
 	}
-	deleted, err := t.execCounting(`DELETE FROM containment_items WHERE containment = $1 AND result IN
+	deleted, err := t.ExecCounting(`DELETE FROM containment_items WHERE containment = $1 AND result IN
 		(SELECT result FROM containment_items WHERE containment = $1 LIMIT $2)`, c.ID, expiredItemsBatch)
 	if err == nil && deleted < expiredItemsBatch {
-		_, err = t.exec("DELETE FROM containments WHERE id = $1", c.ID)
+		_, err = t.Exec("DELETE FROM containments WHERE id = $1", c.ID)
 	}
 	return err
 }
 
 // changeHold records or withdraws the hold of one frame, and returns the new state of its item.
-func (t *tx) changeHold(c *containmentRow, it dueItem, now time.Time) (state string, err error) {
+func (t *Tx) changeHold(c *containmentRow, it dueItem, now time.Time) (state string, err error) {
 	r, err := t.loadForUpdate(it.id)
 	if errors.Is(err, inspection.ErrNotFound) || err == nil && r.Master && c.State != inspection.ContainmentUndone {
 		return itemEnded, nil
@@ -167,7 +167,7 @@ func (t *tx) changeHold(c *containmentRow, it dueItem, now time.Time) (state str
 	if err != nil {
 		return "", err
 	}
-	if p, err := partByNumber(r.part).first(t.ctx, t); p == nil {
+	if p, err := partByNumber(r.part).First(t.ctx, t); p == nil {
 		return itemEnded, err
 	}
 
@@ -210,8 +210,8 @@ func (t *tx) changeHold(c *containmentRow, it dueItem, now time.Time) (state str
 }
 
 // announcePart tells consumers of a frame's change, also if the verdict of its part has stayed the same.
-func (t *tx) announcePart(r *resultRow) error {
-	p, err := partByNumber(r.part).first(t.ctx, t)
+func (t *Tx) announcePart(r *resultRow) error {
+	p, err := partByNumber(r.part).First(t.ctx, t)
 	if p == nil || p.Event >= r.Revision {
 		return err
 	}

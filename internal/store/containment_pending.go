@@ -19,7 +19,7 @@ func (s *Store) AwayNodes(ctx context.Context) (map[string]time.Time, error) {
 		return away, nil
 	}
 	var nodes clusterState
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 		return nodes.reads(s.w.timeline, "WHERE false").run(ctx, q)
 	})
 	if err != nil {
@@ -45,8 +45,8 @@ type PendingGroup struct {
 func (s *Store) PendingGroups(ctx context.Context, id string) ([]PendingGroup, error) {
 	const from = `containment_items WHERE containment = $1 AND state = 'pending'
 		GROUP BY containment, replay, node, recipe ORDER BY replay DESC`
-	groups, err := readAll(ctx, s, s.queryPool, selectRows(func(g *PendingGroup) []column {
-		return []column{
+	groups, err := ReadAll(ctx, s.queryPool, SelectRows(func(g *PendingGroup) []Column {
+		return []Column{
 			{"containment", &g.Containment},
 			{"recipe", &g.Recipe},
 			{"node", &g.Node},
@@ -65,11 +65,11 @@ func (s *Store) PendingGroups(ctx context.Context, id string) ([]PendingGroup, e
 func (s *Store) PendingResults(ctx context.Context, g PendingGroup) (results []inspection.Result, err error) {
 	const from = `containment_items WHERE containment = $1 AND state = 'pending' AND replay = $2 AND node = $3
 		AND recipe = $4 ORDER BY result LIMIT $5`
-	items := selectRows(func(r *inspection.Result) []column {
-		return []column{{"id", &r.ID}, {"result", &r.Number}}
+	items := SelectRows(func(r *inspection.Result) []Column {
+		return []Column{{"id", &r.ID}, {"result", &r.Number}}
 	}, from, g.Containment, g.Replay, g.Node, g.Recipe, pendingBatch)
-	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		if results, err = items.all(ctx, q); len(results) == 0 {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
+		if results, err = items.All(ctx, q); len(results) == 0 {
 			return err
 		}
 		var numbers []int64
@@ -78,7 +78,7 @@ func (s *Store) PendingResults(ctx context.Context, g PendingGroup) (results []i
 			numbers = append(numbers, r.Number)
 			index[r.Number] = i
 		}
-		recorded := selectResults("results r WHERE "+q.dialect().inIntegers("r.n", "$1"), jsonList(numbers))
+		recorded := selectResults("results r WHERE "+q.Dialect().InIntegers("r.n", "$1"), JSONList(numbers))
 		rows, err := readWithEvidence(ctx, q, recorded)
 		for _, r := range rows {
 			results[index[r.n]] = r.Result
@@ -93,19 +93,19 @@ func (s *Store) PendingResults(ctx context.Context, g PendingGroup) (results []i
 
 // Relist replaces the listings of some frames of a group. It leaves out those that another node has changed first.
 func (s *Store) Relist(ctx context.Context, g PendingGroup, listed []Listing) error {
-	err := s.w.transactInTurn(ctx, func(t *tx) error {
+	err := s.w.transactInTurn(ctx, func(t *Tx) error {
 		c, err := t.lockContainment(g.Containment)
 		if err != nil {
 			return err
 		}
 		for _, l := range listed {
-			unchanged := []column{
+			unchanged := []Column{
 				{"containment", c.ID},
 				{"result", l.Result.Number},
 				{"state", itemPending},
 				{"replay", g.Replay},
 			}
-			if err := t.update("containment_items", l.outcomeColumns(&c), unchanged...); err != nil {
+			if err := t.Update("containment_items", l.outcomeColumns(&c), unchanged...); err != nil {
 				return err
 			}
 		}

@@ -42,22 +42,22 @@ type Listing struct {
 
 // NextInScope reads the next page of a containment. The same page comes again until ListInScope has recorded it.
 func (s *Store) NextInScope(ctx context.Context, id string) (page ScopePage, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		c, err := readContainment(ctx, q, id)
 		if err != nil {
 			return err
 		}
-		last, err := readRevision(ctx, q)
+		last, err := ReadRevision(ctx, q)
 		if err != nil {
 			return err
 		}
 		after := c.cursor
 		if after == 0 {
-			if after, err = scopeStart(q.dialect(), c.Scope, last).one(ctx, q); err != nil {
+			if after, err = scopeStart(q.Dialect(), c.Scope, last).One(ctx, q); err != nil {
 				return err
 			}
 		}
-		if after, err = skipUnused(q.dialect(), after, last).one(ctx, q); err != nil {
+		if after, err = skipUnused(q.Dialect(), after, last).One(ctx, q); err != nil {
 			return err
 		}
 		page = ScopePage{
@@ -67,7 +67,7 @@ func (s *Store) NextInScope(ctx context.Context, id string) (page ScopePage, err
 			to:          min(after+scopeWindow, last),
 			parts:       map[inspection.ResultID]int64{},
 		}
-		rs, err := readWithEvidence(ctx, q, scopeQuery(q.dialect(), &c, after, page.to))
+		rs, err := readWithEvidence(ctx, q, scopeQuery(q.Dialect(), &c, after, page.to))
 		for _, r := range rs {
 			page.Results = append(page.Results, r.Result)
 			page.parts[r.ID] = r.part
@@ -86,24 +86,24 @@ func (s *Store) NextInScope(ctx context.Context, id string) (page ScopePage, err
 
 // scopeStart selects a revision before the first frame of a scope, or last if it has none. The "+ 0" keeps the planner
 // from walking the table from its beginning.
-func scopeStart(d dialect, scope inspection.ContainmentScope, last uint64) query[uint64] {
+func scopeStart(d Dialect, scope inspection.ContainmentScope, last uint64) Query[uint64] {
 	const first = "SELECT coalesce(min(n + 0) - 1, $1) FROM "
 	if scope.Lot == "" {
-		return selectValues[uint64](first+d.indexed("results", "results_verdict")+` WHERE simulated = 0
+		return SelectValues[uint64](first+d.Indexed("results", "results_verdict")+` WHERE simulated = 0
 			AND effective_verdict IN ('PASS', 'REVIEW', 'FAIL', 'UNDETERMINED') AND received >= $2`,
 			int64(last), scope.From.UnixMicro())
 	}
 	ofLot := func(table string) string {
-		return "SELECT n FROM " + d.indexed(table, table+"_lot") + " WHERE lot = $2 AND lot <> ''"
+		return "SELECT n FROM " + d.Indexed(table, table+"_lot") + " WHERE lot = $2 AND lot <> ''"
 	}
-	return selectValues[uint64](first+"("+ofLot("results")+" UNION ALL "+ofLot("parts")+") l", int64(last), scope.Lot)
+	return SelectValues[uint64](first+"("+ofLot("results")+" UNION ALL "+ofLot("parts")+") l", int64(last), scope.Lot)
 }
 
 // skipUnused selects the revision before the next change of a result, or last if there is none. Revisions jump at a
 // restore, further than any search could step.
-func skipUnused(d dialect, after, last uint64) query[uint64] {
-	changed := d.indexed("results", "results_changed") + " WHERE revision <> n AND revision > $1"
-	return selectValues[uint64](`SELECT coalesce(min(revision) - 1, $2) FROM (
+func skipUnused(d Dialect, after, last uint64) Query[uint64] {
+	changed := d.Indexed("results", "results_changed") + " WHERE revision <> n AND revision > $1"
+	return SelectValues[uint64](`SELECT coalesce(min(revision) - 1, $2) FROM (
 		SELECT (SELECT n FROM results WHERE n > $1 ORDER BY n LIMIT 1) AS revision
 		UNION ALL SELECT (SELECT revision FROM `+changed+` ORDER BY revision LIMIT 1)) later`, int64(after), int64(last))
 }
@@ -111,12 +111,12 @@ func skipUnused(d dialect, after, last uint64) query[uint64] {
 // takenByWallClock is SQL for when the first image of the run p was taken. Its until and deadline are one moment by the
 // wall clock and on the timeline. A camera's own clock must not decide: if it were hours behind, hours of later
 // production would be held.
-func takenByWallClock(d dialect) string {
-	return d.jsonInteger("p.run_order", "start") + " + p.until - p.deadline"
+func takenByWallClock(d Dialect) string {
+	return d.JSONInteger("p.run_order", "start") + " + p.until - p.deadline"
 }
 
 // unlistedInScope returns the terms for a frame r in the scope of a containment that has no item for it.
-func unlistedInScope(d dialect, c *containmentRow) *filterSQL {
+func unlistedInScope(d Dialect, c *containmentRow) *filterSQL {
 	const ofPart = "(SELECT count(*) FROM parts p WHERE p.n = r.part AND %s) > 0"
 	scope := c.Scope
 	sel := filterSQL{terms: []string{"r.simulated = 0", "r.master = 0", "r.stub = 0", "r.duplicate = 0", "r.part <> 0"}}
@@ -137,7 +137,7 @@ func unlistedInScope(d dialect, c *containmentRow) *filterSQL {
 }
 
 // scopeQuery selects the unlisted frames of a containment whose last change is in (after, to], in that order.
-func scopeQuery(d dialect, c *containmentRow, after, to uint64) query[*resultRow] {
+func scopeQuery(d Dialect, c *containmentRow, after, to uint64) Query[*resultRow] {
 	sel := unlistedInScope(d, c)
 	window := " BETWEEN " + sel.addArg(int64(after+1)) + " AND " + sel.addArg(int64(to))
 	scan := func(revision, table, which string) string {
@@ -146,10 +146,10 @@ func scopeQuery(d dialect, c *containmentRow, after, to uint64) query[*resultRow
 			" AND " + rowByRow(sel.terms...)
 	}
 	scans := []string{
-		scan("r.n", d.unindexed("results r"), "r.revision = r.n"),
-		scan("r.revision", d.indexed("results r", "results_changed"), "r.revision <> r.n"),
+		scan("r.n", d.Unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", d.Indexed("results r", "results_changed"), "r.revision <> r.n"),
 	}
-	return newQuery(scanResult, d.mergeScans(scans, "revision", strconv.Itoa(scopePage)), sel.args...)
+	return NewQuery(scanResult, d.MergeScans(scans, "revision", strconv.Itoa(scopePage)), sel.args...)
 }
 
 // ListInScope lists some frames of a page, and moves on to the next page. The last page completes the dry run. It does
@@ -162,7 +162,7 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 	if page.Planning { // a dry run changes no frame, so other nodes' frames need not wait for its many pages
 		transact = s.w.transactInTurn
 	}
-	err := transact(ctx, func(t *tx) error {
+	err := transact(ctx, func(t *Tx) error {
 		c, err := t.lockContainment(page.containment)
 		if err != nil || c.cursor != page.from || page.Planning != (c.State == inspection.ContainmentPlanning) {
 			return err
@@ -171,15 +171,15 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 			if l.needsNoHold() {
 				continue
 			}
-			if err := t.insertIfNew("containment_items", l.columns(&c, page)); err != nil {
+			if err := t.InsertIfNew("containment_items", l.columns(&c, page)); err != nil {
 				return err
 			}
 		}
-		set := []column{{"cursor", int64(page.to)}}
+		set := []Column{{"cursor", int64(page.to)}}
 		if page.Planning && !page.More {
-			set = append(set, column{"state", inspection.ContainmentPlanned})
+			set = append(set, Column{"state", inspection.ContainmentPlanned})
 		}
-		return t.update("containments", set, column{"id", c.ID})
+		return t.Update("containments", set, Column{"id", c.ID})
 	})
 	if err != nil {
 		return fmt.Errorf("store: list the frames of containment %s: %w", page.containment, err)
@@ -199,7 +199,7 @@ func (l Listing) needsNoHold() bool {
 }
 
 // outcomeColumns are those of an item that change when a pending frame is judged.
-func (l Listing) outcomeColumns(c *containmentRow) []column {
+func (l Listing) outcomeColumns(c *containmentRow) []Column {
 	kind := inspection.Unjudged
 	state := itemListed
 	var judgement any
@@ -213,7 +213,7 @@ func (l Listing) outcomeColumns(c *containmentRow) []column {
 		kind = inspection.Affected
 		judgement = containmentJSON(l.Judgement)
 	}
-	return []column{
+	return []Column{
 		{"kind", kind},
 		{"state", state},
 		// An engineer can leave out only what is listed when they apply.
@@ -224,9 +224,9 @@ func (l Listing) outcomeColumns(c *containmentRow) []column {
 	}
 }
 
-func (l Listing) columns(c *containmentRow, page ScopePage) []column {
+func (l Listing) columns(c *containmentRow, page ScopePage) []Column {
 	r := l.Result
-	return append(l.outcomeColumns(c), []column{
+	return append(l.outcomeColumns(c), []Column{
 		{"containment", page.containment},
 		{"result", r.Number},
 		{"id", r.ID},

@@ -19,18 +19,18 @@ type containmentRow struct {
 	cursor uint64 // the changes of results up to this revision were searched for its frames
 }
 
-func (c *containmentRow) columns() []column {
-	return []column{
+func (c *containmentRow) columns() []Column {
+	return []Column{
 		{"id", &c.ID},
 		{"n", &c.Number},
-		{"scope", jsonColumn{&c.Scope}},
-		{"replays", jsonColumn{&c.Replays}},
+		{"scope", JSONColumn{&c.Scope}},
+		{"replays", JSONColumn{&c.Replays}},
 		{"state", &c.State},
 		{"detail", &c.Detail},
 		{"holds_unjudged", &c.HoldsUnjudged},
-		{"created", jsonColumn{&c.Created}},
-		{"applied", jsonColumn{&c.Applied}},
-		{"undone", jsonColumn{&c.Undone}},
+		{"created", JSONColumn{&c.Created}},
+		{"applied", JSONColumn{&c.Applied}},
+		{"undone", JSONColumn{&c.Undone}},
 		{"cursor", &c.cursor},
 	}
 }
@@ -41,12 +41,12 @@ func containmentJSON(v any) string {
 	return string(text)
 }
 
-func selectContainments(where string, args ...any) query[containmentRow] {
-	return selectRows((*containmentRow).columns, "containments WHERE "+where, args...)
+func selectContainments(where string, args ...any) Query[containmentRow] {
+	return SelectRows((*containmentRow).columns, "containments WHERE "+where, args...)
 }
 
-func readContainment(ctx context.Context, q querier, id string) (containmentRow, error) {
-	c, err := selectContainments("id = $1", id).first(ctx, q)
+func readContainment(ctx context.Context, q Querier, id string) (containmentRow, error) {
+	c, err := selectContainments("id = $1", id).First(ctx, q)
 	if err == nil && c.ID == "" {
 		err = fmt.Errorf("%w: see 'assay containments'", inspection.ErrNotFound)
 	}
@@ -54,8 +54,8 @@ func readContainment(ctx context.Context, q querier, id string) (containmentRow,
 }
 
 // lockContainment reads a containment, and keeps other nodes from changing it or its list.
-func (t *tx) lockContainment(id string) (containmentRow, error) {
-	if _, err := t.exec("UPDATE containments SET cursor = cursor WHERE id = $1", id); err != nil {
+func (t *Tx) lockContainment(id string) (containmentRow, error) {
+	if _, err := t.Exec("UPDATE containments SET cursor = cursor WHERE id = $1", id); err != nil {
 		return containmentRow{}, err
 	}
 	return readContainment(t.ctx, t, id)
@@ -70,14 +70,14 @@ func (c *containmentRow) dueTerm() string {
 }
 
 // complete adds the counts, and the state that follows from them.
-func (c *containmentRow) complete(ctx context.Context, q querier) error {
+func (c *containmentRow) complete(ctx context.Context, q Querier) error {
 	type counted struct {
 		inspection.ContainmentCount
 		kind inspection.ContainmentKind
 		due  int
 	}
-	counts, err := selectRows(func(n *counted) []column {
-		return []column{
+	counts, err := SelectRows(func(n *counted) []Column {
+		return []Column{
 			{"kind", &n.kind},
 			{"count(*)", &n.Frames},
 			{"count(DISTINCT part)", &n.Parts},
@@ -85,7 +85,7 @@ func (c *containmentRow) complete(ctx context.Context, q querier) error {
 			{"count(CASE WHEN state = 'held' THEN 1 END)", &n.Held},
 			{"count(CASE WHEN " + c.dueTerm() + " THEN 1 END)", &n.due},
 		}
-	}, "containment_items WHERE containment = $1 AND state <> 'clean' GROUP BY kind", c.ID).all(ctx, q)
+	}, "containment_items WHERE containment = $1 AND state <> 'clean' GROUP BY kind", c.ID).All(ctx, q)
 	for _, n := range counts {
 		switch n.kind {
 		case inspection.Affected:
@@ -107,18 +107,18 @@ func (c *containmentRow) complete(ctx context.Context, q querier) error {
 
 // CreateContainment records the beginning of a dry run. It uses ID, Scope, Replays, HoldsUnjudged and Created of c.
 func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment) error {
-	err := s.w.transact(ctx, func(t *tx) error {
-		last, err := selectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").one(t.ctx, t)
+	err := s.w.transact(ctx, func(t *Tx) error {
+		last, err := SelectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").One(t.ctx, t)
 		if err != nil {
 			return err
 		}
-		err = t.insert("containments", []column{
+		err = t.Insert("containments", []Column{
 			{"id", c.ID},
 			{"n", last + 1},
 			{"scope", containmentJSON(c.Scope)},
 			{"range_from", max(c.Scope.From.UnixMicro(), 0)},
 			{"range_to", c.Scope.To.UnixMicro()},
-			{"replays", jsonList(c.Replays)},
+			{"replays", JSONList(c.Replays)},
 			{"state", inspection.ContainmentPlanning},
 			{"holds_unjudged", c.HoldsUnjudged},
 			{"created", containmentJSON(c.Created)},
@@ -134,7 +134,7 @@ func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment)
 	return nil
 }
 
-func (t *tx) auditContainment(action string, c inspection.Containment, step inspection.ContainmentStep) error {
+func (t *Tx) auditContainment(action string, c inspection.Containment, step inspection.ContainmentStep) error {
 	detail := fmt.Sprintf("%d affected parts", c.Affected.Parts)
 	switch {
 	case c.State == "":
@@ -149,7 +149,7 @@ func (t *tx) auditContainment(action string, c inspection.Containment, step insp
 	if c.Pending.Parts > 0 {
 		detail += fmt.Sprintf("; %d are still to be judged", c.Pending.Parts)
 	}
-	return t.audit(inspection.AuditEntry{
+	return t.Audit(inspection.AuditEntry{
 		Action:  action,
 		Subject: c.ID,
 		After:   inspection.AuditJSON(c.Scope),
@@ -162,7 +162,7 @@ func (t *tx) auditContainment(action string, c inspection.Containment, step insp
 // Containment returns a containment with its counts, or ErrNotFound.
 func (s *Store) Containment(ctx context.Context, id string) (inspection.Containment, error) {
 	var c containmentRow
-	err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+	err := s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
 		if c, err = readContainment(ctx, q, id); err != nil {
 			return err
 		}
@@ -187,8 +187,8 @@ func (s *Store) Containments(
 	if before == 0 {
 		before = math.MaxInt64
 	}
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		all, err := selectContainments("n < $1 ORDER BY n DESC", before).all(ctx, q)
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
+		all, err := selectContainments("n < $1 ORDER BY n DESC", before).All(ctx, q)
 		if err != nil {
 			return err
 		}
@@ -222,8 +222,8 @@ func (s *Store) ContainmentItems(
 	}
 	const from = `containment_items WHERE containment = $1 AND result < $2 AND $3 IN ('', kind)
 		AND state <> 'clean' ORDER BY result DESC LIMIT $4`
-	items, err := readAll(ctx, s, s.queryPool, selectRows(func(it *inspection.ContainmentItem) []column {
-		return []column{
+	items, err := ReadAll(ctx, s.queryPool, SelectRows(func(it *inspection.ContainmentItem) []Column {
+		return []Column{
 			{"id", &it.Result},
 			{"result", &it.Number},
 			{"kind", &it.Kind},
@@ -233,7 +233,7 @@ func (s *Store) ContainmentItems(
 			{"serial", &it.Serial},
 			{"run_id", &it.RunID},
 			{"view", &it.View},
-			{"received", timeColumn{&it.Received}},
+			{"received", TimeColumn{&it.Received}},
 			{"CASE WHEN state = 'held' THEN 1 ELSE 0 END", &it.Held},
 		}
 	}, from, id, before, kind, limit))
@@ -249,7 +249,7 @@ func (s *Store) ContainmentItems(
 //
 // ErrNotFound; ErrRefused unless the dry run is complete, recent, and was not undone.
 func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, step inspection.ContainmentStep) error {
-	return s.decideContainment(ctx, id, "apply", step, func(c *containmentRow) ([]column, error) {
+	return s.decideContainment(ctx, id, "apply", step, func(c *containmentRow) ([]Column, error) {
 		switch {
 		case c.State == inspection.ContainmentApplied && (c.HoldsUnjudged || !unjudged):
 			return nil, nil
@@ -263,7 +263,7 @@ func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, 
 			return nil, fmt.Errorf("%w: its dry run is more than a day old: make a new one", inspection.ErrRefused)
 		}
 		c.HoldsUnjudged = c.HoldsUnjudged || unjudged
-		return []column{
+		return []Column{
 			{"state", inspection.ContainmentApplied},
 			{"holds_unjudged", c.HoldsUnjudged},
 			{"applied", containmentJSON(step)},
@@ -274,7 +274,7 @@ func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, 
 // UndoContainment decides that the holds of a containment are withdrawn, which WorkOnContainment then does. A repeat
 // changes nothing. ErrNotFound; ErrRefused if it was never applied.
 func (s *Store) UndoContainment(ctx context.Context, id string, step inspection.ContainmentStep) error {
-	return s.decideContainment(ctx, id, "undo", step, func(c *containmentRow) ([]column, error) {
+	return s.decideContainment(ctx, id, "undo", step, func(c *containmentRow) ([]Column, error) {
 		if c.State == inspection.ContainmentUndone {
 			return nil, nil
 		}
@@ -284,7 +284,7 @@ func (s *Store) UndoContainment(ctx context.Context, id string, step inspection.
 				inspection.ErrRefused,
 			)
 		}
-		return []column{{"state", inspection.ContainmentUndone}, {"undone", containmentJSON(step)}}, nil
+		return []Column{{"state", inspection.ContainmentUndone}, {"undone", containmentJSON(step)}}, nil
 	})
 }
 
@@ -293,13 +293,13 @@ func (s *Store) decideContainment(
 	ctx context.Context,
 	id, verb string,
 	step inspection.ContainmentStep,
-	decide func(*containmentRow) ([]column, error),
+	decide func(*containmentRow) ([]Column, error),
 ) error {
 	counted, err := s.Containment(ctx, id) // counting must not keep frames waiting
 	if err != nil {
 		return err
 	}
-	err = s.w.transact(ctx, func(t *tx) error {
+	err = s.w.transact(ctx, func(t *Tx) error {
 		c, err := readContainment(t.ctx, t, id)
 		if err != nil {
 			return err
@@ -308,14 +308,14 @@ func (s *Store) decideContainment(
 		if len(set) == 0 {
 			return err
 		}
-		if err := t.update("containments", append(set, column{"active", true}), column{"id", id}); err != nil {
+		if err := t.Update("containments", append(set, Column{"active", true}), Column{"id", id}); err != nil {
 			return err
 		}
 		if err := t.assignSuspects(id); err != nil {
 			return err
 		}
 		for _, replay := range c.Replays { // it shows why the parts were held
-			if err := t.keepReplay(replay); err != nil && !errors.Is(err, inspection.ErrNotFound) {
+			if err := t.KeepReplay(replay); err != nil && !errors.Is(err, inspection.ErrNotFound) {
 				return err
 			}
 		}
@@ -332,16 +332,16 @@ func (s *Store) decideContainment(
 
 // FailContainment ends a dry run that is under way.
 func (s *Store) FailContainment(ctx context.Context, id, why string) error {
-	return s.w.transact(ctx, func(t *tx) error {
-		failed := []column{{"state", inspection.ContainmentFailed}, {"detail", why}}
-		return t.update("containments", failed, column{"id", id}, column{"state", inspection.ContainmentPlanning})
+	return s.w.transact(ctx, func(t *Tx) error {
+		failed := []Column{{"state", inspection.ContainmentFailed}, {"detail", why}}
+		return t.Update("containments", failed, Column{"id", id}, Column{"state", inspection.ContainmentPlanning})
 	})
 }
 
 // ActiveContainments returns the containments that may need work, without their counts. None is applying or undoing:
 // those are applied and undone here.
 func (s *Store) ActiveContainments(ctx context.Context) ([]inspection.Containment, error) {
-	rows, err := readAll(ctx, s, s.nodePool, selectContainments("active = 1 ORDER BY n"))
+	rows, err := ReadAll(ctx, s.nodePool, selectContainments("active = 1 ORDER BY n"))
 	if err != nil {
 		return nil, fmt.Errorf("store: list the active containments: %w", err)
 	}
@@ -355,3 +355,12 @@ func (s *Store) ActiveContainments(ctx context.Context) ([]inspection.Containmen
 // HasOpenContainment reports whether an applied containment may refuse parts that have no hold. It does no I/O, and
 // learns of other nodes' decisions by RefreshChallenges.
 func (s *Store) HasOpenContainment() bool { return s.w.challenges.Load().openContainments > 0 }
+
+// KeepReplay exempts a replay that the transaction cites from deletion. The error wraps ErrNotFound.
+func (t *Tx) KeepReplay(id string) error {
+	n, err := t.ExecCounting("UPDATE replays SET kept = 1 WHERE id = $1 AND kept >= 0", id)
+	if err == nil && n == 0 {
+		return inspection.NoReplay(id)
+	}
+	return err
+}

@@ -16,7 +16,7 @@ func (s *Store) DecidedResults(
 	v inspection.Verdict,
 	limit int,
 ) ([]inspection.Result, error) {
-	limit, err := pageSize(limit)
+	limit, err := PageSize(limit)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (s *Store) DecidedResults(
 
 	var rows []*resultRow
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		return s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
 			rows, err = readWithEvidence(ctx, q, decided)
 			return err
 		})

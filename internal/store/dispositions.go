@@ -32,7 +32,7 @@ func (s *Store) Dispose(
 		return inspection.Result{}, err
 	}
 	var r *resultRow
-	err := s.w.transact(ctx, func(t *tx) (err error) {
+	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if r, err = t.loadForUpdate(id); err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (s *Store) DisposePart(
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
 ) (inspection.Part, error) {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		p, err := t.partOf(id)
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func (s *Store) DisposePart(
 		if err := checkCallSize(len(dispositions), p.Frames()); err != nil {
 			return err
 		}
-		from, args := p.framesClause(t.dialect())
+		from, args := p.framesClause(t.Dialect())
 		rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 		switch {
 		case err != nil:
@@ -86,7 +86,7 @@ func (s *Store) DisposePart(
 	return s.Part(ctx, id)
 }
 
-func (t *tx) addPartDispositions(
+func (t *Tx) addPartDispositions(
 	rs []*resultRow,
 	revision uint64,
 	dispositions []inspection.Disposition,
@@ -143,7 +143,7 @@ func (t *tx) addPartDispositions(
 
 // addDispositions adds dispositions to a fully loaded result and updates its effective verdict. They must be based on
 // revision.
-func (t *tx) addDispositions(
+func (t *Tx) addDispositions(
 	r *resultRow,
 	revision uint64,
 	dispositions []inspection.Disposition,
@@ -197,7 +197,7 @@ func (t *tx) addDispositions(
 }
 
 // indexNamedClasses lets a filter by class find a result for as long as an operator's name for its defect stands.
-func (t *tx) indexNamedClasses(r *resultRow) error {
+func (t *Tx) indexNamedClasses(r *resultRow) error {
 	stands := map[string]bool{}
 	for _, d := range r.Dispositions {
 		if d.Class != "" {
@@ -219,11 +219,11 @@ func (t *tx) indexNamedClasses(r *resultRow) error {
 	}
 	for class, wanted := range stands {
 		var err error
-		row := []column{{"class", class}, {"received", r.Received.UnixMicro()}, {"result", r.n}}
+		row := []Column{{"class", class}, {"received", r.Received.UnixMicro()}, {"result", r.n}}
 		if wanted {
-			err = t.insertIfNew("called_defects", row)
+			err = t.InsertIfNew("called_defects", row)
 		} else {
-			_, err = t.exec("DELETE FROM called_defects WHERE class = $1 AND received = $2 AND result = $3",
+			_, err = t.Exec("DELETE FROM called_defects WHERE class = $1 AND received = $2 AND result = $3",
 				columnValues(row)...)
 		}
 		if err != nil {
@@ -274,7 +274,7 @@ func clearsMismatch(r *resultRow, d inspection.Disposition) bool {
 }
 
 // insertDisposition writes one disposition. The caller must call updateEffective.
-func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
+func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 	if err != nil {
 		return fmt.Errorf("%w: box: %w", inspection.ErrInvalid, err)
 	}
-	err = t.insert("dispositions", []column{
+	err = t.Insert("dispositions", []Column{
 		{"result", r.n},
 		{"id", d.ID},
 		{"kind", d.Kind},
@@ -310,7 +310,7 @@ func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 		{"blind", d.Blind},
 		{"operator", d.Operator},
 		{"comment", d.Comment},
-		{"at", micros(d.At)},
+		{"at", Micros(d.At)},
 		{"revision", int64(d.Revision)},
 		{"bulk", d.Bulk},
 	})
@@ -324,7 +324,7 @@ func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 
 // appendUnseen appends the judgement of an image that no operator has seen: the first of a stub, or a second one under
 // the same key. Unless it is PASS, any earlier judged_good is withdrawn.
-func (t *tx) appendUnseen(r *resultRow, j *judgementRow) error {
+func (t *Tx) appendUnseen(r *resultRow, j *judgementRow) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass ||
 			slices.ContainsFunc(r.Judgements, j.equals) {

@@ -4,4 +4,5 @@
 // DESIGN.md.
 //
 // The package does not judge frames, answer cameras or know its callers. Its API uses the types of package inspection.
+// A feature with tables of its own builds on DB.
 package store

@@ -10,26 +10,26 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func selectDrafts(terms string, args ...any) query[inspection.Draft] {
-	return selectRows(func(d *inspection.Draft) []column {
-		return []column{
+func selectDrafts(terms string, args ...any) Query[inspection.Draft] {
+	return SelectRows(func(d *inspection.Draft) []Column {
+		return []Column{
 			{"id", &d.ID},
 			{"seq", unsignedColumn{&d.Seq}},
-			{"recipes", jsonColumn{&d.Recipes}},
-			{"models", jsonColumn{&d.Models}},
+			{"recipes", JSONColumn{&d.Recipes}},
+			{"models", JSONColumn{&d.Models}},
 			{"author", &d.Author},
 			{"authenticated", &d.Authenticated},
 			{"reason", &d.Reason},
-			{"at", timeColumn{&d.At}},
+			{"at", TimeColumn{&d.At}},
 			{"state", &d.State},
 			{"held", &d.Held},
 			{"closed_by", &d.ClosedBy},
-			{"closed_at", timeColumn{&d.ClosedAt}},
+			{"closed_at", TimeColumn{&d.ClosedAt}},
 		}
 	}, "drafts "+terms, args...)
 }
 
-func selectDraft(id string) query[inspection.Draft] { return selectDrafts("WHERE id = $1", id) }
+func selectDraft(id string) Query[inspection.Draft] { return selectDrafts("WHERE id = $1", id) }
 
 func noDraft(id string) error {
 	return fmt.Errorf("draft %.40q: %w: see 'assay drafts --all'", id, inspection.ErrNotFound)
@@ -37,7 +37,7 @@ func noDraft(id string) error {
 
 // Draft returns a draft without the data of its templates, or ErrNotFound.
 func (s *Store) Draft(ctx context.Context, id string) (inspection.Draft, error) {
-	d, err := readFirst(ctx, s, s.nodePool, selectDraft(id))
+	d, err := ReadFirst(ctx, s.nodePool, selectDraft(id))
 	if err == nil && d.ID == "" {
 		err = noDraft(id)
 	}
@@ -54,7 +54,7 @@ func (s *Store) Drafts(ctx context.Context, all bool, before uint64, limit int) 
 	if before == 0 || before > math.MaxInt64 {
 		before = math.MaxInt64
 	}
-	return readAll(ctx, s, s.nodePool, selectDrafts(terms+" ORDER BY seq DESC LIMIT $2", int64(before), limit))
+	return ReadAll(ctx, s.nodePool, selectDrafts(terms+" ORDER BY seq DESC LIMIT $2", int64(before), limit))
 }
 
 // SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
@@ -68,35 +68,35 @@ func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspe
 	if err := s.stageAttachments(ctx, attachments); err != nil {
 		return stored, err
 	}
-	err := s.w.transact(ctx, func(t *tx) (err error) {
-		if stored, err = selectDraft(d.ID).first(t.ctx, t); err != nil {
+	err := s.w.transact(ctx, func(t *Tx) (err error) {
+		if stored, err = selectDraft(d.ID).First(t.ctx, t); err != nil {
 			return err
 		}
 		if stored.State == inspection.DraftReleased && len(d.Models) == 0 {
 			return nil
 		}
-		var set []column
+		var set []Column
 		if stored.State != inspection.DraftOpen {
-			set = []column{{"state", string(inspection.DraftOpen)}, {"held", ""}, {"closed_by", ""}, {"closed_at", nil}}
+			set = []Column{{"state", string(inspection.DraftOpen)}, {"held", ""}, {"closed_by", ""}, {"closed_at", nil}}
 		}
 		if d.Authenticated && !stored.Authenticated {
-			set = append(set, column{"author", d.Author}, column{"authenticated", true})
+			set = append(set, Column{"author", d.Author}, Column{"authenticated", true})
 		}
 		switch {
 		case stored.ID == "":
 			err = t.insertDraft(d)
 		case len(set) > 0:
-			err = t.update("drafts", set, column{"id", d.ID})
+			err = t.Update("drafts", set, Column{"id", d.ID})
 		default:
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if stored, err = selectDraft(d.ID).one(t.ctx, t); err != nil {
+		if stored, err = selectDraft(d.ID).One(t.ctx, t); err != nil {
 			return err
 		}
-		return t.audit(inspection.AuditEntry{
+		return t.Audit(inspection.AuditEntry{
 			Action:  "draft.save",
 			Subject: d.ID,
 			Detail:  fmt.Sprintf("%s; author %s", d.Label(), stored.Author),
@@ -107,19 +107,19 @@ func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspe
 	return stored, err
 }
 
-func (t *tx) insertDraft(d inspection.Draft) error {
+func (t *Tx) insertDraft(d inspection.Draft) error {
 	for _, r := range d.Recipes {
 		if err := t.insertAttachments(r.Attachments); err != nil {
 			return err
 		}
 	}
-	last, err := selectValues[int64]("SELECT coalesce(max(seq), 0) FROM drafts").one(t.ctx, t)
+	last, err := SelectValues[int64]("SELECT coalesce(max(seq), 0) FROM drafts").One(t.ctx, t)
 	if err != nil {
 		return err
 	}
 	recipes, _ := json.Marshal(d.Recipes) // only strings, numbers and bytes
 	models, _ := json.Marshal(d.Models)
-	return t.insert("drafts", []column{
+	return t.Insert("drafts", []Column{
 		{"id", d.ID},
 		{"seq", last + 1},
 		{"recipes", string(recipes)},
@@ -127,7 +127,7 @@ func (t *tx) insertDraft(d inspection.Draft) error {
 		{"author", d.Author},
 		{"authenticated", d.Authenticated},
 		{"reason", d.Reason},
-		{"at", micros(t.w.wall())},
+		{"at", Micros(t.w.wall())},
 		{"state", string(inspection.DraftOpen)},
 	})
 }
@@ -135,12 +135,12 @@ func (t *tx) insertDraft(d inspection.Draft) error {
 // HoldDraft notes why the gate has refused an open draft.
 func (s *Store) HoldDraft(ctx context.Context, held *inspection.HeldError) error {
 	id := held.Draft
-	return s.w.transact(ctx, func(t *tx) error {
-		d, err := selectDraft(id).first(t.ctx, t)
+	return s.w.transact(ctx, func(t *Tx) error {
+		d, err := selectDraft(id).First(t.ctx, t)
 		if err != nil || d.State != inspection.DraftOpen {
 			return err
 		}
-		if err := t.update("drafts", []column{{"held", held.Why()}}, column{"id", id}); err != nil {
+		if err := t.Update("drafts", []Column{{"held", held.Why()}}, Column{"id", id}); err != nil {
 			return err
 		}
 		detail := strings.Join(held.Summaries, "; ")
@@ -154,8 +154,8 @@ func (s *Store) WasRefused(ctx context.Context, id string) (bool, error) {
 	const query = "SELECT count(*) FROM audit_log WHERE subject = $1 AND action IN ('draft.refuse', 'draft.discard')"
 	var refusals int
 	var nodes clusterState
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		reads := readBatch{selectValues[int](query, id).oneInto(&refusals)}
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
+		reads := readBatch{SelectValues[int](query, id).oneInto(&refusals)}
 		if s.cfg.shared() {
 			reads = append(reads, nodes.reads(s.w.timeline, "WHERE false")...)
 		}
@@ -180,8 +180,8 @@ func (s *Store) WasRefused(ctx context.Context, id string) (bool, error) {
 // DiscardDraft closes an open draft, and returns it. A discarded one stays as it is. Errors wrap ErrNotFound, or
 // ErrRefused if it was released.
 func (s *Store) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
-	err := s.w.transact(ctx, func(t *tx) error {
-		d, err := selectDraft(id).first(t.ctx, t)
+	err := s.w.transact(ctx, func(t *Tx) error {
+		d, err := selectDraft(id).First(t.ctx, t)
 		switch {
 		case err != nil || d.State == inspection.DraftDiscarded:
 			return err
@@ -200,9 +200,9 @@ func (s *Store) DiscardDraft(ctx context.Context, id, by, reason string) (inspec
 	return s.Draft(ctx, id)
 }
 
-func (t *tx) closeDraft(d inspection.Draft, state inspection.DraftState, by string, e inspection.AuditEntry) error {
-	set := []column{{"state", string(state)}, {"held", ""}, {"closed_by", by}, {"closed_at", micros(t.w.wall())}}
-	if err := t.update("drafts", set, column{"id", d.ID}); err != nil {
+func (t *Tx) closeDraft(d inspection.Draft, state inspection.DraftState, by string, e inspection.AuditEntry) error {
+	set := []Column{{"state", string(state)}, {"held", ""}, {"closed_by", by}, {"closed_at", Micros(t.w.wall())}}
+	if err := t.Update("drafts", set, Column{"id", d.ID}); err != nil {
 		return err
 	}
 	e.Subject = d.ID
@@ -210,24 +210,24 @@ func (t *tx) closeDraft(d inspection.Draft, state inspection.DraftState, by stri
 	if state == inspection.DraftDiscarded {
 		return t.auditInJournal(e)
 	}
-	return t.audit(e)
+	return t.Audit(e)
 }
 
 // beginRelease refuses changes that were checked against another state of the configuration, and closes their draft if
 // it is stored. The changes of one release have the same stamp and draft.
-func (t *tx) beginRelease(changes []inspection.ConfigChange) error {
+func (t *Tx) beginRelease(changes []inspection.ConfigChange) error {
 	c := firstOrZero(changes)
 	if c.Stamp == "" {
 		return nil
 	}
-	state, err := configStateQuery.one(t.ctx, t)
+	state, err := configStateQuery.One(t.ctx, t)
 	if err != nil {
 		return err
 	}
 	if state.Stamp != c.Stamp {
 		return fmt.Errorf("%w: somebody changed the configuration at the same time: try again", inspection.ErrStale)
 	}
-	d, err := selectDraft(c.Draft).first(t.ctx, t)
+	d, err := selectDraft(c.Draft).First(t.ctx, t)
 	if err != nil || d.State != inspection.DraftOpen {
 		return err
 	}

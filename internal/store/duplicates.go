@@ -9,8 +9,8 @@ import (
 )
 
 // sameImage selects from the last frames of a serial ($1) those with an image ($4) that count at a station ($2, $3).
-func sameImage(d dialect) string {
-	return "(SELECT n, part, view, line, station, image_xxh128 FROM " + d.indexed("results", "results_serial") + `
+func sameImage(d Dialect) string {
+	return "(SELECT n, part, view, line, station, image_xxh128 FROM " + d.Indexed("results", "results_serial") + `
 		WHERE serial = $1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
 		WHERE r.line = $2 AND r.station = $3 AND r.image_xxh128 = $4 AND r.part <> 0`
 }
@@ -28,31 +28,31 @@ type original struct {
 // originalQuery finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
 // the same as another view of the same run, and where a model now finds a defect that none found then. ok is false
 // where the frame cannot have an original.
-func originalQuery(d dialect, m frameInfo, p *partRow) (_ query[original], ok bool) {
+func originalQuery(d Dialect, m frameInfo, p *partRow) (_ Query[original], ok bool) {
 	// A carrier's frozen image stands for a new part, which must not pass by the one before it.
 	if p.Serial == "" || m.xxh128 == "" || p.Carrier && m.judged.Frozen() {
-		return query[original]{}, false
+		return Query[original]{}, false
 	}
 
-	columns := func(o *original) []column {
+	columns := func(o *original) []Column {
 		count := "(SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
 			" AND j.role <> 'rejudge' AND j.source = 'model')"
-		return []column{{"r.part", &o.part}, {count, &o.modelJudgements}}
+		return []Column{{"r.part", &o.part}, {count, &o.modelJudgements}}
 	}
 	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"
 	if m.judged.CallsDefect() && !p.Master { // only a new image proves a station
 		from += defectFound
 	}
-	return selectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
+	return SelectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
 }
 
 // originalOf runs originalQuery.
-func (t *tx) originalOf(m frameInfo, p *partRow) (original, error) {
-	q, ok := originalQuery(t.dialect(), m, p)
+func (t *Tx) originalOf(m frameInfo, p *partRow) (original, error) {
+	q, ok := originalQuery(t.Dialect(), m, p)
 	if !ok {
 		return original{}, nil
 	}
-	found, err := q.first(t.ctx, t)
+	found, err := q.First(t.ctx, t)
 	if err != nil {
 		return original{}, fmt.Errorf("look for the same image: %w", err)
 	}
@@ -61,7 +61,7 @@ func (t *tx) originalOf(m frameInfo, p *partRow) (original, error) {
 
 // placeCopy places a frame whose image its serial has already. If this is the image's first judgement by a model, the
 // frame takes the place of the one that counts so far, in that one's run.
-func (t *tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
+func (t *Tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
 	asCopy := placement{copyOf: of.part}
 	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.masters[m.frame.Serial] {
 		return asCopy, nil
@@ -70,7 +70,7 @@ func (t *tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, 
 	if err != nil || resendOf(counted) != inspection.ResentUnjudged {
 		return asCopy, err
 	}
-	p, err := partByNumber(counted[0].part).first(t.ctx, t)
+	p, err := partByNumber(counted[0].part).First(t.ctx, t)
 	if err != nil || p == nil {
 		return asCopy, err
 	}
@@ -78,9 +78,9 @@ func (t *tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, 
 }
 
 // readCounted returns the frames of f's serial and view that have an image and are no copies.
-func readCounted(ctx context.Context, q querier, f *inspection.Frame, xxh128 string) ([]*resultRow, error) {
+func readCounted(ctx context.Context, q Querier, f *inspection.Frame, xxh128 string) ([]*resultRow, error) {
 	from := "results r WHERE r.n IN (SELECT r.n FROM " + sameImage(
-		q.dialect(),
+		q.Dialect(),
 	) + " AND r.view = $5) AND r.duplicate = 0"
 	return readWithEvidence(ctx, q, selectResults(from, f.Serial, f.Key.Line, f.Key.Station, xxh128, f.View))
 }
@@ -102,7 +102,7 @@ func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) 
 		return inspection.NotResent
 	}
 	var counted []*resultRow
-	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+	err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
 		counted, err = readCounted(ctx, q, f, xxh128)
 		return err
 	})
@@ -113,21 +113,21 @@ func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) 
 }
 
 // markAsDuplicate turns a frame of p into a copy, which counts for nothing and needs no review.
-func (t *tx) markAsDuplicate(r *resultRow, p *partRow) error {
+func (t *Tx) markAsDuplicate(r *resultRow, p *partRow) error {
 	t.stats.trackResult(r)
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
 	p.Remove(r.Frame.View, r.Effective.Verdict)
-	_, err = t.exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = $2 WHERE n = $1",
+	_, err = t.Exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = $2 WHERE n = $1",
 		r.n, int64(revision))
 	return err
 }
 
 // copyCounts reports whether the second copy of an image now counts in its part. A person who finds a defect need not
 // know that the image came twice, and a model may find a new one only after the deadline.
-func (t *tx) copyCounts(r *resultRow) (bool, error) {
+func (t *Tx) copyCounts(r *resultRow) (bool, error) {
 	switch {
 	case !r.duplicate || r.Master || r.Effective.Verdict == inspection.Pass:
 		return false, nil
@@ -136,8 +136,8 @@ func (t *tx) copyCounts(r *resultRow) (bool, error) {
 	case r.part == 0 || !slices.ContainsFunc(r.Judgements, inspection.Judgement.CallsDefect):
 		return false, nil
 	}
-	query := "SELECT r.n FROM " + sameImage(t.dialect()) + " AND r.n <> $5" + defectFound + " LIMIT 1"
+	query := "SELECT r.n FROM " + sameImage(t.Dialect()) + " AND r.n <> $5" + defectFound + " LIMIT 1"
 	k := r.Frame.Key
-	known, err := selectValues[int64](query, r.Frame.Serial, k.Line, k.Station, r.Image.XXH128, r.n).all(t.ctx, t)
+	known, err := SelectValues[int64](query, r.Frame.Serial, k.Line, k.Station, r.Image.XXH128, r.n).All(t.ctx, t)
 	return len(known) == 0, err
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // loadEvidence reads the judgements, announcements and dispositions of rows, each in recording order.
-func loadEvidence(ctx context.Context, q querier, rs []*resultRow, detail heatmapDetail) error {
+func loadEvidence(ctx context.Context, q Querier, rs []*resultRow, detail heatmapDetail) error {
 	if len(rs) == 0 {
 		return nil
 	}
@@ -31,22 +31,22 @@ func loadEvidence(ctx context.Context, q querier, rs []*resultRow, detail heatma
 		byNumber[r.n] = r
 		numbers[i] = r.n
 	}
-	list := jsonList(numbers)
+	list := JSONList(numbers)
 
 	err := readBatch{
-		judgementsQuery(q.dialect(), list, detail).then(func(all []storedJudgement) {
+		judgementsQuery(q.Dialect(), list, detail).then(func(all []storedJudgement) {
 			for _, j := range all {
 				r := byNumber[j.result]
 				r.Judgements = append(r.Judgements, j.judgement())
 			}
 		}),
-		announcementsQuery(q.dialect(), list).then(func(all []storedAnnouncement) {
+		announcementsQuery(q.Dialect(), list).then(func(all []storedAnnouncement) {
 			for _, a := range all {
 				r := byNumber[a.result]
 				r.Announced = append(r.Announced, a.announcement())
 			}
 		}),
-		dispositionsQuery(q.dialect(), list).then(func(all []storedDisposition) {
+		dispositionsQuery(q.Dialect(), list).then(func(all []storedDisposition) {
 			for _, d := range all {
 				r := byNumber[d.result]
 				r.Dispositions = append(r.Dispositions, d.Disposition)
@@ -64,8 +64,8 @@ func loadEvidence(ctx context.Context, q querier, rs []*resultRow, detail heatma
 }
 
 // readWithEvidence runs a query for results, and loads their evidence without the images of heatmaps.
-func readWithEvidence(ctx context.Context, q querier, results query[*resultRow]) ([]*resultRow, error) {
-	rs, err := results.all(ctx, q)
+func readWithEvidence(ctx context.Context, q Querier, results Query[*resultRow]) ([]*resultRow, error) {
+	rs, err := results.All(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -87,26 +87,26 @@ func (j *storedJudgement) judgement() inspection.Judgement {
 }
 
 // judgementsQuery selects the judgements of a jsonList of result numbers.
-func judgementsQuery(d dialect, results string, detail heatmapDetail) query[storedJudgement] {
+func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[storedJudgement] {
 	png := "NULL"
 	if detail == withHeatmapPNG {
 		png = "j.heatmap_png"
 	}
-	from := d.integerTable("$1", "l") + d.lookupJoin("judgements", "j", "j.n "+judgementsOf("l.value"))
+	from := d.IntegerTable("$1", "l") + d.LookupJoin("judgements", "j", "j.n "+judgementsOf("l.value"))
 
-	return selectRows(func(j *storedJudgement) []column {
-		return []column{
+	return SelectRows(func(j *storedJudgement) []Column {
+		return []Column{
 			{"j.result", &j.result},
-			{"j.role", textColumn{&j.Role}},
-			{"j.verdict", textColumn{&j.Verdict}},
-			{"j.source", textColumn{&j.Source}},
+			{"j.role", TextColumn{&j.Role}},
+			{"j.verdict", TextColumn{&j.Verdict}},
+			{"j.source", TextColumn{&j.Source}},
 			{"j.reason", &j.Reason},
 			{"j.detail", &j.Detail},
-			{"j.defects", jsonColumn{&j.Defects}},
-			{"j.regions", jsonColumn{&j.Regions}},
-			{"j.codes", jsonColumn{&j.Codes}},
-			{"j.facts", jsonColumn{&j.Facts}},
-			{"j.timings", jsonColumn{&j.Timings}},
+			{"j.defects", JSONColumn{&j.Defects}},
+			{"j.regions", JSONColumn{&j.Regions}},
+			{"j.codes", JSONColumn{&j.Codes}},
+			{"j.facts", JSONColumn{&j.Facts}},
+			{"j.timings", JSONColumn{&j.Timings}},
 			{"j.model_name", &j.Model.Name},
 			{"j.model_version", &j.Model.Version},
 			{"j.model_digest", &j.Model.Digest},
@@ -116,8 +116,8 @@ func judgementsQuery(d dialect, results string, detail heatmapDetail) query[stor
 			{"j.node", &j.Node},
 			{"j.device", &j.Device},
 			{"j.spot_check", &j.SpotCheck},
-			{"j.at", timeColumn{&j.At}},
-			{"j.heatmap", jsonColumn{&j.Heatmap}},
+			{"j.at", TimeColumn{&j.At}},
+			{"j.heatmap", JSONColumn{&j.Heatmap}},
 			{png, &j.png},
 		}
 	}, from+" ORDER BY j.n", results)
@@ -137,16 +137,16 @@ func (a *storedAnnouncement) announcement() inspection.Announcement {
 	return a.Announcement
 }
 
-func announcementsQuery(d dialect, results string) query[storedAnnouncement] {
-	return selectRows(func(a *storedAnnouncement) []column {
-		return []column{
+func announcementsQuery(d Dialect, results string) Query[storedAnnouncement] {
+	return SelectRows(func(a *storedAnnouncement) []Column {
+		return []Column{
 			{"result", &a.result},
-			{"verdict", textColumn{&a.Verdict}},
-			{"source", textColumn{&a.Source}},
+			{"verdict", TextColumn{&a.Verdict}},
+			{"source", TextColumn{&a.Source}},
 			{"reason", &a.Reason},
 			{"at", &a.micros},
 		}
-	}, "announced WHERE "+d.inIntegers("result", "$1")+" ORDER BY result, n", results)
+	}, "announced WHERE "+d.InIntegers("result", "$1")+" ORDER BY result, n", results)
 }
 
 // storedDisposition is a row of dispositions as it is read.
@@ -155,9 +155,9 @@ type storedDisposition struct {
 	result int64
 }
 
-func dispositionsQuery(d dialect, results string) query[storedDisposition] {
-	return selectRows(func(s *storedDisposition) []column {
-		return []column{
+func dispositionsQuery(d Dialect, results string) Query[storedDisposition] {
+	return SelectRows(func(s *storedDisposition) []Column {
+		return []Column{
 			{"result", &s.result},
 			{"id", &s.ID},
 			{"kind", &s.Kind},
@@ -166,15 +166,15 @@ func dispositionsQuery(d dialect, results string) query[storedDisposition] {
 			{"withdraws", &s.Of},
 			{"class", &s.Class},
 			{"code", &s.Code},
-			{"box", jsonColumn{&s.Box}},
+			{"box", JSONColumn{&s.Box}},
 			{"blind", &s.Blind},
 			{"operator", &s.Operator},
 			{"comment", &s.Comment},
-			{"at", timeColumn{&s.At}},
+			{"at", TimeColumn{&s.At}},
 			{"revision", &s.Revision},
 			{"bulk", &s.Bulk},
 		}
-	}, "dispositions WHERE "+d.inIntegers("result", "$1")+" ORDER BY result, n", results)
+	}, "dispositions WHERE "+d.InIntegers("result", "$1")+" ORDER BY result, n", results)
 }
 
 // judgementRow is a judgement encoded for storage, before the transaction begins.
@@ -244,7 +244,7 @@ func (r *judgementRow) equals(other inspection.Judgement) bool {
 		a.Recipe == b.Recipe &&
 		a.Node == b.Node &&
 		a.Device == b.Device &&
-		micros(a.At) == micros(b.At) &&
+		Micros(a.At) == Micros(b.At) &&
 		r.defects == o.defects &&
 		r.regions == o.regions &&
 		r.codes == o.codes &&

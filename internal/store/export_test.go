@@ -35,10 +35,10 @@ func (j *Journal) RenewedForTest() inspection.Instant {
 
 // ExecForTest runs statements in one transaction.
 func (s *Store) ExecForTest(ctx context.Context, statements ...string) error {
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		t.revision = 0 // they may change it
 		for _, statement := range statements {
-			if _, err := t.exec(statement); err != nil {
+			if _, err := t.Exec(statement); err != nil {
 				return err
 			}
 		}
@@ -53,5 +53,5 @@ func (s *Store) ColumnsForTest(ctx context.Context, table string) ([]string, err
 		query = `SELECT column_name::text FROM information_schema.columns
 			WHERE table_schema = current_schema AND table_name::text = $1 AND is_generated = 'NEVER'`
 	}
-	return selectValues[string](query, table).all(ctx, s.queryPool.db)
+	return SelectValues[string](query, table).All(ctx, s.queryPool.db)
 }

@@ -36,7 +36,7 @@ func Accept(ctx context.Context, cfg Config) (host string, err error) {
 }
 
 // serverPosition returns the position of the server that a transaction runs on.
-func (t *tx) serverPosition() (at postgres.Position) {
+func (t *Tx) serverPosition() (at postgres.Position) {
 	_ = t.pipeline().do(func(c *postgres.Conn) error {
 		at = c.Position()
 		return nil

@@ -19,13 +19,13 @@ type serialRuns struct {
 }
 
 // runsOf reads the runs of a serial.
-func (t *tx) runsOf(of stationSerial) (runs serialRuns, err error) {
+func (t *Tx) runsOf(of stationSerial) (runs serialRuns, err error) {
 	if of.serial == "" {
 		return runs, nil
 	}
 	all, ok, err := t.prefetchedRuns(of.serial)
 	if !ok {
-		all, err = newQuery(scanPart, t.w.runsOfSerial, of.serial).all(t.ctx, t)
+		all, err = NewQuery(scanPart, t.w.runsOfSerial, of.serial).All(t.ctx, t)
 	}
 	for _, r := range lastRecordedFirst(all) {
 		if stationSerialOf(&r.Part) == of {
@@ -44,30 +44,30 @@ func lastRecordedFirst(runs []*partRow) []*partRow {
 }
 
 // currentRuns is the FROM clause for the runs of a serial, which is an SQL expression, that none supersedes.
-func currentRuns(d dialect, serial string) string {
-	return d.indexed("parts p", "parts_current") +
+func currentRuns(d Dialect, serial string) string {
+	return d.Indexed("parts p", "parts_current") +
 		" WHERE p.serial = " + serial + " AND p.serial <> '' AND p.superseded_by = 0"
 }
 
 // runsUnderOtherSerials is the FROM clause for the runs that have findings against a serial that is not their own.
-func runsUnderOtherSerials(d dialect, serial string) string {
-	return "other_serials o" + d.lookupJoin("parts", "p", "p.n = o.part") +
+func runsUnderOtherSerials(d Dialect, serial string) string {
+	return "other_serials o" + d.LookupJoin("parts", "p", "p.n = o.part") +
 		" WHERE o.serial = " + serial + " ORDER BY o.part DESC"
 }
 
 // runsOfSerialSQL selects serialRuns.
-func runsOfSerialSQL(d dialect, serial string) string {
-	return selectParts(currentRuns(d, serial)).text +
-		" UNION ALL SELECT * FROM (" + selectParts(runsUnderOtherSerials(d, serial)).text + " LIMIT 1) other"
+func runsOfSerialSQL(d Dialect, serial string) string {
+	return selectParts(currentRuns(d, serial)).Text +
+		" UNION ALL SELECT * FROM (" + selectParts(runsUnderOtherSerials(d, serial)).Text + " LIMIT 1) other"
 }
 
 // indexOtherSerials lets the other serials that a run may show find it, for as long as it counts against them.
-func (t *tx) indexOtherSerials(p *partRow) (err error) {
+func (t *Tx) indexOtherSerials(p *partRow) (err error) {
 	for _, serial := range p.OtherSerials {
 		if serial != p.Serial && len(p.FindingsAgainst(serial)) > 0 {
-			err = t.insertIfNew("other_serials", []column{{"serial", serial}, {"part", p.n}})
+			err = t.InsertIfNew("other_serials", []Column{{"serial", serial}, {"part", p.n}})
 		} else {
-			_, err = t.exec("DELETE FROM other_serials WHERE serial = $1 AND part = $2", serial, p.n)
+			_, err = t.Exec("DELETE FROM other_serials WHERE serial = $1 AND part = $2", serial, p.n)
 		}
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ type partHistory struct {
 
 // readHistory adds to the known runs of a serial those with standing findings, and those that a changed run has
 // cleared. A serial that never had a finding costs no query.
-func (t *tx) readHistory(serial string, known []*partRow, cleared []inspection.Clearance) (*partHistory, error) {
+func (t *Tx) readHistory(serial string, known []*partRow, cleared []inspection.Clearance) (*partHistory, error) {
 	h := &partHistory{serial: serial}
 	h.add(known...)
 	// A superseded run's findings show in the run after it, unless that is another product's.
@@ -101,7 +101,7 @@ func (t *tx) readHistory(serial string, known []*partRow, cleared []inspection.C
 		if h.has(c.Run) {
 			continue
 		}
-		runs, err := partByNumber(c.Run).all(t.ctx, t) // retention may have deleted it
+		runs, err := partByNumber(c.Run).All(t.ctx, t) // retention may have deleted it
 		if err != nil {
 			return nil, err
 		}
@@ -110,15 +110,15 @@ func (t *tx) readHistory(serial string, known []*partRow, cleared []inspection.C
 	return h, nil
 }
 
-func (t *tx) readStanding(h *partHistory) error {
+func (t *Tx) readStanding(h *partHistory) error {
 	limit := inspection.MaxStandingFindings
 	if t.rules.Findings.SerialsPerProduct {
 		limit = maxStandingPerProduct
 	}
-	own := t.dialect().indexed("parts p", "parts_standing") +
+	own := t.Dialect().Indexed("parts p", "parts_standing") +
 		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0 ORDER BY p.n DESC"
 	var reads readBatch
-	for _, from := range [...]string{own, runsUnderOtherSerials(t.dialect(), "$1")} {
+	for _, from := range [...]string{own, runsUnderOtherSerials(t.Dialect(), "$1")} {
 		reads = append(reads, selectParts(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*partRow) {
 			if len(runs) > limit {
 				h.overflow = &runs[limit].Part
@@ -144,7 +144,7 @@ func (h *partHistory) add(runs ...*partRow) {
 
 // applyFindings applies the finding policy, and lets the deciding run of each station inherit what stands. changed is
 // the run of c, or nil.
-func (t *tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err error) {
+func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err error) {
 	policy := t.rules.Findings
 	policy.Succeeds = func(run, old *inspection.Part, f inspection.ViewFinding) (succeeds bool) {
 		if err == nil {
@@ -177,9 +177,9 @@ func (t *tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err e
 }
 
 // succeeds is inspection.FindingPolicy.Succeeds. It goes by the recipes and the job order of the run's time.
-func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool, error) {
+func (t *Tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool, error) {
 	const asOf = "WHERE kind = 'recipe' AND name = $1 AND since <= $2 ORDER BY revision DESC LIMIT 1"
-	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).first(t.ctx, t)
+	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).First(t.ctx, t)
 	if err != nil || revision.Number == 0 {
 		return false, err
 	}
@@ -192,18 +192,18 @@ func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 		return true, nil
 	}
 	if !run.SameStation(old) { // another station may look for other defects
-		revision, err = selectRevisions(asOf, run.Recipe, int64(run.Order.Latest)).first(t.ctx, t)
+		revision, err = selectRevisions(asOf, run.Recipe, int64(run.Order.Latest)).First(t.ctx, t)
 		r, _ := recipe.FromRevision(revision)
 		return r != nil && r.Replaces == f.Recipe, err
 	}
 	const ordered = "WHERE line = $1 AND station = $2 AND since <= $3 ORDER BY since DESC, count DESC LIMIT 1"
-	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).first(t.ctx, t)
+	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).First(t.ctx, t)
 	return order.Recipe == "" || order.Recipe == run.Recipe, err
 }
 
 // hasDropped is inspection.Recipe.Dropped. It also knows a view that only other revisions than old's have required: a
 // camera may be ahead of a release, and a resent or spooled frame behind it.
-func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspection.Part) (bool, error) {
+func (t *Tx) hasDropped(revision inspection.Revision, view string, old *inspection.Part) (bool, error) {
 	r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
 	switch {
 	case r == nil:
@@ -214,7 +214,7 @@ func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspecti
 		return false, nil
 	}
 	const nearest = "WHERE kind = 'recipe' AND name = $1 AND revision < $2 ORDER BY abs(revision - $3) LIMIT 100"
-	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).all(t.ctx, t)
+	revisions, err := selectRevisions(nearest, r.Name, revision.Number, old.RecipeRevision).All(t.ctx, t)
 	return slices.ContainsFunc(revisions, func(revision inspection.Revision) bool {
 		then, _ := recipe.FromRevision(revision)
 		return then != nil && slices.Contains(then.Views, view)
@@ -223,7 +223,7 @@ func (t *tx) hasDropped(revision inspection.Revision, view string, old *inspecti
 
 // writeHistory writes the runs that have changed since they were read, but for saved. announce is written with an event
 // in any case. Both may be nil.
-func (t *tx) writeHistory(h *partHistory, saved, announce *partRow) error {
+func (t *Tx) writeHistory(h *partHistory, saved, announce *partRow) error {
 	for i, r := range h.runs {
 		if r == saved || r != announce && !r.changedSince(&h.was[i]) {
 			continue
@@ -240,7 +240,7 @@ func (t *tx) writeHistory(h *partHistory, saved, announce *partRow) error {
 }
 
 // updateOtherSerials brings the runs of the other serials that a saved run may show in line with its findings.
-func (t *tx) updateOtherSerials(p *partRow) error {
+func (t *Tx) updateOtherSerials(p *partRow) error {
 	for _, serial := range p.OtherSerials {
 		if serial == p.Serial {
 			continue

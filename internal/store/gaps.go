@@ -32,24 +32,24 @@ func selectGap(id string) string {
 }
 
 // gapsQuery selects the recorded gaps that hold frames of the items. Every commit of frames runs it.
-func gapsQuery(d dialect, items []preparedEntry) query[*inspection.Entry] {
+func gapsQuery(d Dialect, items []preparedEntry) Query[*inspection.Entry] {
 	ids := make([]inspection.ResultID, len(items))
 	for i := range items {
 		ids[i] = items[i].id
 	}
-	text := "SELECT DISTINCT (" + selectGap("l.value") + ") FROM " + d.stringTable("$1", "l")
-	return newQuery(scanGap, text, jsonList(ids))
+	text := "SELECT DISTINCT (" + selectGap("l.value") + ") FROM " + d.StringTable("$1", "l")
+	return NewQuery(scanGap, text, JSONList(ids))
 }
 
 // scanGap returns nil for NULL.
 func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
-	err = rows.Scan(jsonColumn{&gap})
+	err = rows.Scan(JSONColumn{&gap})
 	return gap, err
 }
 
 // readGaps reads the recorded gaps that hold frames of the items. Call it before they are applied.
-func (t *tx) readGaps(items []preparedEntry) error {
-	gaps, err := gapsQuery(t.dialect(), items).all(t.ctx, t)
+func (t *Tx) readGaps(items []preparedEntry) error {
+	gaps, err := gapsQuery(t.Dialect(), items).All(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read gaps: %w", err)
 	}
@@ -61,7 +61,7 @@ func (t *tx) readGaps(items []preparedEntry) error {
 
 // applyGap gives a frame that was reported as lost its SOURCE_GAP result, before an item adds to that result. A frame
 // that arrives after all splits the gap, so the frame before it gets a result too, to stand for the earlier ones.
-func (t *tx) applyGap(it *preparedEntry, now time.Time) error {
+func (t *Tx) applyGap(it *preparedEntry, now time.Time) error {
 	var gap *inspection.Entry
 	for _, g := range t.gaps {
 		if g.Drop.Contains(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
@@ -80,7 +80,7 @@ func (t *tx) applyGap(it *preparedEntry, now time.Time) error {
 }
 
 // recordGap records a gap.
-func (t *tx) recordGap(it *preparedEntry, now time.Time) error {
+func (t *Tx) recordGap(it *preparedEntry, now time.Time) error {
 	d := it.Drop
 	if d.First == d.Last {
 		return t.markLost(it.Entry, d.First, now)
@@ -92,14 +92,14 @@ func (t *tx) recordGap(it *preparedEntry, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("%w: the gap cannot be kept: %w", inspection.ErrInvalid, err)
 	}
-	known, err := knownFramesQuery(d).all(t.ctx, t)
+	known, err := knownFramesQuery(d).All(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read the frames of a gap: %w", err)
 	}
 	if t.w.shared {
 		t.pipeline().invalidate(d)
 	}
-	err = t.insertIfNew("gaps", []column{
+	err = t.InsertIfNew("gaps", []Column{
 		{"line", d.Key.Line},
 		{"station", d.Key.Station},
 		{"camera", d.Key.Camera},
@@ -108,7 +108,7 @@ func (t *tx) recordGap(it *preparedEntry, now time.Time) error {
 		{"last", int64(d.Last)},
 		{"reason", d.Reason},
 		{"simulated", d.Simulated},
-		{"at", micros(d.At)},
+		{"at", Micros(d.At)},
 		{"recorded", now.UnixMicro()},
 		{"first_id", d.KeyOf(d.First).ID()},
 		{"last_id", d.KeyOf(d.Last).ID()},
@@ -133,9 +133,9 @@ type knownFrame struct {
 }
 
 // knownFramesQuery selects the frames in the range of a gap that have a result, the last first.
-func knownFramesQuery(d *inspection.Drop) query[knownFrame] {
-	return selectRows(func(f *knownFrame) []column {
-		return []column{{"seq", unsignedColumn{&f.seq}}, {"stub", &f.stub}}
+func knownFramesQuery(d *inspection.Drop) Query[knownFrame] {
+	return SelectRows(func(f *knownFrame) []Column {
+		return []Column{{"seq", unsignedColumn{&f.seq}}, {"stub", &f.stub}}
 	}, "results WHERE id BETWEEN $1 AND $2 ORDER BY id DESC", d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
 }
 
@@ -180,7 +180,7 @@ func gapJudgement(d *inspection.Drop) inspection.Judgement {
 }
 
 // markLost gives one frame of a gap its SOURCE_GAP judgement, unless the frame has arrived. It is idempotent.
-func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
+func (t *Tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
 	d := gap.Drop
 	key := d.KeyOf(seq)
 	it := &preparedEntry{Entry: &inspection.Entry{Key: key, At: gap.At, Received: gap.Received}, id: key.ID()}
@@ -195,8 +195,8 @@ func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
 }
 
 // lostFrame returns what a gap says of a frame that has no result of its own, or ErrNotFound.
-func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*resultRow, error) {
-	gaps, err := newQuery(scanGap, selectGap("$1"), id).all(ctx, q)
+func lostFrame(ctx context.Context, q Querier, id inspection.ResultID) (*resultRow, error) {
+	gaps, err := NewQuery(scanGap, selectGap("$1"), id).All(ctx, q)
 	if err != nil {
 		return nil, err
 	}

@@ -28,23 +28,23 @@ func (r serverRow) now() inspection.Instant {
 }
 
 // serverQuery fails with ErrRefused where the database needs a newer program.
-var serverQuery = newQuery(scanServer, "SELECT "+selectList(new(serverRow).columns())+" FROM server WHERE one = 1")
+var serverQuery = NewQuery(scanServer, "SELECT "+selectList(new(serverRow).columns())+" FROM server WHERE one = 1")
 
-func (r *serverRow) columns() []column {
-	return []column{
+func (r *serverRow) columns() []Column {
+	return []Column{
 		{"oldest_version", &r.oldest},
 		{"generation", &r.generation},
 		{"incarnation = " + incarnation, &r.current},
 		{"since", &r.since},
 		{"data_loss", &r.dataLoss},
-		{serverMicros, timeColumn{&r.clock}},
+		{ServerMicros, TimeColumn{&r.clock}},
 		{"clock_offset", &r.offset},
 		{"modes", &r.modes},
 	}
 }
 
 func scanServer(rows *sql.Rows) (r serverRow, err error) {
-	if err := scanColumns(rows, r.columns()); err != nil {
+	if err := ScanColumns(rows, r.columns()); err != nil {
 		return r, err
 	}
 	return r, r.check()
@@ -55,15 +55,15 @@ func (r *serverRow) check() error {
 }
 
 // checkServer begins each write transaction. The first one after a restart of the server begins a generation.
-func (t *tx) checkServer() (err error) {
-	if t.server, err = serverQuery.one(t.ctx, t); err != nil || t.server.current {
+func (t *Tx) checkServer() (err error) {
+	if t.server, err = serverQuery.One(t.ctx, t); err != nil || t.server.current {
 		return err
 	}
 	return t.beginGeneration()
 }
 
 // beginGeneration ends all leases, and begins a history for cursors.
-func (t *tx) beginGeneration() error {
+func (t *Tx) beginGeneration() error {
 	first := t.server.generation == ""
 	t.server.generation = rand.Text()
 	t.server.current = true
@@ -71,11 +71,11 @@ func (t *tx) beginGeneration() error {
 	if first { // there is no node to wait for
 		t.server.since = 0
 	}
-	err := t.update("server", []column{
+	err := t.Update("server", []Column{
 		{"generation", t.server.generation},
 		{"since", int64(t.server.since)},
-		{"incarnation", compute(incarnation)},
-	}, column{"one", 1})
+		{"incarnation", Compute(incarnation)},
+	}, Column{"one", 1})
 	if err == nil && !first {
 		err = t.auditDatabase(inspection.ActionDatabaseStart, "it was restarted, failed over, restored or imported")
 	}
@@ -86,24 +86,24 @@ func (t *tx) beginGeneration() error {
 }
 
 // flagDataLoss makes all interlocks wait for each node that has not shipped to this generation, and each check due.
-func (t *tx) flagDataLoss() error {
+func (t *Tx) flagDataLoss() error {
 	now := int64(t.w.timeline.now())
 	if t.server.dataLoss <= t.server.since { // once for a generation
 		if _, err := t.nextRevision(); err != nil {
 			return err
 		}
 		t.revision += restoreGap
-		if _, err := t.exec("UPDATE server SET first_loss = $1", now); err != nil {
+		if _, err := t.Exec("UPDATE server SET first_loss = $1", now); err != nil {
 			return err
 		}
 	}
-	if _, err := t.exec(
+	if _, err := t.Exec(
 		"UPDATE journals SET data_loss = $2 WHERE generation <> $1",
 		t.server.generation,
 		now,
 	); err != nil {
 		return err
 	}
-	_, err := t.exec("UPDATE server SET data_loss = $1", now)
+	_, err := t.Exec("UPDATE server SET data_loss = $1", now)
 	return err
 }

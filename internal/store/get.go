@@ -41,17 +41,17 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 // LastImage returns the XXH128 of the last image that was recorded of a key's camera, whatever the session; empty
 // if there is none.
 func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
-	query := "SELECT image_xxh128 FROM " + s.dialect().indexed("results", "results_camera") + `
+	query := "SELECT image_xxh128 FROM " + s.dialect().Indexed("results", "results_camera") + `
 		WHERE line = $1 AND station = $2 AND camera = $3 AND image_xxh128 <> ''
 		ORDER BY received DESC, n DESC LIMIT 1`
-	xxh128, err = readFirst(ctx, s, s.nodePool, selectValues[string](query, key.Line, key.Station, key.Camera))
+	xxh128, err = ReadFirst(ctx, s.nodePool, SelectValues[string](query, key.Line, key.Station, key.Camera))
 	if err != nil {
 		return "", fmt.Errorf("store: the last image of camera %s: %w", key.Camera, err)
 	}
 	return xxh128, nil
 }
 
-func (s *Store) get(ctx context.Context, from *readPool, id inspection.ResultID) (*resultRow, error) {
+func (s *Store) get(ctx context.Context, from *ReadPool, id inspection.ResultID) (*resultRow, error) {
 	if err := s.w.checkReachable(); err != nil {
 		return nil, s.mapClosed(err)
 	}
@@ -64,8 +64,8 @@ func (s *Store) get(ctx context.Context, from *readPool, id inspection.ResultID)
 		return nil, s.mapClosed(err)
 	}
 	var found *resultRow
-	err := s.snapshot(ctx, from, func(q querier) error {
-		rs, err := resultByID(id).all(ctx, q)
+	err := from.Snapshot(ctx, func(q Querier) error {
+		rs, err := resultByID(id).All(ctx, q)
 		if err != nil {
 			return err
 		}

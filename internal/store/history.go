@@ -25,8 +25,8 @@ const insertHistory = `INSERT INTO histories (first_revision, id)
 
 // beginHistory puts all further revisions into a new history. Call it whenever the database may have gone back in time.
 // A needless call does no harm: cursors of revisions that are still there stay valid.
-func (t *tx) beginHistory() error {
-	_, err := t.exec(insertHistory, newHistoryID())
+func (t *Tx) beginHistory() error {
+	_, err := t.Exec(insertHistory, newHistoryID())
 	return err
 }
 
@@ -47,16 +47,16 @@ type lineage struct {
 	last      uint64
 }
 
-func readLineage(ctx context.Context, q querier, from uint64) (l lineage, err error) {
-	if l.last, err = readRevision(ctx, q); err != nil {
+func readLineage(ctx context.Context, q Querier, from uint64) (l lineage, err error) {
+	if l.last, err = ReadRevision(ctx, q); err != nil {
 		return lineage{}, err
 	}
 	const histories = `histories
 		WHERE first_revision >= (SELECT coalesce(max(first_revision), 0) FROM histories WHERE first_revision <= $1)
 		ORDER BY first_revision`
-	l.histories, err = selectRows(func(h *history) []column {
-		return []column{{"id", &h.id}, {"first_revision", &h.first}}
-	}, histories, int64(min(from, l.last))).all(ctx, q)
+	l.histories, err = SelectRows(func(h *history) []Column {
+		return []Column{{"id", &h.id}, {"first_revision", &h.first}}
+	}, histories, int64(min(from, l.last))).All(ctx, q)
 	return l, err
 }
 
@@ -71,7 +71,7 @@ func (l lineage) cursor(revision uint64) changeCursor {
 
 // lineageAfter returns the lineage that continues a cursor, or ErrInvalid with the remedy where this database does not.
 // Readers call it in each snapshot, so a history that begins while they wait is noticed too.
-func lineageAfter(ctx context.Context, q querier, c changeCursor) (lineage, error) {
+func lineageAfter(ctx context.Context, q Querier, c changeCursor) (lineage, error) {
 	l, err := readLineage(ctx, q, c.revision)
 	if err != nil || c.revision <= l.last && l.cursor(c.revision) == c {
 		return l, err
@@ -96,7 +96,7 @@ func lineageAfter(ctx context.Context, q querier, c changeCursor) (lineage, erro
 
 // cursorOf returns the cursor of a revision of this database; for one that is still to come, that of the last.
 func (s *Store) cursorOf(ctx context.Context, revision uint64) (c changeCursor, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		l, err := readLineage(ctx, q, revision)
 		if err == nil {
 			c = l.cursor(min(revision, l.last))

@@ -31,7 +31,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	check(
 		s.w.transact(
 			ctx,
-			func(t *tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) },
+			func(t *Tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) },
 		),
 	)
 	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {

@@ -31,9 +31,9 @@ func refusedEntry(e inspection.Entry, err error) hold {
 	return h
 }
 
-func (t *tx) insertHolds(holds ...hold) error {
+func (t *Tx) insertHolds(holds ...hold) error {
 	for _, h := range holds {
-		err := t.insert("holds", []column{
+		err := t.Insert("holds", []Column{
 			{"serial", h.serial},
 			{"since", int64(t.w.timeline.now())},
 			{"reason", h.reason},
@@ -47,38 +47,38 @@ func (t *tx) insertHolds(holds ...hold) error {
 }
 
 // lastHoldQuery selects the last hold of a serial.
-func lastHoldQuery(serial string) query[hold] {
-	return selectRows(func(h *hold) []column {
-		return []column{{"since", &h.since}, {"reason", &h.reason}}
+func lastHoldQuery(serial string) Query[hold] {
+	return SelectRows(func(h *hold) []Column {
+		return []Column{{"since", &h.since}, {"reason", &h.reason}}
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
 // stops reports whether the hold, which may be the zero value, keeps a run from passing. What was lost may be a finding
 // if the serial had a run before, at any station. It then takes a repair.
-func (h hold) stops(ctx context.Context, q querier, p *partRow) (bool, error) {
+func (h hold) stops(ctx context.Context, q Querier, p *partRow) (bool, error) {
 	if began, _ := p.Order.StartTimes(); h.since == 0 || began <= h.since {
 		return h.since != 0, nil
 	}
-	runs, err := selectParts(currentRuns(q.dialect(), "$1"), p.Serial).all(ctx, q)
+	runs, err := selectParts(currentRuns(q.Dialect(), "$1"), p.Serial).All(ctx, q)
 	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Run > 1 || r.Order.Start <= h.since })
 	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
 	return ranBefore && !repaired && !p.Carrier, err
 }
 
 // holdWarningsQuery describes the last holds of the past week.
-func holdWarningsQuery(now inspection.Instant) query[string] {
+func holdWarningsQuery(now inspection.Instant) Query[string] {
 	var h hold
 	var total int
-	columns := []column{{"serial", &h.serial}, {"reason", &h.reason}, {"count(*) OVER ()", &total}}
+	columns := []Column{{"serial", &h.serial}, {"reason", &h.reason}, {"count(*) OVER ()", &total}}
 	scan := func(rows *sql.Rows) (string, error) {
 		const warning = "part %q needs a repair and a new measurement: %s; " +
 			"the table holds lists %d such parts of the last week"
-		err := scanColumns(rows, columns)
+		err := ScanColumns(rows, columns)
 		return fmt.Sprintf(warning, h.serial, h.reason, total), err
 	}
 
 	text := "SELECT " + selectList(columns) + " FROM holds WHERE since > $1 ORDER BY since DESC LIMIT 3"
-	return newQuery(scan, text, int64(now.Add(-restoreWarningFor)))
+	return NewQuery(scan, text, int64(now.Add(-restoreWarningFor)))
 }
 
 // receipt stands in the journal for a write that went straight to the database and stopped parts: a disposition, or a
@@ -90,7 +90,7 @@ type receipt struct {
 }
 
 // trackStoppedSerial remembers that a write keeps a part from passing.
-func (t *tx) trackStoppedSerial(p, before *inspection.Part) {
+func (t *Tx) trackStoppedSerial(p, before *inspection.Part) {
 	if t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed &&
 		!slices.Contains(t.stopped, p.Serial) {
 		t.stopped = append(t.stopped, p.Serial)
@@ -98,7 +98,7 @@ func (t *tx) trackStoppedSerial(p, before *inspection.Part) {
 }
 
 // commitWithReceipt commits a transaction on the shared database.
-func (t *tx) commitWithReceipt(commit func() error) error {
+func (t *Tx) commitWithReceipt(commit func() error) error {
 	j := t.w.journal.Load()
 	if j == nil || len(t.stopped)+len(t.orders)+len(t.modes)+len(t.checks.command.Audit) == 0 {
 		return commit()
@@ -106,7 +106,7 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 	r := journalRecord{Orders: t.orders, Modes: t.modes, Checks: t.checks.command}
 	if len(t.stopped) > 0 {
 		r.Receipt = &receipt{Token: rand.Text(), Serials: t.stopped}
-		if err := t.insert("receipts", []column{{"token", r.Receipt.Token}}); err != nil {
+		if err := t.Insert("receipts", []Column{{"token", r.Receipt.Token}}); err != nil {
 			return err
 		}
 	}
@@ -146,11 +146,11 @@ func (j *Journal) appendUnwritten(ctx context.Context) error {
 }
 
 // checkReceipt checks a receipt of the journal, which may be nil.
-func (t *tx) checkReceipt(r *receipt) error {
+func (t *Tx) checkReceipt(r *receipt) error {
 	if r == nil {
 		return nil
 	}
-	if n, err := t.execCounting("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
+	if n, err := t.ExecCounting("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
 		return err
 	}
 	for _, serial := range r.Serials {

@@ -17,7 +17,7 @@ var hotTables = []string{
 	"stats_parts",
 }
 
-func hasBands(d dialect, table string) bool {
+func hasBands(d Dialect, table string) bool {
 	return d == postgresDialect{} && slices.Contains(hotTables, table)
 }
 
@@ -27,11 +27,11 @@ func lastBand(table, key string) string {
 }
 
 // updateHot is update for the row of a hot table with a key of one column.
-func (t *tx) updateHot(table string, set []column, key column) error {
-	s := updateStatement(t.dialect(), table, set, key)
-	if hasBands(t.dialect(), table) {
-		s.text += " AND band >= " + lastBand(table, key.name+" = "+t.dialect().placeholder(len(s.args)))
+func (t *Tx) updateHot(table string, set []Column, key Column) error {
+	s := updateStatement(t.Dialect(), table, set, key)
+	if hasBands(t.Dialect(), table) {
+		s.Text += " AND band >= " + lastBand(table, key.Name+" = "+t.Dialect().Placeholder(len(s.Args)))
 	}
-	_, err := t.exec(s.text, s.args...)
+	_, err := t.Exec(s.Text, s.Args...)
 	return err
 }

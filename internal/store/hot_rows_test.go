@@ -36,8 +36,8 @@ func TestIntegrationHotRowsAreFoundWithoutTheirOldVersions(t *testing.T) {
 	numbered := inspection.OpenRequest{ArmRequest: inspection.ArmRequest{Number: 1}}
 	request := &preparedEntry{Entry: &inspection.Entry{Request: &numbered}}
 
-	noError(t, s.w.transact(ctx, func(tx *tx) error {
-		noError(t, tx.insert("journals", []column{{"id", "j"}, {"node", "a"}}))
+	noError(t, s.w.transact(ctx, func(tx *Tx) error {
+		noError(t, tx.Insert("journals", []Column{{"id", "j"}, {"node", "a"}}))
 		access := func() {
 			_, err := tx.nextRevision()
 			noError(t, err)
@@ -46,28 +46,28 @@ func TestIntegrationHotRowsAreFoundWithoutTheirOldVersions(t *testing.T) {
 			tx.addToCounts(countScope{}, inspection.Pass, stateNone, 1, 0)
 			noError(t, tx.flushCounters())
 			noError(t, tx.openRequest(request, time.Now()))
-			noError(t, tx.updateHot("journals", []column{{"position", 1}}, column{"id", "j"}))
-			reads := []statement{
-				lockRevision.statement, pulseQuery("j").statement, selectJournal("j").statement,
-				knownJournals.statement,
-				{text: "SELECT * FROM " + countRows(tx.dialect())},
+			noError(t, tx.updateHot("journals", []Column{{"position", 1}}, Column{"id", "j"}))
+			reads := []Statement{
+				lockRevision.Statement, pulseQuery("j").Statement, selectJournal("j").Statement,
+				knownJournals.Statement,
+				{Text: "SELECT * FROM " + countRows(tx.Dialect())},
 			}
 			for _, read := range reads {
-				n, err := tx.execCounting(read.text, read.args...)
+				n, err := tx.ExecCounting(read.Text, read.Args...)
 				if noError(t, err); n != 1 {
-					t.Errorf("%s: got %d rows, want 1", read.text, n)
+					t.Errorf("%s: got %d rows, want 1", read.Text, n)
 				}
 			}
 		}
 		pagesRead := func(table string) int {
-			n, err := selectValues[int]("SELECT pg_stat_get_xact_blocks_fetched('"+table+"'::regclass)").one(ctx, tx)
+			n, err := SelectValues[int]("SELECT pg_stat_get_xact_blocks_fetched('"+table+"'::regclass)").One(ctx, tx)
 			noError(t, err)
 			return n
 		}
 		access()
 		before := map[string]int{}
 		for _, table := range hotTables {
-			_, err := tx.exec(fmt.Sprintf(updateOften, table))
+			_, err := tx.Exec(fmt.Sprintf(updateOften, table))
 			noError(t, err)
 			before[table] = pagesRead(table)
 		}

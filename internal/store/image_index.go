@@ -32,9 +32,9 @@ func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange
 	}) {
 		return nil
 	}
-	err := s.w.transactFirst(ctx, func(t *tx) {
+	err := s.w.transactFirst(ctx, func(t *Tx) {
 		t.prefetchImageStates(marks)
-	}, func(t *tx) error {
+	}, func(t *Tx) error {
 		return t.changeImageStates(marks)
 	})
 	if err != nil {
@@ -43,16 +43,16 @@ func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange
 	return nil
 }
 
-func (t *tx) prefetchImageStates(marks []images.StateChange) {
+func (t *Tx) prefetchImageStates(marks []images.StateChange) {
 	for _, m := range marks {
-		t.prefetch(m.ID, imageStateQuery(m.ID).statement) // consumed by the change itself
+		t.prefetch(m.ID, imageStateQuery(m.ID).Statement) // consumed by the change itself
 		if leavesDisk(m) {
-			t.prefetch(m.ID, uploadedObjectQuery(m.ID).statement)
+			t.prefetch(m.ID, uploadedObjectQuery(m.ID).Statement)
 		}
 	}
 }
 
-func (t *tx) changeImageStates(marks []images.StateChange) error {
+func (t *Tx) changeImageStates(marks []images.StateChange) error {
 	for _, m := range marks {
 		if err := t.changeImageState(m); err != nil {
 			return err
@@ -62,12 +62,12 @@ func (t *tx) changeImageStates(marks []images.StateChange) error {
 }
 
 // imageStateQuery selects the columns of a result that a change of its image's state needs.
-func imageStateQuery(id inspection.ResultID) query[resultRow] {
-	return selectRows(func(r *resultRow) []column {
-		return []column{
+func imageStateQuery(id inspection.ResultID) Query[resultRow] {
+	return SelectRows(func(r *resultRow) []Column {
+		return []Column{
 			{"n", &r.n},
 			{"simulated", &r.Frame.Simulated},
-			{"effective_verdict", textColumn{&r.Effective.Verdict}},
+			{"effective_verdict", TextColumn{&r.Effective.Verdict}},
 			{"image_state", &r.imageState},
 			{"image_size", &r.Image.Size},
 			{"image_node", &r.Image.Node},
@@ -76,8 +76,8 @@ func imageStateQuery(id inspection.ResultID) query[resultRow] {
 	}, "results WHERE id = $1", id)
 }
 
-func (t *tx) changeImageState(m images.StateChange) error {
-	r, err := imageStateQuery(m.ID).one(t.ctx, t)
+func (t *Tx) changeImageState(m images.StateChange) error {
+	r, err := imageStateQuery(m.ID).One(t.ctx, t)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil
@@ -87,7 +87,7 @@ func (t *tx) changeImageState(m images.StateChange) error {
 		return nil // only a node that has the same bytes on disk takes an image over
 	}
 	if leavesDisk(m) {
-		objects, err := uploadedObjectQuery(m.ID).all(t.ctx, t)
+		objects, err := uploadedObjectQuery(m.ID).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -107,12 +107,12 @@ func leavesDisk(m images.StateChange) bool {
 }
 
 // writeImageState gives an image the state of a state change, and a holder.
-func (t *tx) writeImageState(r *resultRow, m images.StateChange, holder string) error {
-	columns := []column{{"image_state", m.To.String()}, {"image_ref", m.Ref}, {"image_node", holder}}
+func (t *Tx) writeImageState(r *resultRow, m images.StateChange, holder string) error {
+	columns := []Column{{"image_state", m.To.String()}, {"image_ref", m.Ref}, {"image_node", holder}}
 	if m.SHA256 != "" {
-		columns = append(columns, column{"image_sha256", m.SHA256})
+		columns = append(columns, Column{"image_sha256", m.SHA256})
 	}
-	if err := t.update("results", columns, column{"n", r.n}); err != nil {
+	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}
 	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
@@ -129,8 +129,8 @@ func (s *Store) readImages(ctx context.Context, terms string, args ...any) ([]im
 
 // queryImages runs a query for the images of all nodes.
 func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]images.File, error) {
-	return readAll(ctx, s, s.nodePool, selectRows(func(f *images.File) []column {
-		return []column{
+	return ReadAll(ctx, s.nodePool, SelectRows(func(f *images.File) []Column {
+		return []Column{
 			{"n", &f.Number},
 			{"id", &f.ID},
 			{"image_ref", &f.Ref},
@@ -159,7 +159,7 @@ func (s imageIndex) Image(ctx context.Context, id inspection.ResultID) (inspecti
 
 func (s imageIndex) readImageInfo(
 	ctx context.Context,
-	from *readPool,
+	from *ReadPool,
 	id inspection.ResultID,
 ) (inspection.ImageInfo, error) {
 	r, err := s.get(ctx, from, id)
@@ -170,7 +170,7 @@ func (s imageIndex) readImageInfo(
 }
 
 func (s imageIndex) Files(ctx context.Context, ids []inspection.ResultID) ([]images.File, error) {
-	return s.queryImages(ctx, s.dialect().inStrings("id", "$1"), jsonList(ids))
+	return s.queryImages(ctx, s.dialect().InStrings("id", "$1"), JSONList(ids))
 }
 
 func (s imageIndex) PendingFiles(ctx context.Context, limit int) ([]images.File, error) {
@@ -208,8 +208,8 @@ func (s imageIndex) LastCheckpoint(ctx context.Context) (images.Checkpoint, erro
 		elapsedMicros int64
 		wall          time.Time
 	}
-	c, err := readFirst(ctx, s.Store, s.nodePool, selectRows(func(c *stored) []column {
-		return []column{{"elapsed", &c.elapsedMicros}, {"wall", timeColumn{&c.wall}}}
+	c, err := ReadFirst(ctx, s.nodePool, SelectRows(func(c *stored) []Column {
+		return []Column{{"elapsed", &c.elapsedMicros}, {"wall", TimeColumn{&c.wall}}}
 	}, "age_checkpoints WHERE node = $1 ORDER BY elapsed DESC LIMIT 1", s.cfg.imageNode()))
 	return images.Checkpoint{Elapsed: time.Duration(c.elapsedMicros) * time.Microsecond, Wall: c.wall}, err
 }
@@ -218,8 +218,8 @@ func (s imageIndex) SaveCheckpoint(ctx context.Context, c images.Checkpoint) err
 	const upsert = `INSERT INTO age_checkpoints (node, elapsed, wall, revision)
 		VALUES ($1, $2, $3, (SELECT revision FROM revision_counter))
 		ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`
-	return s.w.transactUnordered(ctx, func(t *tx) error {
-		_, err := t.exec(upsert, s.cfg.imageNode(), c.Elapsed.Microseconds(), c.Wall.UnixMicro())
+	return s.w.transactUnordered(ctx, func(t *Tx) error {
+		_, err := t.Exec(upsert, s.cfg.imageNode(), c.Elapsed.Microseconds(), c.Wall.UnixMicro())
 		return err
 	})
 }

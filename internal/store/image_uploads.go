@@ -14,22 +14,22 @@ import (
 // recording a frame costs nothing more.
 
 // selectObjects reads bucket_images under the alias b. from is all that follows FROM.
-func selectObjects(from string, args ...any) query[images.Object] {
-	return selectRows(func(o *images.Object) []column {
-		return []column{{"b.id", &o.ID}, {"b.object", &o.Name}}
+func selectObjects(from string, args ...any) Query[images.Object] {
+	return SelectRows(func(o *images.Object) []Column {
+		return []Column{{"b.id", &o.ID}, {"b.object", &o.Name}}
 	}, from, args...)
 }
 
-func uploadedObjectQuery(id inspection.ResultID) query[images.Object] {
+func uploadedObjectQuery(id inspection.ResultID) Query[images.Object] {
 	return selectObjects("bucket_images b WHERE b.id = $1 AND b.uploaded = 1", id)
 }
 
 // readQueuedObjects returns objects that are not uploaded yet. The terms may use their result r.
 func (s imageIndex) readQueuedObjects(ctx context.Context, terms string, args ...any) ([]images.Object, error) {
-	from := s.dialect().indexed("bucket_images b", "bucket_images_queued") +
-		s.dialect().lookupJoin("results", "r", "r.n = b.result") +
+	from := s.dialect().Indexed("bucket_images b", "bucket_images_queued") +
+		s.dialect().LookupJoin("results", "r", "r.n = b.result") +
 		" WHERE b.uploaded = 0 AND " + terms
-	return readAll(ctx, s.Store, s.nodePool, selectObjects(from, args...))
+	return ReadAll(ctx, s.nodePool, selectObjects(from, args...))
 }
 
 // needsEvidence reports whether a part is called or undecided. One that only waits for its next view is neither.
@@ -47,19 +47,19 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 	}
 	var after uint64
 	var parts []*partRow
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		after, err = selectValues[uint64]("SELECT revision FROM bucket_cursor WHERE one = 1").one(ctx, q)
+	err = s.nodePool.Snapshot(ctx, func(q Querier) error {
+		after, err = SelectValues[uint64]("SELECT revision FROM bucket_cursor WHERE one = 1").One(ctx, q)
 		if err != nil {
 			return err
 		}
-		parts, err = sel.partChangesQuery("revision", after, limit).all(ctx, q)
+		parts, err = sel.partChangesQuery("revision", after, limit).All(ctx, q)
 		return err
 	})
 	if err != nil || len(parts) == 0 {
 		return false, err
 	}
-	return len(parts) == limit, s.w.transact(ctx, func(t *tx) error {
-		n, err := t.execCounting(
+	return len(parts) == limit, s.w.transact(ctx, func(t *Tx) error {
+		n, err := t.ExecCounting(
 			"UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
 			after,
 			parts[len(parts)-1].Revision,
@@ -71,11 +71,11 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 			if !needsEvidence(p.Part) {
 				continue
 			}
-			from, args := p.framesClause(t.dialect())
+			from, args := p.framesClause(t.Dialect())
 			insert := `INSERT INTO bucket_images (id, result, received, object)
 				SELECT r.id, r.n, r.received, r.image_ref FROM ` + from + `
 				AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING`
-			if _, err := t.exec(insert, args...); err != nil {
+			if _, err := t.Exec(insert, args...); err != nil {
 				return err
 			}
 		}
@@ -83,11 +83,11 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 	})
 }
 
-func (t *tx) forgetObject(id inspection.ResultID) error {
-	if _, err := t.exec("DELETE FROM bucket_images WHERE id = $1", id); err != nil {
+func (t *Tx) forgetObject(id inspection.ResultID) error {
+	if _, err := t.Exec("DELETE FROM bucket_images WHERE id = $1", id); err != nil {
 		return err
 	}
-	r, err := imageStateQuery(id).one(t.ctx, t)
+	r, err := imageStateQuery(id).One(t.ctx, t)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
@@ -110,20 +110,20 @@ func (s imageIndex) ConfirmUpload(ctx context.Context, o images.Object) error {
 	// The row may have expired meanwhile, and no object must stay unlisted.
 	const upsert = `INSERT INTO bucket_images (id, result, received, object, uploaded) VALUES ($1, 0, 0, $2, 1)
 		ON CONFLICT (id) DO UPDATE SET uploaded = 1`
-	return s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(upsert, o.ID, o.Name)
+	return s.w.transact(ctx, func(t *Tx) error {
+		_, err := t.Exec(upsert, o.ID, o.Name)
 		return err
 	})
 }
 
 func (s imageIndex) UploadedObject(ctx context.Context, id inspection.ResultID) (string, error) {
-	o, err := readFirst(ctx, s.Store, s.nodePool, uploadedObjectQuery(id))
+	o, err := ReadFirst(ctx, s.nodePool, uploadedObjectQuery(id))
 	return o.Name, err
 }
 
 func (s imageIndex) ObsoleteObjects(ctx context.Context, before images.Cutoff, limit int) ([]images.Object, error) {
 	const isOld = "bucket_images b WHERE b.result <= $1 AND b.received <= $2 ORDER BY b.result LIMIT $3"
-	old, err := readAll(ctx, s.Store, s.nodePool, selectObjects(isOld, before.Revision, before.Wall, limit))
+	old, err := ReadAll(ctx, s.nodePool, selectObjects(isOld, before.Revision, before.Wall, limit))
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func (s imageIndex) ObsoleteObjects(ctx context.Context, before images.Cutoff, l
 }
 
 func (s imageIndex) ForgetObjects(ctx context.Context, objects []images.Object) error {
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		for _, o := range objects {
 			if err := t.forgetObject(o.ID); err != nil {
 				return err

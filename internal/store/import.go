@@ -187,12 +187,12 @@ func (im *importer) begin(ctx context.Context) error {
 		ctx,
 		"BEGIN ISOLATION LEVEL READ COMMITTED",
 		"SET LOCAL idle_in_transaction_session_timeout = 0",
-		lockRevision.text,
+		lockRevision.Text,
 	)
 	if err != nil {
 		return err
 	}
-	server, err := serverQuery.one(ctx, im.target)
+	server, err := serverQuery.One(ctx, im.target)
 	if err == nil && server.generation != "" {
 		return fmt.Errorf("%w: the shared database is not empty, because a node or an import has used it: "+
 			"name a new database in record.url, and import before any node starts", inspection.ErrRefused)
@@ -213,12 +213,12 @@ func (im *importer) addPartitions(ctx context.Context) error {
 	}
 
 	for {
-		b, err := boundsQuery.one(ctx, im.target)
+		b, err := boundsQuery.One(ctx, im.target)
 		if err != nil {
 			return err
 		}
 		const firstBeyond = "SELECT min(n) FROM results WHERE n >= $1"
-		beyond, err := selectValues[sql.NullInt64](firstBeyond, int64(b.next)).one(ctx, im.source)
+		beyond, err := SelectValues[sql.NullInt64](firstBeyond, int64(b.next)).One(ctx, im.source)
 		if err != nil || !beyond.Valid {
 			return err
 		}
@@ -231,7 +231,7 @@ func (im *importer) addPartitions(ctx context.Context) error {
 // copyTables copies the tables that the source has, in the order of their creation, which satisfies the foreign keys.
 func (im *importer) copyTables(ctx context.Context) error {
 	const listTables = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY rowid"
-	tables, err := selectValues[string](listTables).all(ctx, im.source)
+	tables, err := SelectValues[string](listTables).All(ctx, im.source)
 	if err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ func (im *importer) copyTables(ctx context.Context) error {
 
 func (im *importer) copyTable(ctx context.Context, table string) error {
 	// Generated columns are not listed.
-	names, err := selectValues[string]("SELECT name FROM pragma_table_info($1)", table).all(ctx, im.source)
+	names, err := SelectValues[string]("SELECT name FROM pragma_table_info($1)", table).All(ctx, im.source)
 	if err != nil {
 		return err
 	}
@@ -264,7 +264,7 @@ func (im *importer) copyTable(ctx context.Context, table string) error {
 	insert := postgres.NewInsert(table, names, false)
 	node := slices.Index(names, nodeColumns[table])
 	queuedBytes := 0
-	all := statement{text: "SELECT " + strings.Join(names, ", ") + " FROM " + table}
+	all := Statement{Text: "SELECT " + strings.Join(names, ", ") + " FROM " + table}
 	err = forEachRow(ctx, im.source, all, func(rows *sql.Rows) error {
 		if err := rows.Scan(into...); err != nil {
 			return err
@@ -315,7 +315,7 @@ func (im *importer) continueTimeline(ctx context.Context) error {
 	if err != nil || last == 0 {
 		return err
 	}
-	server, err := serverQuery.one(ctx, im.target)
+	server, err := serverQuery.One(ctx, im.target)
 	if err != nil {
 		return err
 	}
@@ -337,7 +337,7 @@ func (im *importer) holdIfRestored(ctx context.Context) error {
 	if err != nil || evidence == "" || revision == 0 {
 		return err
 	}
-	server, err := serverQuery.one(ctx, im.target)
+	server, err := serverQuery.One(ctx, im.target)
 	if err != nil {
 		return err
 	}

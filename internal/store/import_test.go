@@ -14,12 +14,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/replay"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/internal/testset"
 )
 
 // importInto imports a directory as node a, and opens that node's store.
@@ -75,22 +79,26 @@ func fillEveryTable(t *testing.T) string {
 	page, err := s.NextInScope(ctx, "c")
 	noError(t, err)
 	noError(t, s.ListInScope(ctx, page, []store.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}))
-	noError(t, s.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
-	noError(t, s.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
+	replays := replay.SQLStore{Store: s}
+	consumers := delivery.SQLStore{Store: s}
+	testSets := testset.SQLStore{Store: s, Keeper: &testset.Keeper{}}
+	noError(t, replays.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
+	noError(t, replays.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
 	draft := inspection.NewDraft([]inspection.DraftRecipe{{Name: "board", Digest: "digest"}}, nil)
 	draft.Author = "ann"
 	succeeds(s.SaveDraft(ctx, draft))
-	succeeds(s.Consumer(ctx, "mes"))
-	succeeds(s.PutTestImage(ctx, []byte("image"), time.Hour))
-	noError(t, s.SaveLearningReport(ctx, inspection.ModelRef{Digest: "digest"}, inspection.LearningReport{}))
+	succeeds(consumers.Consumer(ctx, "mes"))
+	succeeds(testSets.PutTestImage(ctx, []byte("image"), time.Hour))
+	noError(t, s.ExecForTest(ctx, "INSERT INTO learning_reports VALUES ('digest', '{}')"))
+	succeeds(testSets.AddTestResults(ctx, inspection.TestSetChange{Set: "board"}, []inspection.ResultID{fail.Key.ID()}))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO setup_failures VALUES ('A', 'L1', 'S1', 1 << 60)"))
-	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
-	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
-	succeeds(s.SaveAlarmState(ctx, store.AlarmCheckpoint{Scope: "lines"}, []inspection.Alarm{alarm}))
+	succeeds(consumers.ReserveFile(ctx, "mes", "lot", "digest", 1))
+	raised := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
+	succeeds(alarm.SQLStore{Store: s}.SaveAlarmState(ctx, alarm.Checkpoint{Scope: "lines"}, []inspection.Alarm{raised}))
 	_, _, err = s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
 	noError(t, err)
-	noError(t, s.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
+	noError(t, consumers.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
 	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))
 	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
 	noError(t, s.FlushAnswerTimes(ctx))

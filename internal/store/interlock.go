@@ -12,9 +12,9 @@ import (
 // one transaction and asks no other node. ErrNotFound if there is no run, ErrNotReady while a shared database is
 // away or the node cannot record.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	run, err := s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
+	run, err := s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q Querier) (*partRow, error) {
 		where := stationSerial{line, station, serial}
-		return s.readRun(ctx, q, where, latestRunQuery(q.dialect(), where), true)
+		return s.readRun(ctx, q, where, latestRunQuery(q.Dialect(), where), true)
 	})
 	// Parts may have been recorded under the text before it was listed. The read has brought the rules up to date.
 	if s.w.rules.Load().isNoRead(serial) {
@@ -29,11 +29,11 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 
 // NamedRun is LatestRun for the run with a run id. It also finds a run that was replaced or has no serial.
 func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
-	from := s.dialect().indexed("parts p", "parts_run") + `
+	from := s.dialect().Indexed("parts p", "parts_run") + `
 		WHERE p.run_id = $1 AND p.line = $2 AND p.station = $3 AND p.run_id <> '' AND p.views <> '[]'
 		ORDER BY p.serial DESC, p.n DESC LIMIT 1`
-	return s.interlockRun(ctx, line, station, runID, func(ctx context.Context, q querier) (*partRow, error) {
-		p, err := selectParts(from, runID, line, station).first(ctx, q)
+	return s.interlockRun(ctx, line, station, runID, func(ctx context.Context, q Querier) (*partRow, error) {
+		p, err := selectParts(from, runID, line, station).First(ctx, q)
 		if p == nil {
 			return nil, cmp.Or(err, inspection.ErrNotFound)
 		}
@@ -45,7 +45,7 @@ func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (insp
 func (s *Store) interlockRun(
 	ctx context.Context,
 	line, station, name string,
-	read func(context.Context, querier) (*partRow, error),
+	read func(context.Context, Querier) (*partRow, error),
 ) (inspection.Part, error) {
 	if err := s.checkRecording(ctx); err != nil {
 		return inspection.Part{}, err
@@ -57,7 +57,7 @@ func (s *Store) interlockRun(
 	}
 	defer cancel()
 	var p *partRow
-	err := s.snapshot(limited, s.nodePool, func(q querier) (err error) {
+	err := s.nodePool.Snapshot(limited, func(q Querier) (err error) {
 		shared, ok := pipelineOf(q)
 		if !ok {
 			p, err = read(limited, q)
@@ -105,7 +105,7 @@ func (s *Store) tryWrite(ctx context.Context) error {
 		_, err := j.append(ctx, journalRecord{})
 		return err
 	}
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		_, err := t.nextRevision()
 		return err
 	})
@@ -115,9 +115,9 @@ func (s *Store) tryWrite(ctx context.Context) error {
 // serial's deciding run, and not for a run id.
 func (s *Store) readRun(
 	ctx context.Context,
-	q querier,
+	q Querier,
 	of stationSerial,
-	run query[*partRow],
+	run Query[*partRow],
 	bySerial bool,
 ) (*partRow, error) {
 	var p *partRow
@@ -161,12 +161,12 @@ func (s *Store) readRun(
 		reads = append(reads, readNewerRequest(p))
 	}
 	if s.cfg.shared() && p.InDoubt == "" { // the only node of a database knows of each change at once
-		reads = append(reads, readOutdated(q.dialect(), p))
+		reads = append(reads, readOutdated(q.Dialect(), p))
 	}
-	reads = append(reads, p.readResultIDs(q.dialect())...)
+	reads = append(reads, p.readResultIDs(q.Dialect())...)
 	var candidates []frameOfRun
 	if openContainments > 0 {
-		reads = append(reads, containmentCandidates(q.dialect(), p).allInto(&candidates))
+		reads = append(reads, containmentCandidates(q.Dialect(), p).allInto(&candidates))
 	}
 	holds, done := s.readChallengeHolds(q, p)
 	if err := append(reads, holds...).run(ctx, q); err != nil {

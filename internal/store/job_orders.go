@@ -20,12 +20,12 @@ const productLookback = 1000
 // keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe. ErrStale: an order that was received later is recorded.
 func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o inspection.JobOrder, _ error) {
 	var refused error
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		subject := stationSubject(given.Line, given.Station)
 		if err := t.checkLatestCommand(subject); err != nil {
 			return err
 		}
-		last, err := selectJobOrders(ordersOfStation, given.Line, given.Station, productLookback).all(t.ctx, t)
+		last, err := selectJobOrders(ordersOfStation, given.Line, given.Station, productLookback).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		if err := t.recordCommand(subject); err != nil {
 			return err
 		}
-		if err := t.audit(o.AuditEntry(firstOrZero(last))); err != nil {
+		if err := t.Audit(o.AuditEntry(firstOrZero(last))); err != nil {
 			return err
 		}
 		return t.insertJobOrders(o)
@@ -66,9 +66,9 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 }
 
 // insertJobOrders writes those that are not there yet.
-func (t *tx) insertJobOrders(orders ...inspection.JobOrder) error {
+func (t *Tx) insertJobOrders(orders ...inspection.JobOrder) error {
 	for _, o := range orders {
-		err := t.insertIfNew("job_orders", []column{
+		err := t.InsertIfNew("job_orders", []Column{
 			{"line", o.Line},
 			{"station", o.Station},
 			{"count", o.Count},
@@ -112,20 +112,20 @@ func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int
 }
 
 func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (orders []inspection.JobOrder, err error) {
-	orders, err = readAll(ctx, s, s.nodePool, selectJobOrders(terms, args...))
+	orders, err = ReadAll(ctx, s.nodePool, selectJobOrders(terms, args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: read job orders: %w", err)
 	}
 	return orders, nil
 }
 
-func selectJobOrders(terms string, args ...any) query[inspection.JobOrder] {
-	return selectRows(func(o *inspection.JobOrder) []column {
-		return []column{
+func selectJobOrders(terms string, args ...any) Query[inspection.JobOrder] {
+	return SelectRows(func(o *inspection.JobOrder) []Column {
+		return []Column{
 			{"line", &o.Line},
 			{"station", &o.Station},
 			{"count", &o.Count},
-			{"at", timeColumn{&o.At}},
+			{"at", TimeColumn{&o.At}},
 			{"by", &o.By},
 			{"peer", &o.Peer},
 			{"lot", &o.Lot},
@@ -150,12 +150,12 @@ func ordersAfterFrame(f *inspection.Frame) laterOrders {
 	return laterOrders{f.Key.Line, f.Key.Station, f.Capture.Order}
 }
 
-func (l laterOrders) query() query[inspection.JobOrder] {
+func (l laterOrders) query() Query[inspection.JobOrder] {
 	return selectJobOrders("WHERE line = $1 AND station = $2 AND since > $3", l.line, l.station, int64(l.after))
 }
 
 // checkOrders makes frames UNDETERMINED whose node missed a changeover because it was disconnected.
-func (t *tx) checkOrders(items []preparedEntry) (err error) {
+func (t *Tx) checkOrders(items []preparedEntry) (err error) {
 	later := map[laterOrders][]inspection.JobOrder{}
 	for _, it := range items {
 		f := it.Frame
@@ -164,7 +164,7 @@ func (t *tx) checkOrders(items []preparedEntry) (err error) {
 		}
 		key := ordersAfterFrame(f)
 		if _, read := later[key]; !read {
-			if later[key], err = key.query().all(t.ctx, t); err != nil {
+			if later[key], err = key.query().All(t.ctx, t); err != nil {
 				return err
 			}
 		}

@@ -38,31 +38,31 @@ type journalChecks struct {
 }
 
 // auditOverride audits a waiver or a free. The journal gets the entry too, so that both come back together.
-func (t *tx) auditOverride(e inspection.AuditEntry) error {
+func (t *Tx) auditOverride(e inspection.AuditEntry) error {
 	e.Override = true
 	return t.auditInJournal(e)
 }
 
 // replayChecks adds what the database lacks of a record.
-func (t *tx) replayChecks(r checkRecord) error {
+func (t *Tx) replayChecks(r checkRecord) error {
 	t.checks.failed = append(t.checks.failed, r.Failed...)
 	var errs []error
 	for _, suspects := range slices.Concat(r.Suspects, r.Freed) {
 		errs = append(errs, t.insertSuspects(suspects))
 	}
 	for _, freed := range r.Freed {
-		_, err := t.exec(freeRange, string(freed.ID))
+		_, err := t.Exec(freeRange, string(freed.ID))
 		errs = append(errs, err)
 	}
-	return cmp.Or(cmp.Or(errs...), t.mergeChecks(r.States), t.audit(r.Audit...))
+	return cmp.Or(cmp.Or(errs...), t.mergeChecks(r.States), t.Audit(r.Audit...))
 }
 
 // mergeFailures adds those of checkRecord.Failed that the database has not found itself.
-func (t *tx) mergeFailures(failed []inspection.ChallengeState) error {
+func (t *Tx) mergeFailures(failed []inspection.ChallengeState) error {
 	var missing []inspection.ChallengeState
 	for _, s := range failed {
 		run := s.Marks.Last(inspection.ChallengeWrong).Run
-		found, err := selectMarks("run = $3", s.Line, s.Station, string(run)).all(t.ctx, t)
+		found, err := selectMarks("run = $3", s.Line, s.Station, string(run)).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (t *tx) mergeFailures(failed []inspection.ChallengeState) error {
 	return t.mergeChecks(missing)
 }
 
-func (t *tx) mergeChecks(states []inspection.ChallengeState) error {
+func (t *Tx) mergeChecks(states []inspection.ChallengeState) error {
 	if len(states) == 0 {
 		return nil
 	}
@@ -104,8 +104,8 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 	cache := j.store.w.challenges
 	var v *challengeView
 	var own journalRow
-	err := j.store.snapshot(ctx, j.store.nodePool, func(q querier) (err error) {
-		if own, err = selectJournal(j.file.id).first(ctx, q); err == nil {
+	err := j.store.nodePool.Snapshot(ctx, func(q Querier) (err error) {
+		if own, err = selectJournal(j.file.id).First(ctx, q); err == nil {
 			v, err = cache.Load().reread(ctx, q)
 		}
 		return err

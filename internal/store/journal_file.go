@@ -44,11 +44,11 @@ func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shi
 		_, err = f.db.ExecContext(ctx, countStart, rand.Text(), f.fileID)
 	}
 	if err == nil {
-		err = readRow(ctx, f.db, []column{{"id", &f.id}, {"file_id", &recordedID}, {"starts", &f.starts}}, "identity")
+		err = ReadRow(ctx, f.db, []Column{{"id", &f.id}, {"file_id", &recordedID}, {"starts", &f.starts}}, "identity")
 	}
 	if err == nil {
 		const newest = "records ORDER BY position DESC LIMIT 1"
-		err = readRow(ctx, f.db, []column{{"position", &last}, {"shipped", &shipped}}, newest)
+		err = ReadRow(ctx, f.db, []Column{{"position", &last}, {"shipped", &shipped}}, newest)
 	}
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		_ = f.db.Close()
@@ -85,16 +85,16 @@ type storedRecord struct {
 
 // read returns the next records of the positions (after, upTo], until they have maxBytes.
 func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int) (records []storedRecord, err error) {
-	q := selectRows(func(r *storedRecord) []column {
-		return []column{{"position", &r.position}, {"body", &r.body}}
+	q := SelectRows(func(r *storedRecord) []Column {
+		return []Column{{"position", &r.position}, {"body", &r.body}}
 	}, "records WHERE position > $1 AND position <= $2 ORDER BY position", after, upTo)
-	rows, err := f.db.QueryContext(context.WithoutCancel(ctx), q.text, q.args...)
+	rows, err := f.db.QueryContext(context.WithoutCancel(ctx), q.Text, q.Args...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
 	for maxBytes > 0 && rows.Next() {
-		r, err := q.scan(rows)
+		r, err := q.Scan(rows)
 		if err != nil {
 			return nil, err
 		}

@@ -43,7 +43,7 @@ func (j *Journal) countStationsInDoubt(ctx context.Context) {
 	defer cancel()
 	s := j.store
 	var p clusterState
-	if s.snapshot(ctx, s.nodePool, func(q querier) error {
+	if s.nodePool.Snapshot(ctx, func(q Querier) error {
 		return p.reads(s.w.timeline, "").run(ctx, q)
 	}) != nil {
 		return

@@ -33,18 +33,18 @@ type journalRow struct {
 	lastProcess                   string // see decodeLastProcess
 }
 
-func selectJournals(terms string, args ...any) query[journalRow] {
-	return selectJournalsFrom(postgresDialect{}.liveRows("journals", "id")+" WHERE "+terms, args...)
+func selectJournals(terms string, args ...any) Query[journalRow] {
+	return selectJournalsFrom(postgresDialect{}.LiveRows("journals", "id")+" WHERE "+terms, args...)
 }
 
 // selectJournal selects the row of one journal, which a restored database may lack.
-func selectJournal(id string) query[journalRow] {
-	return selectJournalsFrom("journals WHERE "+postgresDialect{}.liveRow("journals", "id = $1"), id)
+func selectJournal(id string) Query[journalRow] {
+	return selectJournalsFrom("journals WHERE "+postgresDialect{}.LiveRow("journals", "id = $1"), id)
 }
 
-func selectJournalsFrom(from string, args ...any) query[journalRow] {
-	return selectRows(func(r *journalRow) []column {
-		return []column{
+func selectJournalsFrom(from string, args ...any) Query[journalRow] {
+	return SelectRows(func(r *journalRow) []Column {
+		return []Column{
 			{"id", &r.id},
 			{"node", &r.node},
 			{"process", &r.process},
@@ -62,7 +62,7 @@ func selectJournalsFrom(from string, args ...any) query[journalRow] {
 // renameIfCopy gives a journal from a backup another identity. The original may have had more, so the copy must not
 // clear its in-doubt marks.
 func (j *Journal) renameIfCopy(ctx context.Context) error {
-	row, err := selectJournal(j.file.id).first(ctx, j.store.leases)
+	row, err := selectJournal(j.file.id).First(ctx, j.store.leases)
 	if err != nil || !j.file.copied && row.position <= j.last && row.starts < j.file.starts {
 		return err
 	}
@@ -73,7 +73,7 @@ func (j *Journal) renameIfCopy(ctx context.Context) error {
 	if err := j.file.rename(ctx); err != nil {
 		return err
 	}
-	return insertDirectly(ctx, j.store.leases, "journals", []column{
+	return insertDirectly(ctx, j.store.leases, "journals", []Column{
 		{"id", j.file.id},
 		{"node", j.store.cfg.Node},
 		{"position", min(row.position, j.last)},
@@ -227,11 +227,11 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	j.mu.Unlock()
 	var row journalRow
 	var server postgres.Position
-	var committed *tx
-	err = j.writer.transactFirst(ctx, func(t *tx) {
-		t.prefetch(transactionScope{}, selectJournal(j.file.id).statement)
+	var committed *Tx
+	err = j.writer.transactFirst(ctx, func(t *Tx) {
+		t.prefetch(transactionScope{}, selectJournal(j.file.id).Statement)
 		t.prefetchShipment(b, items)
-	}, func(t *tx) (err error) {
+	}, func(t *Tx) (err error) {
 		if row, err = j.attach(t, known); err != nil {
 			return err
 		}
@@ -251,13 +251,13 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 		server = t.serverPosition()
 		committed = t
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
-		return t.updateHot("journals", []column{
+		return t.updateHot("journals", []Column{
 			{"position", row.position},
 			{"node", j.store.cfg.Node},
 			{"starts", j.file.starts},
 			{"process", j.process},
 			{"forgotten", ""},
-		}, column{"id", j.file.id})
+		}, Column{"id", j.file.id})
 	})
 	if err != nil {
 		return err
@@ -303,15 +303,15 @@ func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, err
 }
 
 // attach reads the journal's row, and tells all interlocks when the database has less than it confirmed.
-func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
-	row, err := selectJournal(j.file.id).first(t.ctx, t)
+func (j *Journal) attach(t *Tx, known journalRow) (journalRow, error) {
+	row, err := selectJournal(j.file.id).First(t.ctx, t)
 	switch {
 	case err != nil:
 		return row, err
 	case row.starts >= j.file.starts && row.process != j.process:
 		return row, fmt.Errorf("node %s runs with a copy of this node's journal: restart this node", row.node)
 	case row.id == "":
-		if err := t.insert("journals", []column{{"id", j.file.id}, {"node", j.store.cfg.Node}}); err != nil {
+		if err := t.Insert("journals", []Column{{"id", j.file.id}, {"node", j.store.cfg.Node}}); err != nil {
 			return row, err
 		}
 	}
@@ -335,25 +335,25 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 	return row, t.flagDataLoss()
 }
 
-func (t *tx) prefetchShipment(b shipment, items []preparedEntry) {
+func (t *Tx) prefetchShipment(b shipment, items []preparedEntry) {
 	t.prefetchFrames(items)
 	t.prefetchTerms(items)
 	frames := map[inspection.ResultID]bool{}
 	for _, it := range items {
 		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {
-			t.prefetch(transactionScope{}, ordersAfterFrame(it.Frame).query().statement)
+			t.prefetch(transactionScope{}, ordersAfterFrame(it.Frame).query().Statement)
 		}
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
 			if !frames[m.ID] { // else the batch changes its row first
-				t.prefetch(m.ID, imageStateQuery(m.ID).statement)
+				t.prefetch(m.ID, imageStateQuery(m.ID).Statement)
 			}
 		}
 	}
 }
 
-func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
+func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 	now := t.w.wall()
 	if b.trimmed {
 		evidence := "the database is older than the journal of node " + t.imageNode + " reaches"
@@ -376,7 +376,7 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			t.prefetch(m.ID, imageStateQuery(m.ID).statement) // those that prefetchShipment had to leave out
+			t.prefetch(m.ID, imageStateQuery(m.ID).Statement) // those that prefetchShipment had to leave out
 		}
 	}
 	for _, r := range b.records {

@@ -34,9 +34,9 @@ type registration struct {
 	moved   inspection.Instant // the in-doubt mark: the camera went to another node then; 0: it has not
 }
 
-func selectRegistrations(terms string, args ...any) query[registration] {
-	return selectRows(func(r *registration) []column {
-		return []column{
+func selectRegistrations(terms string, args ...any) Query[registration] {
+	return SelectRows(func(r *registration) []Column {
+		return []Column{
 			{"journal", &r.journal},
 			{"conn", &r.conn.ID},
 			{"line", &r.conn.Key.Line},
@@ -44,10 +44,10 @@ func selectRegistrations(terms string, args ...any) query[registration] {
 			{"camera", &r.conn.Key.Camera},
 			{"session", &r.conn.Key.Session},
 			{"host", &r.conn.Host},
-			{"views", jsonColumn{&r.conn.Views}},
+			{"views", JSONColumn{&r.conn.Views}},
 			{"since", &r.since},
 			{"moved", &r.moved},
-			{"report", jsonColumn{&r.conn.CameraReport}},
+			{"report", JSONColumn{&r.conn.CameraReport}},
 		}
 	}, "registrations "+terms, args...)
 }
@@ -179,19 +179,19 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 			return err
 		}
 	}
-	renewal := updateStatement(p.dialect(), "journals", []column{
+	renewal := updateStatement(p.Dialect(), "journals", []Column{
 		{"generation", l.generation},
 		{"renewed", int64(l.renewed)},
 		{"expires", int64(l.expires)},
 		{"data_loss", 0},
 		{"forgotten", ""},
 		{"last_process", l.lastProcess},
-	}, column{"process", j.process})
-	terms := filterSQL{args: renewal.args}
-	terms.terms = append(terms.terms, p.dialect().liveRow("journals", "id = "+terms.addArg(j.file.id)))
+	}, Column{"process", j.process})
+	terms := filterSQL{args: renewal.Args}
+	terms.terms = append(terms.terms, p.Dialect().LiveRow("journals", "id = "+terms.addArg(j.file.id)))
 	terms.addTerm("position >= %s", l.position)
 	terms.addTerm("EXISTS (SELECT 1 FROM server WHERE generation = %s AND incarnation = "+incarnation+")", l.generation)
-	r, err := p.ExecContext(ctx, renewal.text+" AND "+strings.Join(terms.terms, " AND "), terms.args...)
+	r, err := p.ExecContext(ctx, renewal.Text+" AND "+strings.Join(terms.terms, " AND "), terms.args...)
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) 
 		views, err := json.Marshal(c.Views)
 		errs = append(errs, err)
 		report, err := json.Marshal(c.CameraReport)
-		errs = append(errs, err, p.insert("registrations", []column{
+		errs = append(errs, err, p.insert("registrations", []Column{
 			{"journal", j.file.id},
 			{"conn", int64(c.ID)},
 			{"line", c.Key.Line},

@@ -31,7 +31,7 @@ func checkCallSize(dispositions, frames int) error {
 
 // countDisposition counts d, which was just added to r, against the limit of r's part. Beyond the limit a person can
 // still decide an undecided frame, stop the part, or undo a bulk decision. None of these can be repeated.
-func (t *tx) countDisposition(r *resultRow, d inspection.Disposition) error {
+func (t *Tx) countDisposition(r *resultRow, d inspection.Disposition) error {
 	count, err := t.dispositionsOfPart(r)
 	switch {
 	case err != nil:
@@ -46,7 +46,7 @@ func (t *tx) countDisposition(r *resultRow, d inspection.Disposition) error {
 }
 
 // dispositionsOfPart is called once after each new disposition. It asks the database only the first time.
-func (t *tx) dispositionsOfPart(r *resultRow) (int, error) {
+func (t *Tx) dispositionsOfPart(r *resultRow) (int, error) {
 	if r.part == 0 || r.duplicate {
 		return len(r.Dispositions), nil
 	}
@@ -54,13 +54,13 @@ func (t *tx) dispositionsOfPart(r *resultRow) (int, error) {
 		t.dispositions[r.part]++
 		return t.dispositions[r.part], nil
 	}
-	p, err := partByNumber(r.part).first(t.ctx, t)
+	p, err := partByNumber(r.part).First(t.ctx, t)
 	if err != nil || p == nil {
 		return len(r.Dispositions), err
 	}
-	from, args := p.framesClause(t.dialect())
+	from, args := p.framesClause(t.Dialect())
 	query := "SELECT count(*) FROM dispositions WHERE result IN (SELECT r.n FROM " + from + ")"
-	count, err := selectValues[int](query, args...).one(t.ctx, t)
+	count, err := SelectValues[int](query, args...).One(t.ctx, t)
 	if err != nil {
 		return 0, err
 	}

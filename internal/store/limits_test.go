@@ -22,7 +22,7 @@ func TestFramesGoAheadOfWaitingCalls(t *testing.T) {
 		ahead := 0 // guarded by the writer's lock
 		for range 100 {
 			all.Go(func() {
-				err := s.w.transact(context.Background(), func(t *tx) error {
+				err := s.w.transact(context.Background(), func(t *Tx) error {
 					_, err := t.loadForUpdate(frame[0].Key.ID())
 					if errors.Is(err, inspection.ErrNotFound) {
 						ahead++

@@ -26,7 +26,7 @@ func (s *Store) CountReviews(
 ) (called, passed inspection.ReviewedFrames, err error) {
 	var groups []reviewGroup
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		return s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
 			groups, err = readReviewGroups(ctx, q, recipe, model)
 			return err
 		})
@@ -55,9 +55,9 @@ func (s *Store) CountReviews(
 }
 
 func readReviewGroups(
-	ctx context.Context, q querier, recipe inspection.RecipeRef, model inspection.ModelRef,
+	ctx context.Context, q Querier, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) ([]reviewGroup, error) {
-	d := q.dialect()
+	d := q.Dialect()
 	sel, err := newResultFilter(d, inspection.Query{Recipe: recipe.Name, Products: true})
 	if err != nil {
 		return nil, err
@@ -67,20 +67,20 @@ func readReviewGroups(
 		return nil, err
 	}
 	latest := sel.pageStatement(nil, false, ratedFrames)
-	match := filterSQL{args: latest.args}
-	from := "(" + latest.text + ") f" +
-		d.lookupJoin("judgements", "j", fmt.Sprintf("j.n = (f.n << %d)", judgementBits)) +
+	match := filterSQL{args: latest.Args}
+	from := "(" + latest.Text + ") f" +
+		d.LookupJoin("judgements", "j", fmt.Sprintf("j.n = (f.n << %d)", judgementBits)) +
 		" WHERE f.duplicate = 0 AND j.source = 'model' AND j.recipe_digest = " + match.addArg(recipe.Digest) +
 		" AND j.model_digest = " + match.addArg(model.Digest) + " GROUP BY 1, 2, 3, 4, 5, 6"
-	return selectRows(func(g *reviewGroup) []column {
-		return []column{
-			{"j.verdict", textColumn{&g.verdict}},
+	return SelectRows(func(g *reviewGroup) []Column {
+		return []Column{
+			{"j.verdict", TextColumn{&g.verdict}},
 			{"j.spot_check", &g.spotCheck},
-			{"f.effective_verdict", textColumn{&g.effective}},
-			{"f.effective_source", textColumn{&g.source}},
+			{"f.effective_verdict", TextColumn{&g.effective}},
+			{"f.effective_source", TextColumn{&g.source}},
 			{"f.labelled", &g.labelled},
 			{"f.open", &g.open},
 			{"count(*)", &g.frames},
 		}
-	}, from, match.args...).cancellable(d).all(ctx, q)
+	}, from, match.args...).cancellable(d).All(ctx, q)
 }

@@ -16,7 +16,7 @@ const maxLimit = 1000
 // commits never duplicate or skip an existing result. A non-empty Next is the cursor of the following page. Using it
 // with another filter gives ErrInvalid.
 func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
-	limit, err := pageSize(q.Limit)
+	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return inspection.Page{}, err
 	}
@@ -34,17 +34,17 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	var rs []*resultRow
 	var page inspection.Page
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(qr querier) (err error) {
+		return s.queryPool.Snapshot(ctx, func(qr Querier) (err error) {
 			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 				return err
 			}
-			found := query[*resultRow]{
+			found := Query[*resultRow]{
 				sel.pageStatement(after, q.Ascending, limit+1),
 				scanResult,
 			}.cancellable(
 				sel.dialect,
 			)
-			if rs, err = found.all(ctx, qr); err != nil {
+			if rs, err = found.All(ctx, qr); err != nil {
 				return err
 			}
 			err = loadEvidence(ctx, qr, rs[:min(len(rs), limit)], withoutHeatmapPNG)
@@ -67,8 +67,8 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	return page, nil
 }
 
-// pageSize is how many a page may hold at most.
-func pageSize(limit int) (int, error) {
+// PageSize is how many a page may hold at most.
+func PageSize(limit int) (int, error) {
 	switch {
 	case limit == 0:
 		return inspection.DefaultLimit, nil
@@ -106,7 +106,7 @@ func positionOf(at inspection.Position) *position {
 // filterSQL is a filter as SQL. It chooses the index itself, because SQLite would have to guess selectivity. Each index
 // scan yields rows in (received, n) order, so a page needs no sort. The remaining conditions are checked row by row.
 type filterSQL struct {
-	dialect dialect
+	dialect Dialect
 	columns string
 	from    string // table, its index, and a join where another table leads
 	order   sortKey
@@ -167,7 +167,7 @@ var leadingIndexes = [...]struct {
 	}, "r.work_order <> ''"},
 }
 
-func newResultFilter(d dialect, q inspection.Query) (*filterSQL, error) {
+func newResultFilter(d Dialect, q inspection.Query) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
@@ -236,7 +236,7 @@ func (s *filterSQL) chooseIndex(q inspection.Query) {
 	}
 	for _, w := range leadingIndexes {
 		if w.filter(q) != "" {
-			s.from = s.dialect.indexed("results r", w.index)
+			s.from = s.dialect.Indexed("results r", w.index)
 			if w.condition != "" {
 				s.terms = append(s.terms, w.condition)
 			}
@@ -247,14 +247,14 @@ func (s *filterSQL) chooseIndex(q inspection.Query) {
 	}
 	switch {
 	case q.Line != "" && q.Station != "" && q.Camera != "":
-		s.from = s.dialect.indexed("results r", "results_camera")
+		s.from = s.dialect.Indexed("results r", "results_camera")
 		residual()
 		s.addClassFilter(q, false)
 	case q.DefectClass != "":
 		s.addClassFilter(q, true)
 		residual()
 	default:
-		s.from = s.dialect.indexed("results r", "results_verdict")
+		s.from = s.dialect.Indexed("results r", "results_verdict")
 		s.groups = resultGroups(q)
 		if len(verdicts) == 0 { // the scans of all verdicts, merged, are the scan of all results
 			verdicts = []string{"'UNDETERMINED'", "'PASS'", "'REVIEW'", "'FAIL'"}
@@ -271,7 +271,7 @@ func (s *filterSQL) chooseIndex(q inspection.Query) {
 func (s *filterSQL) addClassFilter(q inspection.Query, lead bool) {
 	switch {
 	case lead:
-		s.from = "called_defects c" + s.dialect.lookupJoin("results", "r", "r.n = c.result")
+		s.from = "called_defects c" + s.dialect.LookupJoin("results", "r", "r.n = c.result")
 		s.order = sortKey{"c", "received", "result"}
 		s.byClass = true
 		s.addTerm("c.class = %s", q.DefectClass)
@@ -375,7 +375,7 @@ func ceilMicro(t time.Time) int64 {
 }
 
 // count returns how many results pass the filter of a selection that has scans, on all pages.
-func (s *filterSQL) count(ctx context.Context, q querier) (int, error) {
+func (s *filterSQL) count(ctx context.Context, q Querier) (int, error) {
 	s = s.clone()
 	terms := append(s.terms, s.rangeTerms(nil, false)...)
 	counts := make([]string, len(s.scans))
@@ -383,11 +383,11 @@ func (s *filterSQL) count(ctx context.Context, q querier) (int, error) {
 		where := strings.Join(append([]string{arm}, terms...), " AND ")
 		counts[i] = "(SELECT count(*) FROM " + s.from + " WHERE " + where + ")"
 	}
-	return selectValues[int]("SELECT "+strings.Join(counts, " + "), s.args...).one(ctx, q)
+	return SelectValues[int]("SELECT "+strings.Join(counts, " + "), s.args...).One(ctx, q)
 }
 
 // pageStatement writes the query for limit rows after a position.
-func (s *filterSQL) pageStatement(after *position, ascending bool, limit int) statement {
+func (s *filterSQL) pageStatement(after *position, ascending bool, limit int) Statement {
 	direction := " DESC"
 	if ascending {
 		direction = " ASC"
@@ -411,6 +411,6 @@ func (s *filterSQL) pageStatement(after *position, ascending bool, limit int) st
 		prefix = "" // a union is ordered by the names of its columns
 	}
 	order := prefix + s.order.time + direction + ", " + prefix + s.order.number + direction
-	text := s.dialect.mergeScans(selects, order, s.addArg(limit))
-	return statement{text, s.args}
+	text := s.dialect.MergeScans(selects, order, s.addArg(limit))
+	return Statement{text, s.args}
 }

@@ -90,11 +90,11 @@ func (g *groupIndex) match(s *filterSQL, prefix []string) string {
 
 // distinct writes the query for the values of the column after a prefix, one seek for each. It leaves out values that
 // do not occur with the value that the filter names for the column after that.
-func (g *groupIndex) distinct(d dialect, prefix []string) query[string] {
+func (g *groupIndex) distinct(d Dialect, prefix []string) Query[string] {
 	var s filterSQL
 	i := len(prefix)
 	column := g.columns[i]
-	from := " FROM " + d.indexed(g.table, g.index) + " WHERE " + g.match(&s, prefix)
+	from := " FROM " + d.Indexed(g.table, g.index) + " WHERE " + g.match(&s, prefix)
 	keep := "d.v IS NOT NULL"
 	if i+1 < len(g.columns) && len(g.values[i+1]) == 1 {
 		keep = fmt.Sprintf(
@@ -108,12 +108,12 @@ func (g *groupIndex) distinct(d dialect, prefix []string) query[string] {
 	text := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
 		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)
 		SELECT v FROM d WHERE %[3]s LIMIT %[4]s`, column, from, keep, s.addArg(maxGroups+1))
-	return selectValues[string](text, s.args...)
+	return SelectValues[string](text, s.args...)
 }
 
 // withSkipScan returns a selection of the same rows that scans the matching groups, or s itself where no index has
 // them.
-func (s *filterSQL) withSkipScan(ctx context.Context, q rowSource) (_ *filterSQL, err error) {
+func (s *filterSQL) withSkipScan(ctx context.Context, q RowSource) (_ *filterSQL, err error) {
 	g := s.groups
 	if g == nil {
 		return s, nil
@@ -124,7 +124,7 @@ func (s *filterSQL) withSkipScan(ctx context.Context, q rowSource) (_ *filterSQL
 		for _, prefix := range groups {
 			values := g.values[i]
 			if len(values) == 0 {
-				if values, err = g.distinct(s.dialect, prefix).all(ctx, q); err != nil {
+				if values, err = g.distinct(s.dialect, prefix).All(ctx, q); err != nil {
 					return nil, err
 				}
 			}
@@ -143,7 +143,7 @@ func (s *filterSQL) withSkipScan(ctx context.Context, q rowSource) (_ *filterSQL
 		return s, nil
 	}
 	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.scans, " OR ")+")")...)}
-	s.from = s.dialect.indexed(g.table, g.index)
+	s.from = s.dialect.Indexed(g.table, g.index)
 	s.scans = nil
 	for _, group := range groups {
 		s.scans = append(s.scans, g.match(s, group))

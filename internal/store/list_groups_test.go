@@ -23,7 +23,7 @@ func partQuery(q inspection.Query) inspection.PartQuery {
 }
 
 // groupQueries calls check with each query of the lists by line, station, product and recipe, and its index.
-func groupQueries(t *testing.T, s *Store, check func(st statement, index string)) {
+func groupQueries(t *testing.T, s *Store, check func(st Statement, index string)) {
 	for _, q := range []inspection.Query{{Line: "l"}, {Lines: []string{"l", "m"}}, {Station: "s"}, {Product: "p1"}, {Recipe: "r1", Line: "l"}} {
 		results, err := newResultFilter(s.dialect(), q)
 		noError(t, err)
@@ -32,7 +32,7 @@ func groupQueries(t *testing.T, s *Store, check func(st statement, index string)
 		for _, sel := range []*filterSQL{results, parts} {
 			index := sel.groups.index
 			for i := range sel.groups.columns {
-				st := sel.groups.distinct(s.dialect(), make([]string, i)).statement
+				st := sel.groups.distinct(s.dialect(), make([]string, i)).Statement
 				check(st, index)
 			}
 			sel, err := sel.withSkipScan(t.Context(), s.queryPool.db)
@@ -48,7 +48,7 @@ func groupQueries(t *testing.T, s *Store, check func(st statement, index string)
 func TestGroupListsScanAnIndex(t *testing.T) {
 	s := openOn(t, postgres.Config{})
 	noError(t, s.Commit(t.Context(), newParts(1, 12)))
-	groupQueries(t, s, func(st statement, index string) {
+	groupQueries(t, s, func(st Statement, index string) {
 		if plan := explain(t, s, st); !strings.Contains(plan, index+" (") ||
 			strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("want a search of %s and no sort, got\n%s", index, plan)

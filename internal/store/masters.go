@@ -8,7 +8,7 @@ import (
 )
 
 // isMaster reports whether a new frame is recorded as that of a master part.
-func (t *tx) isMaster(f *inspection.Frame, to placement) bool {
+func (t *Tx) isMaster(f *inspection.Frame, to placement) bool {
 	if to.part != nil {
 		return to.part.Master
 	}
@@ -23,7 +23,7 @@ func (p *partRow) continuesMaster(m frameInfo) bool {
 
 // saveMasterRun is saveRun for a master. Its runs inherit nothing, need no repair and have no limit. The one that was
 // recorded last decides, although the interlock refuses them all.
-func (t *tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
+func (t *Tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 	// What its images show of other parts still counts against these.
 	p.Findings = slices.DeleteFunc(p.Findings, func(f inspection.ViewFinding) bool { return f.Serial == "" })
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n || !c.joins })
@@ -50,22 +50,22 @@ func (t *tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 
 // bindMaster is bindSerial for a master's serial. It takes the part's frames out of the statistics, the review queue
 // and the training data.
-func (t *tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
-	from, args := p.framesClause(t.dialect())
+func (t *Tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
+	from, args := p.framesClause(t.Dialect())
 	frames, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
 		return err
 	}
 	for _, r := range frames {
 		t.stats.trackResult(r)
-		marked := []column{
+		marked := []Column{
 			{"master", true},
 			{"open", false},
 			{"superseded", false},
 			{"held", false},
 			{"labelled", false},
 		}
-		if err := t.update("results", marked, column{"n", r.n}); err != nil {
+		if err := t.Update("results", marked, Column{"n", r.n}); err != nil {
 			return fmt.Errorf("mark the frame of a master: %w", err)
 		}
 	}

@@ -63,29 +63,29 @@ func (c *modeCache) add(stamp string, changes ...inspection.ModeChange) {
 // staleStamp makes the next reader of the shared database read all modes.
 const staleStamp = "stale"
 
-func modeColumns(c *inspection.ModeChange) []column {
-	return []column{
+func modeColumns(c *inspection.ModeChange) []Column {
+	return []Column{
 		{"line", &c.Line},
 		{"station", &c.Station},
 		{"since", &c.Since},
 		{"mode", &c.Mode},
 		{"created", &c.Created},
-		{"at", timeColumn{&c.At}},
+		{"at", TimeColumn{&c.At}},
 		{"author", &c.By},
 		{"reason", &c.Reason},
 	}
 }
 
-var allModesQuery = selectRows(modeColumns, "station_modes ORDER BY since")
+var allModesQuery = SelectRows(modeColumns, "station_modes ORDER BY since")
 
-func lastModeQuery(line, station string) query[inspection.ModeChange] {
-	return selectRows(modeColumns, "station_modes WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1",
+func lastModeQuery(line, station string) Query[inspection.ModeChange] {
+	return SelectRows(modeColumns, "station_modes WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1",
 		line, station)
 }
 
 // refreshModes reads all modes. They are at least as new as stamp.
 func (s *Store) refreshModes(ctx context.Context, stamp string) error {
-	all, err := readAll(ctx, s, s.nodePool, allModesQuery)
+	all, err := ReadAll(ctx, s.nodePool, allModesQuery)
 	if err != nil {
 		return fmt.Errorf("store: read the modes of stations: %w", err)
 	}
@@ -148,7 +148,7 @@ func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	err := s.w.transact(ctx, func(t *tx) (err error) {
+	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		c, err = t.changeMode(c)
 		return err
 	})
@@ -171,12 +171,12 @@ func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
 }
 
 // changeMode returns the change that is the station's last one afterwards.
-func (t *tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) {
+func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) {
 	subject := "the mode of " + stationSubject(c.Line, c.Station)
 	if err := t.checkLatestCommand(subject); err != nil {
 		return c, err
 	}
-	last, err := lastModeQuery(c.Line, c.Station).first(t.ctx, t)
+	last, err := lastModeQuery(c.Line, c.Station).First(t.ctx, t)
 	if err == nil {
 		err = cmp.Or(t.checkUnused(c, last), t.recordCommand(subject))
 	}
@@ -201,22 +201,22 @@ func (t *tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 			return c, err
 		}
 	}
-	if _, err := t.exec(
+	if _, err := t.Exec(
 		"DELETE FROM setup_failures WHERE taken < $1",
 		int64(c.Since.Add(-setupFailureAge)),
 	); err != nil {
 		return c, err
 	}
 	t.modes = append(t.modes, c)
-	return c, cmp.Or(t.insertModes(c), t.audit(c.AuditEntry()))
+	return c, cmp.Or(t.insertModes(c), t.Audit(c.AuditEntry()))
 }
 
 // checkUnused keeps a creation or removal away from a station that has produced.
-func (t *tx) checkUnused(c, last inspection.ModeChange) error {
+func (t *Tx) checkUnused(c, last inspection.ModeChange) error {
 	if !c.Created && c.Mode != inspection.ModeRemoved {
 		return nil
 	}
-	results, err := anyResultQuery(t.dialect(), c.Line, c.Station).all(t.ctx, t)
+	results, err := anyResultQuery(t.Dialect(), c.Line, c.Station).All(t.ctx, t)
 	switch {
 	case err != nil:
 		return err
@@ -228,15 +228,15 @@ func (t *tx) checkUnused(c, last inspection.ModeChange) error {
 	return nil
 }
 
-func anyResultQuery(d dialect, line, station string) query[int] {
-	return selectValues[int]("SELECT 1 FROM "+d.indexed("results r", "results_camera")+
+func anyResultQuery(d Dialect, line, station string) Query[int] {
+	return SelectValues[int]("SELECT 1 FROM "+d.Indexed("results r", "results_camera")+
 		" WHERE r.line = $1 AND r.station = $2 AND "+rowByRow("r.simulated = 0")+" LIMIT 1", line, station)
 }
 
 // insertModes writes those that are not there yet.
-func (t *tx) insertModes(changes ...inspection.ModeChange) error {
+func (t *Tx) insertModes(changes ...inspection.ModeChange) error {
 	for _, c := range changes {
-		err := t.insertIfNew("station_modes", []column{
+		err := t.InsertIfNew("station_modes", []Column{
 			{"line", c.Line},
 			{"station", c.Station},
 			{"since", int64(c.Since)},
@@ -253,7 +253,7 @@ func (t *tx) insertModes(changes ...inspection.ModeChange) error {
 	if !t.w.shared || len(changes) == 0 {
 		return nil
 	}
-	return t.update("server", []column{{"modes", rand.Text()}}, column{"one", 1})
+	return t.Update("server", []Column{{"modes", rand.Text()}}, Column{"one", 1})
 }
 
 // readSetup is a read that tells the interlock whether a station is in setup mode. On a shared database it is exact,
@@ -267,7 +267,7 @@ func (s *Store) readSetup(line, station string, setup *bool) batchedRead {
 
 // HasProduced reports whether a station has a result that is not simulated.
 func (s *Store) HasProduced(ctx context.Context, line, station string) (bool, error) {
-	results, err := readAll(ctx, s, s.queryPool, anyResultQuery(s.dialect(), line, station))
+	results, err := ReadAll(ctx, s.queryPool, anyResultQuery(s.dialect(), line, station))
 	if err != nil {
 		return false, fmt.Errorf("store: look for results of %s/%s: %w", line, station, err)
 	}
@@ -276,8 +276,8 @@ func (s *Store) HasProduced(ctx context.Context, line, station string) (bool, er
 
 // RecentStations returns the stations whose statistics have parts since a time, in no order.
 func (s *Store) RecentStations(ctx context.Context, since time.Time) ([]StationName, error) {
-	all, err := readAll(ctx, s, s.queryPool, selectRows(func(n *StationName) []column {
-		return []column{{"line", &n.Line}, {"station", &n.Station}}
+	all, err := ReadAll(ctx, s.queryPool, SelectRows(func(n *StationName) []Column {
+		return []Column{{"line", &n.Line}, {"station", &n.Station}}
 	}, "stats_parts WHERE step >= $1 GROUP BY line, station", stepOf(since)))
 	if err != nil {
 		return nil, fmt.Errorf("store: list the stations that had parts: %w", err)
@@ -291,7 +291,7 @@ func (s *Store) CutOffNodes(ctx context.Context, line, station string) (names []
 		return nil, nil
 	}
 	var nodes clusterState
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+	err = s.nodePool.Snapshot(ctx, func(q Querier) error {
 		return nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", line, station).run(ctx, q)
 	})
 	if err != nil {

@@ -69,21 +69,21 @@ func replacedModels(instant string) string {
 // readOutdated is a read that puts a run in doubt if one of its frames was judged by a recipe revision or model
 // version that had been replaced ChangeGrace before the run reached its node.
 // Its verdict does not matter: a FAIL may be cleared, or leave other units of a panel good.
-func readOutdated(d dialect, p *partRow) batchedRead {
+func readOutdated(d Dialect, p *partRow) batchedRead {
 	frames, args := p.framesClause(d)
 	_, received := p.Order.StartTimes()
 	args = append(args, int64(received.Add(-ChangeGrace)))
-	instant := d.placeholder(len(args))
+	instant := d.Placeholder(len(args))
 	recipeReplaced := isReplaced(inspection.RevisionRecipe, "j.recipe_name", "j.recipe_digest", instant)
 	modelsReplaced := replacedModels(instant)
 	recipeYAML := fmt.Sprintf(`(SELECT c.body FROM config_revisions c
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
 	from := fmt.Sprintf("(SELECT r.n FROM %s LIMIT %d) f", frames, maxPartResults) +
-		d.lookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
+		d.LookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
 		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" + recipeReplaced + " OR " + modelsReplaced + " <> '')"
 
-	return selectRows(func(o *outdatedJudgement) []column {
-		return []column{
+	return SelectRows(func(o *outdatedJudgement) []Column {
+		return []Column{
 			{"j.node", &o.node},
 			{"j.recipe_name", &o.recipe.Name},
 			{"j.recipe_revision", &o.recipe.Revision},

@@ -40,7 +40,7 @@ func (f *deadlineFloor) lower(deadline inspection.Instant) {
 }
 
 // trackDeadline must see the deadline of each part or request that a transaction leaves open.
-func (t *tx) trackDeadline(deadline inspection.Instant) {
+func (t *Tx) trackDeadline(deadline inspection.Instant) {
 	if t.firstDeadline == 0 || deadline < t.firstDeadline {
 		t.firstDeadline = deadline
 	}
@@ -53,6 +53,6 @@ func (s *Store) anyOverdue(ctx context.Context, from, to inspection.Instant) (bo
 	}
 	const query = `SELECT EXISTS (SELECT FROM open_requests WHERE deadline BETWEEN $1 AND $2)
 		OR EXISTS (SELECT FROM parts WHERE complete = 0 AND closed = 0 AND deadline BETWEEN $1 AND $2)`
-	found, err := selectValues[bool](query, int64(from), int64(to)).one(ctx, s.nodePool.db)
+	found, err := SelectValues[bool](query, int64(from), int64(to)).One(ctx, s.nodePool.db)
 	return found, s.mapClosed(err)
 }

@@ -30,8 +30,8 @@ type storedPart struct {
 }
 
 // columns are those of parts, under the alias p.
-func (p *storedPart) columns() []column {
-	return []column{
+func (p *storedPart) columns() []Column {
+	return []Column{
 		{"p.n", &p.n},
 		{"(SELECT id FROM results WHERE n = p.n) AS id", &p.ID},
 		{"p.line", &p.Line},
@@ -45,19 +45,19 @@ func (p *storedPart) columns() []column {
 		{"p.recipe", &p.Recipe},
 		{"p.recipe_revision", &p.RecipeRevision},
 		{"p.other_recipe", &p.OtherRecipe},
-		{"p.verdict", textColumn{&p.Verdict}},
+		{"p.verdict", TextColumn{&p.Verdict}},
 		{"p.complete", &p.Complete},
 		{"p.closed", &p.Closed},
 		{"p.replaced", &p.Replaced},
-		{"p.expected_views", jsonColumn{&p.Asked}},
-		{"p.views", jsonColumn{&p.views}},
-		{"p.began", timeColumn{&p.First}},
-		{"p.first", timeColumn{&p.earliest}},
-		{"p.last", timeColumn{&p.Last}},
-		{"p.until", timeColumn{&p.Until}},
+		{"p.expected_views", JSONColumn{&p.Asked}},
+		{"p.views", JSONColumn{&p.views}},
+		{"p.began", TimeColumn{&p.First}},
+		{"p.first", TimeColumn{&p.earliest}},
+		{"p.last", TimeColumn{&p.Last}},
+		{"p.until", TimeColumn{&p.Until}},
 		{"p.revision", &p.Revision},
 		{"p.event", &p.Event},
-		{"p.run_order", jsonColumn{&p.Order}},
+		{"p.run_order", JSONColumn{&p.Order}},
 		{"p.deadline", &p.deadline},
 		{"p.superseded_by", &p.supersededBy},
 		{"p.serial_in_doubt", &p.SerialInDoubt},
@@ -73,7 +73,7 @@ var partColumns = selectList(new(storedPart).columns())
 
 func scanPart(rows *sql.Rows) (*partRow, error) {
 	var stored storedPart
-	if err := scanColumns(rows, stored.columns()); err != nil {
+	if err := ScanColumns(rows, stored.columns()); err != nil {
 		return nil, fmt.Errorf("read a part: %w", err)
 	}
 	p := &stored.partRow
@@ -108,8 +108,8 @@ func (p *partRow) reworkJSON() string {
 }
 
 // fixedColumns are those that are written when a run begins.
-func (p *partRow) fixedColumns() []column {
-	return []column{
+func (p *partRow) fixedColumns() []Column {
+	return []Column{
 		{"n", p.n},
 		{"line", p.Line},
 		{"station", p.Station},
@@ -123,7 +123,7 @@ func (p *partRow) fixedColumns() []column {
 }
 
 // changingColumns are those that are written with each change of a run. storedRework must be up to date.
-func (p *partRow) changingColumns() ([]column, error) {
+func (p *partRow) changingColumns() ([]Column, error) {
 	counts := make([]viewCounts, len(p.Views))
 	for i, v := range p.Views {
 		counts[i] = viewCounts{View: v.View, Frames: v.Frames}
@@ -139,13 +139,13 @@ func (p *partRow) changingColumns() ([]column, error) {
 
 	var expectedViews, rework any // NULL where they are empty
 	if len(p.Asked) > 0 {
-		expectedViews = jsonList(p.Asked)
+		expectedViews = JSONList(p.Asked)
 	}
 	if p.storedRework != "" {
 		rework = p.storedRework
 	}
 
-	return []column{
+	return []Column{
 		{"run", p.Run},
 		{"lot", p.Lot},
 		{"work_order", p.WorkOrder},
@@ -173,16 +173,16 @@ func (p *partRow) changingColumns() ([]column, error) {
 }
 
 // selectParts is a query for parts. from is all that follows FROM.
-func selectParts(from string, args ...any) query[*partRow] {
-	return newQuery(scanPart, "SELECT "+partColumns+" FROM "+from, args...)
+func selectParts(from string, args ...any) Query[*partRow] {
+	return NewQuery(scanPart, "SELECT "+partColumns+" FROM "+from, args...)
 }
 
-func partByNumber(n int64) query[*partRow] {
+func partByNumber(n int64) Query[*partRow] {
 	return selectParts("parts p WHERE p.n = $1 LIMIT 1", n)
 }
 
 // partOfResult selects the part that a frame belongs to.
-func partOfResult(id inspection.ResultID) query[*partRow] {
+func partOfResult(id inspection.ResultID) Query[*partRow] {
 	return selectParts("parts p WHERE p.n = (SELECT part FROM results WHERE id = $1) LIMIT 1", id)
 }
 
@@ -196,20 +196,20 @@ func stationSerialOf(p *inspection.Part) stationSerial {
 const hasStationSerial = " WHERE p.serial = $1 AND p.line = $2 AND p.station = $3 AND p.serial <> ''"
 
 // latestRunQuery selects the run that decides.
-func latestRunQuery(d dialect, of stationSerial) query[*partRow] {
-	from := d.indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
+func latestRunQuery(d Dialect, of stationSerial) Query[*partRow] {
+	from := d.Indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
 	return selectParts(from+" LIMIT 1", of.serial, of.line, of.station)
 }
 
 // supersededRunsQuery selects the runs that the run by supersedes, the last recorded first.
-func supersededRunsQuery(d dialect, of stationSerial, by int64) query[*partRow] {
-	from := d.indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = $4 ORDER BY p.n DESC"
+func supersededRunsQuery(d Dialect, of stationSerial, by int64) Query[*partRow] {
+	from := d.Indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = $4 ORDER BY p.n DESC"
 	return selectParts(from, of.serial, of.line, of.station, by)
 }
 
 // namedRunQuery selects the last run with an id. The serial may be empty.
-func namedRunQuery(d dialect, of stationSerial, runID string) query[*partRow] {
-	from := d.indexed("parts p", "parts_run") +
+func namedRunQuery(d Dialect, of stationSerial, runID string) Query[*partRow] {
+	from := d.Indexed("parts p", "parts_run") +
 		" WHERE p.run_id = $1 AND p.serial = $2 AND p.line = $3 AND p.station = $4 AND p.run_id <> ''"
 	return selectParts(from+" ORDER BY p.n DESC LIMIT 1", runID, of.serial, of.line, of.station)
 }

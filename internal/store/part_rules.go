@@ -56,9 +56,9 @@ func (l *latestRules) prefetch(p pipeline) (apply func(context.Context) error) {
 	}
 	const later = "WHERE kind = 'settings' AND name = 'parts' AND revision > $1 ORDER BY revision DESC LIMIT 1"
 	q := selectRevisions(later, l.Load().Revision)
-	p.prefetch(transactionScope{}, q.statement)
+	p.prefetch(transactionScope{}, q.Statement)
 	return func(ctx context.Context) error {
-		revision, err := q.first(ctx, p)
+		revision, err := q.First(ctx, p)
 		if err != nil || revision.Number == 0 {
 			return err
 		}

@@ -35,24 +35,24 @@ type bounds struct {
 
 const addPartition = "SELECT add_partition($1, $2, $3)"
 
-var boundsQuery = selectRows(func(b *bounds) []column {
-	return []column{
+var boundsQuery = SelectRows(func(b *bounds) []Column {
+	return []Column{
 		{"max(next)", &b.next},
 		{"coalesce(max(closed_instant) FILTER (WHERE first = 0), 0)", &b.horizon},
 	}
 }, "partitions")
 
-func (t *tx) readBounds() (err error) {
-	t.bounds, err = boundsQuery.one(t.ctx, t.pipeline())
+func (t *Tx) readBounds() (err error) {
+	t.bounds, err = boundsQuery.One(t.ctx, t.pipeline())
 	return err
 }
 
 // ensurePartition creates the partition for the current revision, so that recording never depends on maintenance.
-func (t *tx) ensurePartition() error {
+func (t *Tx) ensurePartition() error {
 	if !t.w.shared || t.revision < t.bounds.next {
 		return nil
 	}
-	if _, err := t.exec(
+	if _, err := t.Exec(
 		addPartition,
 		t.revision,
 		t.w.wall().UnixMicro(),
@@ -64,7 +64,7 @@ func (t *tx) ensurePartition() error {
 }
 
 // flagExpired keeps a new frame from passing if it is so old that a later FAIL of its part may have been deleted.
-func (t *tx) flagExpired(it *preparedEntry, now time.Time) error {
+func (t *Tx) flagExpired(it *preparedEntry, now time.Time) error {
 	if t.bounds.horizon == 0 || t.describeFrame(it, it.Frame, now).at.Taken >= t.bounds.horizon {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (t *tx) flagExpired(it *preparedEntry, now time.Time) error {
 
 // queryInt runs a query for one integer; 0 if there is no row.
 func (s *Store) queryInt(ctx context.Context, query string, args ...any) (int64, error) {
-	return readFirst(ctx, s, s.nodePool, selectValues[int64](query, args...))
+	return ReadFirst(ctx, s.nodePool, SelectValues[int64](query, args...))
 }
 
 // rotatePartition begins a new partition if the newest one had a result by a revision.
@@ -104,11 +104,11 @@ func (s *Store) rotatePartition(ctx context.Context, revision int64) error {
 	if err != nil || next == 0 {
 		return err
 	}
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		if t.bounds.next != uint64(next) {
 			return nil // another node was first
 		}
-		if _, err := t.exec(shortLockTimeout); err != nil {
+		if _, err := t.Exec(shortLockTimeout); err != nil {
 			return err
 		}
 		t.revision = max(t.revision, t.bounds.next-1)
@@ -130,8 +130,8 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 		if err != nil {
 			return nil, 0, err
 		}
-		query := selectValues[int64]("SELECT held_results($1, $2, $3)", bound, from, upTo)
-		more, err := readAll(ctx, s, s.queryPool, query)
+		query := SelectValues[int64]("SELECT held_results($1, $2, $3)", bound, from, upTo)
+		more, err := ReadAll(ctx, s.queryPool, query)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -143,13 +143,13 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 // detachPartitions takes the results below a bound out of the database, all at once. The held ones stay, and those that
 // the changes from a revision on hold.
 func (s *Store) detachPartitions(ctx context.Context, bound int64, held []int64, since int64) error {
-	kept := "SELECT value FROM " + s.dialect().integerTable("$2", "l") + " UNION SELECT held_results($1, $3, $4)"
-	return s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec(shortLockTimeout); err != nil {
+	kept := "SELECT value FROM " + s.dialect().IntegerTable("$2", "l") + " UNION SELECT held_results($1, $3, $4)"
+	return s.w.transact(ctx, func(t *Tx) error {
+		if _, err := t.Exec(shortLockTimeout); err != nil {
 			return err
 		}
-		_, err := t.exec(
-			"SELECT detach_partitions($1, ARRAY("+kept+"))", bound, jsonList(held), since, int64(math.MaxInt64))
+		_, err := t.Exec(
+			"SELECT detach_partitions($1, ARRAY("+kept+"))", bound, JSONList(held), since, int64(math.MaxInt64))
 		return err
 	})
 }
@@ -164,8 +164,8 @@ func (s *Store) dropDetached(ctx context.Context) error {
 		if !syncutil.Sleep(ctx, cleanupInterval) {
 			return context.Cause(ctx)
 		}
-		if err := s.w.transact(ctx, func(t *tx) error {
-			_, err := t.exec("SELECT clean_partition()")
+		if err := s.w.transact(ctx, func(t *Tx) error {
+			_, err := t.Exec("SELECT clean_partition()")
 			return err
 		}); err != nil {
 			return err
@@ -213,11 +213,11 @@ func (imageIndex) PartitionDays(resultDays int) int {
 
 func (s imageIndex) FilesOfDeletedResults(ctx context.Context, node string, limit int) ([]string, error) {
 	const query = "SELECT ref FROM expired_images WHERE node = $1 LIMIT $2"
-	return selectValues[string](query, node, limit).all(ctx, s.nodePool.db)
+	return SelectValues[string](query, node, limit).All(ctx, s.nodePool.db)
 }
 
 func (s imageIndex) ForgetFiles(ctx context.Context, node string, refs []string) error {
-	query := "DELETE FROM expired_images WHERE node = $1 AND " + s.dialect().inStrings("ref", "$2")
-	_, err := s.nodePool.db.ExecContext(ctx, query, node, jsonList(refs))
+	query := "DELETE FROM expired_images WHERE node = $1 AND " + s.dialect().InStrings("ref", "$2")
+	_, err := s.nodePool.db.ExecContext(ctx, query, node, JSONList(refs))
 	return err
 }

@@ -18,7 +18,7 @@ func TestIntegrationPartitionsBesideOtherWork(t *testing.T) {
 	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
 	noError(t, err)
 	queryStrings(t, s.queryPool.db, fmt.Sprint("UPDATE revision_counter SET revision = ", bound-2))
-	noError(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
+	noError(t, s.queryPool.Snapshot(ctx, func(backup Querier) error {
 		queryStrings(t, backup, "SELECT n FROM results")
 		noError(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group
 		if err := s.detachPartitions(ctx, bound, []int64{}, bound); !errors.Is(err, inspection.ErrNotReady) {

@@ -17,14 +17,14 @@ const maxPartResults = 1000
 // inspection.ErrNotFound.
 func (s *Store) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
 	var p *partRow
-	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
-		if p, err = partOfResult(id).first(ctx, q); err != nil {
+	err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
+		if p, err = partOfResult(id).First(ctx, q); err != nil {
 			return err
 		}
 		if p == nil {
 			return inspection.ErrNotFound
 		}
-		return p.readResultIDs(q.dialect()).run(ctx, q)
+		return p.readResultIDs(q.Dialect()).run(ctx, q)
 	})
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %s: %w", id, err)
@@ -40,13 +40,13 @@ func (p *partRow) toPart() inspection.Part {
 }
 
 // framesClause returns the FROM and WHERE clauses that select a part's frames.
-func (p *partRow) framesClause(d dialect) (from string, args []any) {
-	from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
+func (p *partRow) framesClause(d Dialect) (from string, args []any) {
+	from = d.Indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
 	by := p.Serial
 	switch {
 	case p.Serial != "":
 	case p.RunID != "":
-		from = d.indexed("results r", "results_run") + " WHERE r.run_id = $1 AND r.run_id <> ''"
+		from = d.Indexed("results r", "results_run") + " WHERE r.run_id = $1 AND r.run_id <> ''"
 		by = p.RunID
 	default:
 		return "results r WHERE r.n = $1", []any{p.n}
@@ -61,7 +61,7 @@ func (p *partRow) framesClause(d dialect) (from string, args []any) {
 
 // readResultIDs returns the reads that give the views of a part the ids of their frames. A part of one frame needs
 // none, and has its id at once.
-func (p *partRow) readResultIDs(d dialect) readBatch {
+func (p *partRow) readResultIDs(d Dialect) readBatch {
 	if p.Frames() == 1 && p.earliest.Equal(p.Last) {
 		p.Views[0].Results = []inspection.ResultID{p.ID}
 		return nil
@@ -72,8 +72,8 @@ func (p *partRow) readResultIDs(d dialect) readBatch {
 		id   inspection.ResultID
 	}
 	from, args := p.framesClause(d)
-	frames := selectRows(func(f *frame) []column {
-		return []column{{"r.view", &f.view}, {"r.id", &f.id}}
+	frames := SelectRows(func(f *frame) []Column {
+		return []Column{{"r.view", &f.view}, {"r.id", &f.id}}
 	}, fmt.Sprint(from, " ORDER BY r.received, r.n LIMIT ", maxPartResults), args...)
 
 	return readBatch{frames.then(func(frames []frame) {
@@ -98,7 +98,7 @@ func (p *partRow) addResultID(view string, id inspection.ResultID) {
 
 // ListParts returns one page of parts, the newest run first. Pages are as those of List.
 func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page inspection.PartPage, err error) {
-	limit, err := pageSize(q.Limit)
+	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return page, err
 	}
@@ -116,12 +116,12 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	}
 	var ps []*partRow
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(qr querier) (err error) {
+		return s.queryPool.Snapshot(ctx, func(qr Querier) (err error) {
 			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 				return err
 			}
-			found := query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.cancellable(sel.dialect)
-			if ps, err = found.all(ctx, qr); err != nil {
+			found := Query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.cancellable(sel.dialect)
+			if ps, err = found.All(ctx, qr); err != nil {
 				return err
 			}
 			return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
@@ -140,15 +140,15 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 }
 
 // loadResultIDs gives parts the ids of their frames.
-func loadResultIDs(ctx context.Context, q querier, ps []*partRow) error {
+func loadResultIDs(ctx context.Context, q Querier, ps []*partRow) error {
 	var reads readBatch
 	for _, p := range ps {
-		reads = append(reads, p.readResultIDs(q.dialect())...)
+		reads = append(reads, p.readResultIDs(q.Dialect())...)
 	}
 	return reads.run(ctx, reusingStatements(q))
 }
 
-func newPartFilter(d dialect, q inspection.PartQuery) (*filterSQL, error) {
+func newPartFilter(d Dialect, q inspection.PartQuery) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
@@ -167,7 +167,7 @@ func newPartFilter(d dialect, q inspection.PartQuery) (*filterSQL, error) {
 		}
 	}
 	lead := func(index, column string) {
-		s.from = d.indexed("parts p", index)
+		s.from = d.Indexed("parts p", index)
 		s.terms = append(s.terms, column+" <> ''")
 		if len(verdicts) > 0 {
 			s.terms = append(s.terms, rowByRow("p.verdict IN ("+strings.Join(verdicts, ", ")+")"))
@@ -183,7 +183,7 @@ func newPartFilter(d dialect, q inspection.PartQuery) (*filterSQL, error) {
 	case q.WorkOrder != "":
 		lead("parts_work_order", "p.work_order")
 	default:
-		s.from = d.indexed("parts p", "parts_verdict")
+		s.from = d.Indexed("parts p", "parts_verdict")
 		s.groups = partGroups(q)
 		if len(verdicts) == 0 { // the scans of all verdicts, merged, are the scan of all parts
 			verdicts = []string{"'UNDETERMINED'", "'PASS'", "'REVIEW'", "'FAIL'"}
@@ -255,7 +255,7 @@ func (s *Store) awaitParts(
 	c inspection.PartChanges,
 	q inspection.PartQuery,
 ) ([]inspection.Part, changeCursor, error) {
-	limit, err := pageSize(q.Limit)
+	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return nil, after, err
 	}
@@ -306,11 +306,11 @@ func (s *Store) partsAfter(
 	changed := sel.partChangesQuery(column, after.revision, limit)
 	var line lineage
 	var ps []*partRow
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
 		}
-		if ps, err = changed.all(ctx, q); err != nil {
+		if ps, err = changed.All(ctx, q); err != nil {
 			return err
 		}
 		return loadResultIDs(ctx, q, ps)
@@ -333,7 +333,7 @@ func (s *Store) partsAfter(
 
 // partChangesQuery writes the query for parts whose column (revision or event) is greater than after: two scans,
 // merged, as those of changes.
-func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) query[*partRow] {
+func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) Query[*partRow] {
 	s = s.clone()
 	since := s.addArg(after)
 	terms := append(append(s.terms, s.visible), s.rangeTerms(nil, true)...)
@@ -345,14 +345,14 @@ func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) que
 		return "SELECT " + columns + " FROM " + table +
 			" WHERE " + which + " AND " + by + " > " + since + " AND " + rowByRow(terms...)
 	}
-	unchanged := scan("p.n", s.dialect.unindexed("parts p"), "p."+column+" = p.n")
+	unchanged := scan("p.n", s.dialect.Unindexed("parts p"), "p."+column+" = p.n")
 	var changed string
 	if column == "event" {
-		changed = scan("p.event", s.dialect.indexed("parts p", "parts_event"), "p.event > p.n")
+		changed = scan("p.event", s.dialect.Indexed("parts p", "parts_event"), "p.event > p.n")
 	} else {
-		changed = scan("p.revision", s.dialect.indexed("parts p", "parts_changed"), "p.revision <> p.n")
+		changed = scan("p.revision", s.dialect.Indexed("parts p", "parts_changed"), "p.revision <> p.n")
 	}
 
-	text := s.dialect.mergeScans([]string{unchanged, changed}, column, s.addArg(limit))
-	return newQuery(scanPart, text, s.args...)
+	text := s.dialect.MergeScans([]string{unchanged, changed}, column, s.addArg(limit))
+	return NewQuery(scanPart, text, s.args...)
 }

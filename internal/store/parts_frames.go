@@ -65,8 +65,8 @@ func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (fr
 		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
 		var rows []*resultRow
 		if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-			return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-				rows, err = readWithEvidence(ctx, q, results.cancellable(q.dialect()))
+			return s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
+				rows, err = readWithEvidence(ctx, q, results.cancellable(q.Dialect()))
 				return err
 			})
 		}); err != nil {
@@ -96,7 +96,7 @@ func (s *Store) WithCodesOrDispositions(
 		text := "SELECT r.id FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + `) AND COALESCE(
 			(SELECT 1 FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.codes IS NOT NULL LIMIT 1),
 			(SELECT 1 FROM dispositions d WHERE d.result = r.n LIMIT 1), 0) = 1`
-		matches, err := readAll(ctx, s, s.queryPool, selectValues[inspection.ResultID](text, sel.args...))
+		matches, err := ReadAll(ctx, s.queryPool, SelectValues[inspection.ResultID](text, sel.args...))
 		if err != nil {
 			return nil, fmt.Errorf("store: find results with codes or dispositions: %w", err)
 		}

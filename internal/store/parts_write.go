@@ -9,7 +9,7 @@ import (
 )
 
 // addToPart counts a frame in its part. n is that of its result, revision that of the change.
-func (t *tx) addToPart(to placement, m frameInfo, n int64, revision uint64, state inspection.FrameState) error {
+func (t *Tx) addToPart(to placement, m frameInfo, n int64, revision uint64, state inspection.FrameState) error {
 	p := to.part
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
@@ -66,8 +66,8 @@ func (t *tx) addToPart(to placement, m frameInfo, n int64, revision uint64, stat
 }
 
 // changePart applies change to an existing part, under a revision.
-func (t *tx) changePart(part int64, revision uint64, change func(p *partRow)) error {
-	p, err := partByNumber(part).first(t.ctx, t)
+func (t *Tx) changePart(part int64, revision uint64, change func(p *partRow)) error {
+	p, err := partByNumber(part).First(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (t *tx) changePart(part int64, revision uint64, change func(p *partRow)) er
 }
 
 // resaveRun writes a run that was among those of its serial before.
-func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) error {
+func (t *Tx) resaveRun(p *partRow, before inspection.Part, revision uint64) error {
 	others, err := t.runsOf(stationSerialOf(&p.Part))
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) erro
 }
 
 // updatePartOfFrame updates a part after the evidence of one of its frames changed.
-func (t *tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision uint64) error {
+func (t *Tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision uint64) error {
 	view := r.Frame.View
 	is := r.counted
 	if counts, err := t.copyCounts(r); err != nil {
@@ -97,7 +97,7 @@ func (t *tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision
 	} else if counts {
 		r.duplicate = false
 		open := !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
-		if _, err := t.exec("UPDATE results SET duplicate = 0, open = $2 WHERE n = $1", r.n, open); err != nil {
+		if _, err := t.Exec("UPDATE results SET duplicate = 0, open = $2 WHERE n = $1", r.n, open); err != nil {
 			return err
 		}
 		return t.changePart(r.part, revision, func(p *partRow) {
@@ -135,7 +135,7 @@ func (p *partRow) extendTimeRange(received time.Time) {
 }
 
 // assignPart finds the part of a former stub. A result that has a part stays in it.
-func (t *tx) assignPart(r *resultRow, m frameInfo) error {
+func (t *Tx) assignPart(r *resultRow, m frameInfo) error {
 	m.received = r.Received.UnixMicro()
 	state := r.State()
 	revision, err := t.nextRevision()
@@ -163,15 +163,15 @@ func (t *tx) assignPart(r *resultRow, m frameInfo) error {
 		}
 		r.part = to.part.n
 	}
-	return t.update(
+	return t.Update(
 		"results",
-		[]column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
-		column{"n", r.n},
+		[]Column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
+		Column{"n", r.n},
 	)
 }
 
 // writePart writes a part under a revision. before is its previous state.
-func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
+func (t *Tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
 	t.stats.trackPart(p)
 	t.invalidatePart(p)
 	p.Revision = revision
@@ -189,7 +189,7 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 		return err
 	}
 	if isNew {
-		err = t.insert("parts", append(columns, p.fixedColumns()...))
+		err = t.Insert("parts", append(columns, p.fixedColumns()...))
 	} else {
 		err = t.updateExistingRow("parts", columns, p.n)
 	}
@@ -248,7 +248,7 @@ func (s *Store) closeOverdue(ctx context.Context) (closed int, err error) {
 
 func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 	due := s.dialect().
-		indexed("parts p", "parts_waiting") +
+		Indexed("parts p", "parts_waiting") +
 		" WHERE p.complete = 0 AND p.closed = 0 AND p.deadline <= $1"
 	now := int64(s.Now())
 	// Usually there is none, so the write lock is not taken.
@@ -256,8 +256,8 @@ func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 
-	if err := s.w.transact(ctx, func(t *tx) error {
-		ps, err := selectParts(due+" ORDER BY p.deadline LIMIT $2", now, closeBatch).all(t.ctx, t)
+	if err := s.w.transact(ctx, func(t *Tx) error {
+		ps, err := selectParts(due+" ORDER BY p.deadline LIMIT $2", now, closeBatch).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -270,7 +270,7 @@ func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 	return n, nil
 }
 
-func (t *tx) closeParts(parts []*partRow) error {
+func (t *Tx) closeParts(parts []*partRow) error {
 	t.prefetchChanges(parts)
 	for _, p := range parts {
 		revision, err := t.nextRevision()

@@ -20,14 +20,14 @@ func (p pipeline) do(fn func(c *postgres.Conn) error) error {
 	return p.Raw(func(c any) error { return fn(c.(*postgres.Conn)) })
 }
 
-func (pipeline) dialect() dialect { return postgresDialect{} }
+func (pipeline) Dialect() Dialect { return postgresDialect{} }
 
 // pipeline returns the connection of a transaction on the shared database.
-func (t *tx) pipeline() pipeline { return pipeline{t.w.conn} }
+func (t *Tx) pipeline() pipeline { return pipeline{t.w.conn} }
 
 // pipelineOf returns the connection of any transaction, and false on SQLite.
-func pipelineOf(q querier) (pipeline, bool) {
-	if t, ok := q.(*tx); ok {
+func pipelineOf(q Querier) (pipeline, bool) {
+	if t, ok := q.(*Tx); ok {
 		return t.pipeline(), t.w.shared
 	}
 	p, ok := q.(pipeline)
@@ -41,7 +41,7 @@ func (p pipeline) queueInsert(insert *postgres.Insert, values []any) error {
 }
 
 // insert queues an INSERT outside the writer.
-func (p pipeline) insert(table string, columns []column) error {
+func (p pipeline) insert(table string, columns []Column) error {
 	return p.queueInsert(postgres.NewInsert(table, columnNames(columns), false), columnValues(columns))
 }
 
@@ -57,7 +57,7 @@ func (p pipeline) reset(ctx context.Context) {
 }
 
 // sharedSnapshot is snapshot on PostgreSQL.
-func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q querier) error) error {
+func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q Querier) error) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return err
@@ -75,27 +75,27 @@ func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q querier) error) e
 	return fn(p)
 }
 
-var lockRevision = selectValues[uint64](lastRevisionSQL(postgresDialect{}) + " FOR UPDATE")
+var lockRevision = SelectValues[uint64](lastRevisionSQL(postgresDialect{}) + " FOR UPDATE")
 
 // runShared is a write transaction on PostgreSQL. It first locks the row of the last revision. That makes it the only
 // writer of all nodes, and the order of revisions that of commits. Each later statement sees all earlier commits.
-func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
+func (t *Tx) runShared(prefetch func(t *Tx), fn func(t *Tx) error) error {
 	p := t.pipeline()
 	defer p.reset(t.ctx)
 	if err := p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"); err != nil {
 		return err
 	}
 
-	t.prefetch(transactionScope{}, lockRevision.statement)
-	t.prefetch(transactionScope{}, boundsQuery.statement)
-	t.prefetch(transactionScope{}, serverQuery.statement)
+	t.prefetch(transactionScope{}, lockRevision.Statement)
+	t.prefetch(transactionScope{}, boundsQuery.Statement)
+	t.prefetch(transactionScope{}, serverQuery.Statement)
 	var applyRules func(context.Context) error
 	if prefetch != nil {
 		applyRules = t.w.rules.prefetch(p)
 		prefetch(t)
 	}
 	var err error
-	if t.revision, err = lockRevision.one(t.ctx, p); err != nil {
+	if t.revision, err = lockRevision.One(t.ctx, p); err != nil {
 		return fmt.Errorf("begin: %w", err)
 	}
 	if err := t.readBounds(); err != nil {
@@ -130,7 +130,7 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 
 // transactUnordered is transact without the write lock of a shared database, so no other node's frames wait for it.
 // fn must assign no revision. It may write only rows that no other node writes, or that it guards by compare-and-swap.
-func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) error {
+func (w *writer) transactUnordered(ctx context.Context, fn func(t *Tx) error) error {
 	if !w.shared {
 		return w.transact(ctx, fn)
 	}
@@ -148,7 +148,7 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 		return fmt.Errorf("store: %w", inspection.ErrClosed)
 	}
 	ctx = context.WithoutCancel(ctx)
-	t := &tx{w: w, ctx: ctx, imageNode: w.node}
+	t := &Tx{w: w, ctx: ctx, imageNode: w.node}
 	if err := w.connect(ctx); err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
 	}
@@ -156,7 +156,7 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 	defer p.reset(ctx)
 	err := p.queue("BEGIN ISOLATION LEVEL READ COMMITTED")
 	if err == nil {
-		t.server, err = serverQuery.one(ctx, p)
+		t.server, err = serverQuery.One(ctx, p)
 	}
 	if err == nil {
 		err = fn(t)
@@ -169,7 +169,7 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 
 // transactInTurn is transactUnordered for work that comes from many goroutines at once. They queue as in transact, so
 // this node's frames wait for one of them at most.
-func (w *writer) transactInTurn(ctx context.Context, fn func(t *tx) error) error {
+func (w *writer) transactInTurn(ctx context.Context, fn func(t *Tx) error) error {
 	if !w.shared {
 		return w.transact(ctx, fn)
 	}
@@ -187,12 +187,12 @@ type transactionScope struct{}
 
 // prefetch adds a query to the next round trip. The first identical query of the transaction gets its answer, unless a
 // write has invalidated the scope.
-func (t *tx) prefetch(scope any, s statement) { t.pipeline().prefetch(scope, s) }
+func (t *Tx) prefetch(scope any, s Statement) { t.pipeline().prefetch(scope, s) }
 
-func (p pipeline) prefetch(scope any, s statement) {
+func (p pipeline) prefetch(scope any, s Statement) {
 	// The query itself reports any error.
 	_ = p.do(func(c *postgres.Conn) error {
-		return c.Prefetch(scope, s.text, s.args...)
+		return c.Prefetch(scope, s.Text, s.Args...)
 	})
 }
 
@@ -208,7 +208,7 @@ func (p pipeline) invalidate(scope any) {
 type partScope string
 
 // invalidatePart drops what was prefetched of a part that is being written.
-func (t *tx) invalidatePart(p *partRow) {
+func (t *Tx) invalidatePart(p *partRow) {
 	if t.w.shared {
 		delete(t.group.runs, p.Serial)
 		for _, serial := range p.OtherSerials {

@@ -122,8 +122,8 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 		t,
 		s.w.transactFirst(
 			ctx,
-			func(t *tx) { t.prefetchShipment(b, items) },
-			func(t *tx) error { return t.applyShipment(b, items) },
+			func(t *Tx) { t.prefetchShipment(b, items) },
+			func(t *Tx) error { return t.applyShipment(b, items) },
 		),
 	)
 	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
@@ -134,8 +134,8 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 func TestIntegrationSharedRoundTripsOfClosingParts(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	noError(t, s.Commit(t.Context(), newParts(1, 40)))
-	noError(t, s.w.transact(t.Context(), func(w *tx) error {
-		parts, err := selectParts("parts p").all(w.ctx, w)
+	noError(t, s.w.transact(t.Context(), func(w *Tx) error {
+		parts, err := selectParts("parts p").All(w.ctx, w)
 		noError(t, err)
 		before := roundTrips(w.pipeline())
 		err = w.closeParts(parts)
@@ -153,9 +153,9 @@ func TestIntegrationSharedFrozenWriterLosesTheLock(t *testing.T) {
 	db.URL = strings.Replace(db.URL, "&idle_in_transaction_session_timeout=0", "", 1) // as deployed
 	w := newWriter(postgres.Open(db, 1, time.Minute), other.cfg)
 	defer func() { _ = w.close() }()
-	err := w.transact(ctx, func(frozen *tx) error {
+	err := w.transact(ctx, func(frozen *Tx) error {
 		noError(t, other.Commit(ctx, newParts(1, 1))) // returns only when the server has ended this transaction
-		_, err := frozen.exec("DELETE FROM parts")
+		_, err := frozen.Exec("DELETE FROM parts")
 		return err
 	})
 	if got := queryStrings(
@@ -174,7 +174,7 @@ func TestIntegrationSharedLockTimeout(t *testing.T) {
 	holder := openOn(t, db)
 	db.URL += "&lock_timeout=50"
 	s := openOn(t, db)
-	noError(t, holder.w.transact(ctx, func(*tx) error {
+	noError(t, holder.w.transact(ctx, func(*Tx) error {
 		if err := s.Commit(ctx, newParts(1, 1)); !errors.Is(err, inspection.ErrNotReady) {
 			t.Errorf("got %v, want ErrNotReady", err)
 		}
@@ -188,8 +188,8 @@ func TestIntegrationSharedKeysAllowPartitions(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
 	run := func(query string) error {
-		return s.w.transact(ctx, func(t *tx) error {
-			_, err := t.exec(query)
+		return s.w.transact(ctx, func(t *Tx) error {
+			_, err := t.Exec(query)
 			return err
 		})
 	}
@@ -245,13 +245,13 @@ func checkPlans(t *testing.T, s *Store) {
 	parents := strings.NewReplacer(
 		queryStrings(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
 		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
-	check := func(st statement, indexes ...string) {
+	check := func(st Statement, indexes ...string) {
 		t.Helper()
 		var plan string
-		noError(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
-			queryStrings(t, q, "PREPARE probe AS "+st.text)
+		noError(t, s.queryPool.Snapshot(t.Context(), func(q Querier) error {
+			queryStrings(t, q, "PREPARE probe AS "+st.Text)
 			plan = strings.Join(
-				queryStrings(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(st.args)-1)+")"),
+				queryStrings(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(st.Args)-1)+")"),
 				"\n",
 			)
 			plan = parents.Replace(plan)
@@ -265,7 +265,7 @@ func checkPlans(t *testing.T, s *Store) {
 			}
 		}
 	}
-	groupQueries(t, s, func(st statement, index string) { check(st, index) })
+	groupQueries(t, s, func(st Statement, index string) { check(st, index) })
 	fail := []inspection.Verdict{inspection.Fail}
 	for _, c := range []struct {
 		index string
@@ -289,7 +289,7 @@ func checkPlans(t *testing.T, s *Store) {
 			st := sel.pageStatement(after, after != nil, 100)
 			check(st, c.index)
 		}
-		st := sel.changesQuery(5).statement
+		st := sel.changesQuery(5).Statement
 		check(st, "results_pkey", "results_changed")
 	}
 	for index, q := range map[string]inspection.PartQuery{
@@ -303,7 +303,7 @@ func checkPlans(t *testing.T, s *Store) {
 		st := sel.pageStatement(nil, false, 100)
 		check(st, index, "results_pkey")
 		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_event"} {
-			st := sel.partChangesQuery(column, 5, 100).statement
+			st := sel.partChangesQuery(column, 5, 100).Statement
 			check(st, "parts_pkey", index)
 		}
 	}
@@ -313,56 +313,41 @@ func checkPlans(t *testing.T, s *Store) {
 	oneArg := []any{nil}
 	for _, c := range []struct {
 		index     string
-		statement statement
+		statement Statement
 	}{
-		{"parts_current", latestRunQuery(d, stationSerial{}).statement},
-		{"parts_run", namedRunQuery(d, stationSerial{}, "").statement},
-		{"results_serial", selectResults(frames+" ORDER BY r.received, r.n", frameArgs...).statement},
-		{"results_id", resultByID("").statement},
-		{"results_pkey", statement{"SELECT * FROM results WHERE n = $1", oneArg}},
-		{"parts_current", runsOfSerialsQuery(d, nil).statement},
-		{"frame_keys_pkey", frameKeysQuery(d, nil).statement},
-		{"parts_pkey", partByNumber(0).statement},
-		{"results_pending", statement{ownImages + "'pending' ORDER BY n LIMIT 5", oneArg}},
-		{"results_kept", statement{ownImages + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5", oneArg}},
+		{"parts_current", latestRunQuery(d, stationSerial{}).Statement},
+		{"parts_run", namedRunQuery(d, stationSerial{}, "").Statement},
+		{"results_serial", selectResults(frames+" ORDER BY r.received, r.n", frameArgs...).Statement},
+		{"results_id", resultByID("").Statement},
+		{"results_pkey", Statement{"SELECT * FROM results WHERE n = $1", oneArg}},
+		{"parts_current", runsOfSerialsQuery(d, nil).Statement},
+		{"frame_keys_pkey", frameKeysQuery(d, nil).Statement},
+		{"parts_pkey", partByNumber(0).Statement},
+		{"results_pending", Statement{ownImages + "'pending' ORDER BY n LIMIT 5", oneArg}},
+		{"results_kept", Statement{ownImages + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5", oneArg}},
 	} {
 		check(c.statement, c.index)
 	}
 }
 
 // The statements that storetest does not reach run on PostgreSQL too.
-func TestIntegrationSharedConsumersOrdersAndRecords(t *testing.T) {
+func TestIntegrationSharedOrdersAndRecords(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
 	now := time.Now()
-	c, err := s.Consumer(ctx, "mes")
-	noError(t, err)
 	entries := newParts(1, 3)
-	noError(t, errors.Join(
-		s.SaveConsumer(ctx, c),
-		s.Commit(ctx, entries),
-		s.WatchClock(ctx)))
-	noError(
-		t,
-		s.AddDeadLetter(
-			ctx,
-			inspection.RefusedPart{Consumer: "mes", Part: entries[0].Key.ID(), Error: "\xff", At: now},
-		),
-	)
-	_, err = s.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
+	noError(t, errors.Join(s.Commit(ctx, entries), s.WatchClock(ctx)))
+	_, err := s.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
 	noError(t, err)
 	acts, err1 := s.SaveSharedRecords(
 		ctx,
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")},
 	)
-	refused, _, err2 := s.DeadLetters(ctx, "mes")
-	events, err3 := s.EventsAfter(ctx, c.Cursor)
-	orders, err4 := s.JobOrdersOf(ctx, "l", "s", 5)
-	_, err5 := s.CursorAt(ctx, now)
-	_, err6 := s.LastImage(ctx, entries[0].Key)
-	noError(t, errors.Join(err1, err2, err3, err4, err5, err6))
-	if got := fmt.Sprint(len(acts), refused, events, len(orders)); got != "2 1 3 1" {
-		t.Errorf("acts, refusals, events, job orders: got %s, want 2 1 3 1", got)
+	orders, err2 := s.JobOrdersOf(ctx, "l", "s", 5)
+	_, err3 := s.LastImage(ctx, entries[0].Key)
+	noError(t, errors.Join(err1, err2, err3))
+	if got := fmt.Sprint(len(acts), len(orders)); got != "2 1" {
+		t.Errorf("records, job orders: got %s, want 2 1", got)
 	}
 }

@@ -86,7 +86,7 @@ func TestListsScanAnIndex(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		st := sel.changesQuery(5).statement
+		st := sel.changesQuery(5).Statement
 		plan := explain(t, s, st)
 		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") ||
 			!strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
@@ -116,7 +116,7 @@ func TestListsScanAnIndex(t *testing.T) {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
-			st := sel.partChangesQuery(column, 5, 100).statement
+			st := sel.partChangesQuery(column, 5, 100).Statement
 			if plan := explain(
 				t,
 				s,
@@ -128,12 +128,12 @@ func TestListsScanAnIndex(t *testing.T) {
 			}
 		}
 	}
-	for terms, run := range map[string]query[*partRow]{
+	for terms, run := range map[string]Query[*partRow]{
 		"parts_current (serial=? AND superseded_by=? AND line=? AND station=?)": latestRunQuery(s.dialect(), stationSerial{}),
-		"parts_current (serial=? AND superseded_by=?)":                          newQuery(scanPart, s.w.runsOfSerial, ""),
+		"parts_current (serial=? AND superseded_by=?)":                          NewQuery(scanPart, s.w.runsOfSerial, ""),
 		"parts_run (run_id=? AND serial=? AND line=? AND station=?)":            namedRunQuery(s.dialect(), stationSerial{}, "a"),
 	} {
-		plan := explain(t, s, run.statement)
+		plan := explain(t, s, run.Statement)
 		if !strings.Contains(plan, terms) || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
@@ -143,7 +143,7 @@ func TestListsScanAnIndex(t *testing.T) {
 		"room":    "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",
 		"age":     strings.ReplaceAll(expired, "$", ""),
 	} {
-		plan := explain(t, s, statement{text: "SELECT id, image_size FROM results WHERE " + terms})
+		plan := explain(t, s, Statement{Text: "SELECT id, image_size FROM results WHERE " + terms})
 		if !strings.Contains(plan, "INDEX results_") || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("images, %s: got plan\n%swant a walk of an index", name, plan)
 		}
@@ -151,16 +151,16 @@ func TestListsScanAnIndex(t *testing.T) {
 }
 
 // explain returns SQLite's plan of a statement.
-func explain(t *testing.T, s *Store, st statement) string {
+func explain(t *testing.T, s *Store, st Statement) string {
 	t.Helper()
 	scan := func(rows *sql.Rows) (detail string, err error) {
 		var id, parent, unused int
 		err = rows.Scan(&id, &parent, &unused, &detail)
 		return "  " + detail + "\n", err
 	}
-	steps, err := newQuery(scan, "EXPLAIN QUERY PLAN "+st.text, st.args...).all(t.Context(), s.queryPool.db)
+	steps, err := NewQuery(scan, "EXPLAIN QUERY PLAN "+st.Text, st.Args...).All(t.Context(), s.queryPool.db)
 	if err != nil {
-		t.Fatalf("explain %s: %v", st.text, err)
+		t.Fatalf("explain %s: %v", st.Text, err)
 	}
 	return strings.Join(steps, "")
 }
@@ -209,7 +209,7 @@ func TestInsertsAreCheap(t *testing.T) {
 
 	for kind, trees := range map[insertKind]int{{table: "results", conflict: conflictSkips}: 16, {table: "judgements"}: 1} {
 		query := s.w.inserts[kind].text
-		program := statement{"EXPLAIN " + query, make([]any, len(s.w.inserts[kind].names))}
+		program := Statement{"EXPLAIN " + query, make([]any, len(s.w.inserts[kind].names))}
 		opened := 0
 		if err := forEachRow(t.Context(), s.queryPool.db, program, func(rows *sql.Rows) error {
 			var op string

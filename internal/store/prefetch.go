@@ -19,46 +19,46 @@ type groupReads struct {
 // listRead is a query for a list of keys, whose rows are read once.
 type listRead[T any] struct {
 	keys  []string
-	query query[T]
+	query Query[T]
 	rows  []T
 	done  bool
 }
 
-func (l *listRead[T]) read(t *tx) (_ []T, err error) {
+func (l *listRead[T]) read(t *Tx) (_ []T, err error) {
 	if !l.done {
-		l.rows, err = l.query.all(t.ctx, t)
+		l.rows, err = l.query.All(t.ctx, t)
 		l.done = err == nil
 	}
 	return l.rows, err
 }
 
 // frameKeysQuery selects those of some result ids that have a row in the shared database.
-func frameKeysQuery(d dialect, ids []string) query[inspection.ResultID] {
-	return selectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE "+d.inStrings("id", "$1"), jsonList(ids))
+func frameKeysQuery(d Dialect, ids []string) Query[inspection.ResultID] {
+	return SelectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE "+d.InStrings("id", "$1"), JSONList(ids))
 }
 
 // runsOfSerialsQuery selects the serialRuns of some serials in the shared database.
-func runsOfSerialsQuery(d dialect, serials []string) query[*partRow] {
-	from := d.stringTable("$1", "s") + " CROSS JOIN LATERAL (" + runsOfSerialSQL(d, "s.value") + " OFFSET 0) runs"
-	return newQuery(scanPart, "SELECT runs.* FROM "+from, jsonList(serials))
+func runsOfSerialsQuery(d Dialect, serials []string) Query[*partRow] {
+	from := d.StringTable("$1", "s") + " CROSS JOIN LATERAL (" + runsOfSerialSQL(d, "s.value") + " OFFSET 0) runs"
+	return NewQuery(scanPart, "SELECT runs.* FROM "+from, JSONList(serials))
 }
 
 // prefetchFrames prefetches what recording new frames will read.
-func (t *tx) prefetchFrames(items []preparedEntry) {
+func (t *Tx) prefetchFrames(items []preparedEntry) {
 	ids := &listRead[inspection.ResultID]{}
 	t.group.frames = make(map[inspection.ResultID]*listRead[inspection.ResultID], len(items))
 	add := func(id inspection.ResultID) {
 		ids.keys = append(ids.keys, string(id))
 		t.group.frames[id] = ids
 	}
-	t.prefetch(transactionScope{}, gapsQuery(t.dialect(), items).statement)
+	t.prefetch(transactionScope{}, gapsQuery(t.Dialect(), items).Statement)
 
 	sessions := map[inspection.FrameKey]bool{}
 	for i := range items {
 		if d := items[i].Drop; d != nil {
 			add(d.KeyOf(d.Last).ID())
 			if d.First != d.Last && !sessions[d.KeyOf(0)] { // else the group may change the range first
-				t.prefetch(d, knownFramesQuery(d).statement)
+				t.prefetch(d, knownFramesQuery(d).Statement)
 			}
 			sessions[d.KeyOf(0)] = true
 			continue
@@ -71,13 +71,13 @@ func (t *tx) prefetchFrames(items []preparedEntry) {
 		}
 	}
 	if len(ids.keys) > 0 {
-		ids.query = frameKeysQuery(t.dialect(), ids.keys)
-		t.prefetch(transactionScope{}, ids.query.statement)
+		ids.query = frameKeysQuery(t.Dialect(), ids.keys)
+		t.prefetch(transactionScope{}, ids.query.Statement)
 		t.prefetchRuns(items)
 	}
 }
 
-func (t *tx) prefetchRuns(items []preparedEntry) {
+func (t *Tx) prefetchRuns(items []preparedEntry) {
 	serials := make([]string, 0, len(items))
 	for i := range items {
 		switch f := items[i].Frame; {
@@ -85,7 +85,7 @@ func (t *tx) prefetchRuns(items []preparedEntry) {
 		case t.rules.isNoRead(f.Serial):
 			if f.RunID != "" {
 				unnamed := stationSerial{f.Key.Line, f.Key.Station, ""}
-				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), unnamed, f.RunID).statement)
+				t.prefetch(partScope(f.RunID), namedRunQuery(t.Dialect(), unnamed, f.RunID).Statement)
 			}
 		default:
 			serials = append(serials, f.Serial)
@@ -95,23 +95,23 @@ func (t *tx) prefetchRuns(items []preparedEntry) {
 }
 
 // prefetchChanges prefetches what changePart reads for some parts.
-func (t *tx) prefetchChanges(parts []*partRow) {
+func (t *Tx) prefetchChanges(parts []*partRow) {
 	if !t.w.shared {
 		return
 	}
 	var serials []string
 	for _, p := range parts {
 		scope := partScope(cmp.Or(p.Serial, p.RunID))
-		t.prefetch(scope, partByNumber(p.n).statement)
+		t.prefetch(scope, partByNumber(p.n).Statement)
 		if p.Serial != "" {
 			serials = append(serials, p.Serial)
-			t.prefetch(scope, supersededRunsQuery(t.dialect(), stationSerialOf(&p.Part), p.n).statement)
+			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Part), p.n).Statement)
 		}
 	}
 	t.prefetchSerials(serials)
 }
 
-func (t *tx) prefetchSerials(serials []string) {
+func (t *Tx) prefetchSerials(serials []string) {
 	runs := &listRead[*partRow]{}
 	t.group.runs = make(map[string]*listRead[*partRow], len(serials))
 	for _, serial := range serials {
@@ -121,8 +121,8 @@ func (t *tx) prefetchSerials(serials []string) {
 		}
 	}
 	if len(runs.keys) > 0 {
-		runs.query = runsOfSerialsQuery(t.dialect(), runs.keys)
-		t.prefetch(transactionScope{}, runs.query.statement)
+		runs.query = runsOfSerialsQuery(t.Dialect(), runs.keys)
+		t.prefetch(transactionScope{}, runs.query.Statement)
 	}
 }
 
@@ -136,7 +136,7 @@ func mayBeEscaped(s string) bool {
 // prefetchKnownSerials prefetches what runOf and saveRun read for serials that have runs: further views, and parts that
 // are measured again. It needs the answers of prefetchFrames. Without it a backlog takes three round trips for each
 // frame.
-func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
+func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 	seen := map[string]bool{}
 	for _, it := range items {
 		f := it.Frame
@@ -163,14 +163,14 @@ func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 }
 
 // prefetchRepeatedSerial saves two round trips where an earlier frame of the group has used up a serial's answers.
-func (t *tx) prefetchRepeatedSerial(m frameInfo, serial string) {
+func (t *Tx) prefetchRepeatedSerial(m frameInfo, serial string) {
 	if t.w.shared && serial != "" && t.group.runs[serial] == nil {
 		t.prefetchKnownSerial(m, nil)
 	}
 }
 
 // prefetchKnownSerial prefetches for one frame. runs include the current ones of its serial, if they are known.
-func (t *tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
+func (t *Tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
 	f := m.frame
 	scope := partScope(f.Serial)
 	p := &partRow{Part: inspection.Part{
@@ -181,25 +181,25 @@ func (t *tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
 	of := stationSerialOf(&p.Part)
 
 	if f.RunID != "" {
-		t.prefetch(scope, namedRunQuery(t.dialect(), of, f.RunID).statement)
+		t.prefetch(scope, namedRunQuery(t.Dialect(), of, f.RunID).Statement)
 	}
 	isOwn := func(r *partRow) bool { return stationSerialOf(&r.Part) == of && r.RunID == f.RunID }
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
 		p.n = runs[i].n
-		t.prefetch(scope, supersededRunsQuery(t.dialect(), of, p.n).statement)
+		t.prefetch(scope, supersededRunsQuery(t.Dialect(), of, p.n).Statement)
 	}
-	if q, ok := originalQuery(t.dialect(), m, p); ok {
-		t.prefetch(scope, q.statement)
+	if q, ok := originalQuery(t.Dialect(), m, p); ok {
+		t.prefetch(scope, q.Statement)
 	}
 }
 
 // hasFrame reports whether a frame has a row in the shared database.
-func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
+func (t *Tx) hasFrame(id inspection.ResultID) (bool, error) {
 	l := t.group.frames[id]
 	delete(t.group.frames, id)
 	if l == nil {
 		l = &listRead[inspection.ResultID]{
-			query: selectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE id = $1", id),
+			query: SelectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE id = $1", id),
 		}
 	}
 	known, err := l.read(t)
@@ -207,7 +207,7 @@ func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
 }
 
 // prefetchedRuns answers runsOfSerialSQL where it was prefetched and no run of the serial was written since.
-func (t *tx) prefetchedRuns(serial string) (runs []*partRow, ok bool, err error) {
+func (t *Tx) prefetchedRuns(serial string) (runs []*partRow, ok bool, err error) {
 	l := t.group.runs[serial]
 	if l == nil {
 		return nil, false, nil

@@ -31,14 +31,14 @@ func ProbeShared(ctx context.Context, cfg postgres.Config) (state SharedState, e
 	db := postgres.Open(cfg, 1, roundTripTimeout)
 	defer db.Close()
 	var hasTables bool
-	err = readRow(ctx, db, []column{
-		{serverMicros, timeColumn{&state.Clock}},
+	err = ReadRow(ctx, db, []Column{
+		{ServerMicros, TimeColumn{&state.Clock}},
 		{"to_regclass('database_file') IS NOT NULL", &hasTables},
 	}, "(SELECT 1) AS one")
 	if err == nil && hasTables {
 		var generation string
-		columns := []column{{"file_id", &state.ID}, {"generation", &generation}}
-		err = readRow(ctx, db, columns, "server, database_file")
+		columns := []Column{{"file_id", &state.ID}, {"generation", &generation}}
+		err = ReadRow(ctx, db, columns, "server, database_file")
 		state.Imported = generation == importedGeneration
 		state.InUse = generation != "" && !state.Imported
 	}

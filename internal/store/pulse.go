@@ -61,8 +61,8 @@ type pulse struct {
 	received time.Time
 }
 
-func (p *pulse) columns() []column {
-	return slices.Concat(p.server.columns(), []column{
+func (p *pulse) columns() []Column {
+	return slices.Concat(p.server.columns(), []Column{
 		{"(" + lastRevisionSQL(postgresDialect{}) + ")", &p.revision},
 		{"(SELECT coalesce(string_agg(topic || '=' || stamp, ' ' ORDER BY stamp), '') FROM change_stamps)", &p.stamps},
 		{"coalesce(own_position, 0)", &p.position},
@@ -72,13 +72,13 @@ func (p *pulse) columns() []column {
 }
 
 var pulseSQL = "SELECT " + selectList(new(pulse).columns()) + ` FROM server
-	LEFT JOIN (SELECT position, renewed, expires FROM journals WHERE ` + postgresDialect{}.liveRow("journals", "id = $1") +
+	LEFT JOIN (SELECT position, renewed, expires FROM journals WHERE ` + postgresDialect{}.LiveRow("journals", "id = $1") +
 	") own (own_position, own_renewed, own_expires) ON true WHERE one = 1"
 
 // pulseQuery selects the pulse with the row of a journal, or of none for "". It fails as serverQuery does.
-func pulseQuery(journal string) query[pulse] {
-	return newQuery(func(rows *sql.Rows) (p pulse, err error) {
-		if err := scanColumns(rows, p.columns()); err != nil {
+func pulseQuery(journal string) Query[pulse] {
+	return NewQuery(func(rows *sql.Rows) (p pulse, err error) {
+		if err := ScanColumns(rows, p.columns()); err != nil {
 			return p, err
 		}
 		p.received = time.Now()
@@ -99,8 +99,8 @@ func (p *pulse) version(topic Topic) string {
 }
 
 // readPulse reads the pulse, and wakes those who wait for what it shows.
-func (s *Store) readPulse(ctx context.Context, from rowSource, journal string) (pulse, error) {
-	p, err := pulseQuery(journal).one(ctx, from)
+func (s *Store) readPulse(ctx context.Context, from RowSource, journal string) (pulse, error) {
+	p, err := pulseQuery(journal).One(ctx, from)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.lastPulse.Store(nil)

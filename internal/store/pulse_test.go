@@ -47,11 +47,10 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 		{"it stops", topicCluster, func() error { return journal.Close(ctx) }},
 		{"it is forgotten", topicCluster, func() error { return writer.Forget(ctx, "a", "Li") }},
 		{"a camera moves", topicCluster, sql("UPDATE registrations SET moved = 1")},
-		{"an alarm", TopicAlarms, func() error { return writer.RecordAlarms(ctx, inspection.Alarm{ID: "x"}) }},
-		{"a checkpoint", TopicAlarms, func() error {
-			_, err := writer.SaveAlarmState(ctx, AlarmCheckpoint{Scope: "lines"}, nil)
-			return err
+		{"an alarm", TopicAlarms, func() error {
+			return writer.DB().Transact(ctx, func(t *Tx) error { return t.RecordAlarms([]inspection.Alarm{{ID: "x"}}) })
 		}},
+		{"a checkpoint", TopicAlarms, sql("INSERT INTO alarm_checkpoints VALUES ('lines', '', '', '', '')")},
 		{"a clock offset", TopicClockOffsets, func() error {
 			return writer.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{{}: 1})
 		}},

@@ -5,67 +5,67 @@ import (
 	"database/sql"
 )
 
-// rowSource is a transaction or a pool of connections.
-type rowSource interface {
+// RowSource is a transaction or a pool of connections.
+type RowSource interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// querier is a read or write transaction.
-type querier interface {
-	rowSource
-	dialect() dialect
+// Querier is a read or write transaction.
+type Querier interface {
+	RowSource
+	Dialect() Dialect
 }
 
-// statement is SQL with its arguments.
-type statement struct {
-	text string
-	args []any
+// Statement is SQL with its arguments.
+type Statement struct {
+	Text string
+	Args []any
 }
 
-// query is a statement with the function that scans each of its rows. It can be run, put into a readBatch, or
+// Query is a statement with the function that scans each of its rows. It can be run, put into a readBatch, or
 // prefetched.
-type query[T any] struct {
-	statement
-	scan func(*sql.Rows) (T, error)
+type Query[T any] struct {
+	Statement
+	Scan func(*sql.Rows) (T, error)
 }
 
-func newQuery[T any](scan func(*sql.Rows) (T, error), text string, args ...any) query[T] {
-	return query[T]{statement{text, args}, scan}
+func NewQuery[T any](scan func(*sql.Rows) (T, error), text string, args ...any) Query[T] {
+	return Query[T]{Statement{text, args}, scan}
 }
 
-// selectValues is a query for one column.
-func selectValues[T any](text string, args ...any) query[T] {
-	return newQuery(func(rows *sql.Rows) (v T, err error) {
+// SelectValues is a query for one column.
+func SelectValues[T any](text string, args ...any) Query[T] {
+	return NewQuery(func(rows *sql.Rows) (v T, err error) {
 		err = rows.Scan(&v)
 		return v, err
 	}, text, args...)
 }
 
-// selectRows is a query for the columns of a T. from is all that follows FROM.
-func selectRows[T any](columns func(*T) []column, from string, args ...any) query[T] {
-	return newQuery(scanner(columns), "SELECT "+selectList(columns(new(T)))+" FROM "+from, args...)
+// SelectRows is a query for the columns of a T. from is all that follows FROM.
+func SelectRows[T any](columns func(*T) []Column, from string, args ...any) Query[T] {
+	return NewQuery(scanner(columns), "SELECT "+selectList(columns(new(T)))+" FROM "+from, args...)
 }
 
 // scanner returns a function that scans the columns of a T.
-func scanner[T any](columns func(*T) []column) func(*sql.Rows) (T, error) {
+func scanner[T any](columns func(*T) []Column) func(*sql.Rows) (T, error) {
 	return func(rows *sql.Rows) (v T, err error) {
-		err = scanColumns(rows, columns(&v))
+		err = ScanColumns(rows, columns(&v))
 		return v, err
 	}
 }
 
 // cancellable is for a query that may be slow; see dialect.cancellable.
-func (q query[T]) cancellable(d dialect) query[T] {
-	q.text = d.cancellable(q.text)
+func (q Query[T]) cancellable(d Dialect) Query[T] {
+	q.Text = d.Cancellable(q.Text)
 	return q
 }
 
-// all returns all rows or, with an error, none. A scan fails whenever the context ends, and half a list must not reach
+// All returns all rows or, with an error, none. A scan fails whenever the context ends, and half a list must not reach
 // anybody.
-func (q query[T]) all(ctx context.Context, from rowSource) ([]T, error) {
+func (q Query[T]) All(ctx context.Context, from RowSource) ([]T, error) {
 	var all []T
-	err := forEachRow(ctx, from, q.statement, func(rows *sql.Rows) error {
-		v, err := q.scan(rows)
+	err := forEachRow(ctx, from, q.Statement, func(rows *sql.Rows) error {
+		v, err := q.Scan(rows)
 		all = append(all, v)
 		return err
 	})
@@ -75,15 +75,15 @@ func (q query[T]) all(ctx context.Context, from rowSource) ([]T, error) {
 	return all, nil
 }
 
-// first returns the first row, or the zero value if there is none.
-func (q query[T]) first(ctx context.Context, from rowSource) (T, error) {
-	all, err := q.all(ctx, from)
+// First returns the first row, or the zero value if there is none.
+func (q Query[T]) First(ctx context.Context, from RowSource) (T, error) {
+	all, err := q.All(ctx, from)
 	return firstOrZero(all), err
 }
 
-// one returns the first row, or sql.ErrNoRows.
-func (q query[T]) one(ctx context.Context, from rowSource) (T, error) {
-	all, err := q.all(ctx, from)
+// One returns the first row, or sql.ErrNoRows.
+func (q Query[T]) One(ctx context.Context, from RowSource) (T, error) {
+	all, err := q.All(ctx, from)
 	if err == nil && len(all) == 0 {
 		err = sql.ErrNoRows
 	}
@@ -97,17 +97,17 @@ func firstOrZero[T any](values []T) (first T) {
 	return first
 }
 
-// readRow reads one row into columns, or returns sql.ErrNoRows. from is all that follows FROM.
-func readRow(ctx context.Context, source rowSource, columns []column, from string, args ...any) error {
-	_, err := selectRows(func(*struct{}) []column {
+// ReadRow reads one row into columns, or returns sql.ErrNoRows. from is all that follows FROM.
+func ReadRow(ctx context.Context, source RowSource, columns []Column, from string, args ...any) error {
+	_, err := SelectRows(func(*struct{}) []Column {
 		return columns
-	}, from, args...).one(ctx, source)
+	}, from, args...).One(ctx, source)
 	return err
 }
 
 // forEachRow runs a statement and calls fn for each of its rows.
-func forEachRow(ctx context.Context, from rowSource, s statement, fn func(*sql.Rows) error) error {
-	rows, err := from.QueryContext(ctx, s.text, s.args...)
+func forEachRow(ctx context.Context, from RowSource, s Statement, fn func(*sql.Rows) error) error {
+	rows, err := from.QueryContext(ctx, s.Text, s.Args...)
 	if err != nil {
 		return err
 	}
@@ -121,10 +121,10 @@ func forEachRow(ctx context.Context, from rowSource, s statement, fn func(*sql.R
 	return rows.Err()
 }
 
-// readAll runs a query in a read transaction of its own.
-func readAll[T any](ctx context.Context, s *Store, pool *readPool, q query[T]) (all []T, err error) {
-	err = s.snapshot(ctx, pool, func(from querier) error {
-		all, err = q.all(ctx, from)
+// ReadAll runs a query in a read transaction of its own.
+func ReadAll[T any](ctx context.Context, pool *ReadPool, q Query[T]) (all []T, err error) {
+	err = pool.Snapshot(ctx, func(from Querier) error {
+		all, err = q.All(ctx, from)
 		return err
 	})
 	if err != nil {
@@ -133,8 +133,8 @@ func readAll[T any](ctx context.Context, s *Store, pool *readPool, q query[T]) (
 	return all, nil
 }
 
-// readFirst is readAll for the first row. It returns the zero value if there is none.
-func readFirst[T any](ctx context.Context, s *Store, pool *readPool, q query[T]) (T, error) {
-	all, err := readAll(ctx, s, pool, q)
+// ReadFirst is readAll for the first row. It returns the zero value if there is none.
+func ReadFirst[T any](ctx context.Context, pool *ReadPool, q Query[T]) (T, error) {
+	all, err := ReadAll(ctx, pool, q)
 	return firstOrZero(all), err
 }

@@ -7,19 +7,19 @@ type readBatch []batchedRead
 
 // batchedRead is a query with what is to be done with its rows.
 type batchedRead struct {
-	statement
-	run func(ctx context.Context, from rowSource) error
+	Statement
+	run func(ctx context.Context, from RowSource) error
 }
 
 // batchScope is the prefetch scope of the queries of a readBatch.
 type batchScope struct{}
 
 // run runs the reads in order, up to the first error.
-func (b readBatch) run(ctx context.Context, q querier) error {
+func (b readBatch) run(ctx context.Context, q Querier) error {
 	if p, ok := pipelineOf(q); ok {
 		defer p.invalidate(batchScope{})
 		for _, read := range b {
-			p.prefetch(batchScope{}, read.statement)
+			p.prefetch(batchScope{}, read.Statement)
 		}
 	}
 
@@ -32,9 +32,9 @@ func (b readBatch) run(ctx context.Context, q querier) error {
 }
 
 // then is a read that passes all rows to use.
-func (q query[T]) then(use func(rows []T)) batchedRead {
-	return batchedRead{q.statement, func(ctx context.Context, from rowSource) error {
-		rows, err := q.all(ctx, from)
+func (q Query[T]) then(use func(rows []T)) batchedRead {
+	return batchedRead{q.Statement, func(ctx context.Context, from RowSource) error {
+		rows, err := q.All(ctx, from)
 		if err == nil {
 			use(rows)
 		}
@@ -43,19 +43,19 @@ func (q query[T]) then(use func(rows []T)) batchedRead {
 }
 
 // allInto is a read that stores all rows.
-func (q query[T]) allInto(to *[]T) batchedRead {
+func (q Query[T]) allInto(to *[]T) batchedRead {
 	return q.then(func(rows []T) { *to = rows })
 }
 
 // firstInto is a read that stores the first row, or the zero value if there is none.
-func (q query[T]) firstInto(to *T) batchedRead {
+func (q Query[T]) firstInto(to *T) batchedRead {
 	return q.then(func(rows []T) { *to = firstOrZero(rows) })
 }
 
 // oneInto is a read that stores the first row, and fails with sql.ErrNoRows if there is none.
-func (q query[T]) oneInto(to *T) batchedRead {
-	return batchedRead{q.statement, func(ctx context.Context, from rowSource) (err error) {
-		*to, err = q.one(ctx, from)
+func (q Query[T]) oneInto(to *T) batchedRead {
+	return batchedRead{q.Statement, func(ctx context.Context, from RowSource) (err error) {
+		*to, err = q.One(ctx, from)
 		return err
 	}}
 }

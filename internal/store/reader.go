@@ -12,20 +12,21 @@ import (
 // nodeReaders is the size of the pool for the node's own short, indexed queries.
 const nodeReaders = 3
 
-// readPool is a pool of connections that read.
-type readPool struct {
+// ReadPool is a pool of connections that read.
+type ReadPool struct {
+	store *Store
 	db     *sql.DB
 	exists *sql.Stmt // is there a result with this id, or a gap that holds it
 	// prepared has, by text, the queries that SQLite takes much longer to parse than to run. They are closed with db.
 	prepared map[string]*sql.Stmt
 }
 
-func openReader(ctx context.Context, path string, cfg Config, conns int) (*readPool, error) {
+func (s *Store) openReader(ctx context.Context, path string, cfg Config, conns int) (*ReadPool, error) {
 	db, err := openPool(path, cfg, conns, true)
 	if err != nil {
 		return nil, err
 	}
-	pool, err := newReader(ctx, db)
+	pool, err := s.newReader(ctx, db)
 	if err != nil {
 		return nil, err
 	}
@@ -38,14 +39,14 @@ func openReader(ctx context.Context, path string, cfg Config, conns int) (*readP
 	return pool, nil
 }
 
-func newReader(ctx context.Context, db *sql.DB) (*readPool, error) {
+func (s *Store) newReader(ctx context.Context, db *sql.DB) (*ReadPool, error) {
 	exists, err := db.PrepareContext(ctx,
 		"SELECT 1 FROM results WHERE id = $1 UNION ALL SELECT 1 FROM gaps WHERE "+gapHolds("$1"))
 	if err != nil {
 		_ = db.Close()
 		return nil, fmt.Errorf("store: prepare to read the database: %w", err)
 	}
-	return &readPool{db: db, exists: exists}, nil
+	return &ReadPool{store: s, db: db, exists: exists}, nil
 }
 
 // sqliteSnapshot is a read transaction on SQLite.
@@ -55,10 +56,10 @@ type sqliteSnapshot struct {
 	stmts    map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
 }
 
-func (sqliteSnapshot) dialect() dialect { return sqliteDialect{} }
+func (sqliteSnapshot) Dialect() Dialect { return sqliteDialect{} }
 
 // reusingStatements is for a query that runs for each row of a page. Only SQLite's readers do not keep theirs anyway.
-func reusingStatements(q querier) querier {
+func reusingStatements(q Querier) Querier {
 	if s, ok := q.(sqliteSnapshot); ok {
 		return sqliteSnapshot{s.tx, s.prepared, map[string]*sql.Stmt{}}
 	}
@@ -80,8 +81,9 @@ func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...
 	return p.stmts[query].QueryContext(ctx, args...)
 }
 
-// snapshot runs fn in a read transaction with a consistent view.
-func (s *Store) snapshot(ctx context.Context, from *readPool, fn func(q querier) error) (err error) {
+// Snapshot runs fn in a read transaction with a consistent view.
+func (p *ReadPool) Snapshot(ctx context.Context, fn func(q Querier) error) (err error) {
+	s := p.store
 	defer func() {
 		// An aborted read fails as "interrupted" or "rows are closed", which callers would log as a fault of the node.
 		if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
@@ -92,9 +94,9 @@ func (s *Store) snapshot(ctx context.Context, from *readPool, fn func(q querier)
 		return s.mapClosed(err)
 	}
 	if s.cfg.shared() {
-		return s.mapClosed(sharedSnapshot(ctx, from.db, fn))
+		return s.mapClosed(sharedSnapshot(ctx, p.db, fn))
 	}
-	tx, err := from.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	tx, err := p.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
 		return s.mapClosed(fmt.Errorf("begin to read: %w", err))
 	}
@@ -103,7 +105,15 @@ func (s *Store) snapshot(ctx context.Context, from *readPool, fn func(q querier)
 			err = rerr
 		}
 	}()
-	return s.mapClosed(fn(sqliteSnapshot{tx: tx, prepared: from.prepared}))
+	return s.mapClosed(fn(sqliteSnapshot{tx: tx, prepared: p.prepared}))
+}
+
+// QueryContext runs one statement outside any transaction, which saves PostgreSQL three more.
+func (p *ReadPool) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	if err := p.store.w.checkReachable(); err != nil {
+		return nil, err
+	}
+	return p.db.QueryContext(ctx, query, args...)
 }
 
 // withQueryTimeout runs a client's query, and fails it with ErrDeadline after QueryTime.

@@ -79,8 +79,8 @@ func TestSlowQueryEndsInTime(t *testing.T) {
 	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000)
 		SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
 	err := s.withQueryTimeout(t.Context(), func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(q querier) error {
-			_, err := selectValues[int64](slow).cancellable(q.dialect()).all(ctx, q)
+		return s.queryPool.Snapshot(ctx, func(q Querier) error {
+			_, err := SelectValues[int64](slow).cancellable(q.Dialect()).All(ctx, q)
 			return err
 		})
 	})

@@ -145,13 +145,13 @@ func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
 		return err
 	}
 	b := shipment{records: s.Records}
-	err = j.writer.transactFirst(ctx, func(t *tx) {
+	err = j.writer.transactFirst(ctx, func(t *Tx) {
 		t.prefetchImageStates(r.Images)
 		if r.Shipment != nil {
-			t.prefetch(transactionScope{}, selectJournal(s.Journal).statement)
+			t.prefetch(transactionScope{}, selectJournal(s.Journal).Statement)
 			t.prefetchShipment(b, items)
 		}
-	}, func(t *tx) error {
+	}, func(t *Tx) error {
 		// The two nodes may be connected to different servers, of which one is a former primary.
 		if t.server.generation != r.Generation {
 			return fmt.Errorf("%w: the database has another generation", inspection.ErrStale)
@@ -171,8 +171,8 @@ func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
 	return nil
 }
 
-func (t *tx) continueJournal(s *relayedShipment, b shipment, items []preparedEntry) error {
-	row, err := selectJournal(s.Journal).first(t.ctx, t)
+func (t *Tx) continueJournal(s *relayedShipment, b shipment, items []preparedEntry) error {
+	row, err := selectJournal(s.Journal).First(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -182,5 +182,5 @@ func (t *tx) continueJournal(s *relayedShipment, b shipment, items []preparedEnt
 	if err := t.applyFenced(s.Journal, b, items); err != nil {
 		return err
 	}
-	return t.updateHot("journals", []column{{"position", s.To}, {"forgotten", ""}}, column{"id", s.Journal})
+	return t.updateHot("journals", []Column{{"position", s.To}, {"forgotten", ""}}, Column{"id", s.Journal})
 }

@@ -29,14 +29,14 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 	r.At = s.cfg.Now().UTC().Truncate(time.Microsecond)
 	r.Instant = s.CaptureTime(inspection.Capture{Received: time.Now()}).Latest
 	var runs []*partRow
-	err := s.w.transact(ctx, func(t *tx) (err error) {
+	err := s.w.transact(ctx, func(t *Tx) (err error) {
 		if runs, err = t.runsToRepair(r, lines); err != nil {
 			return err
 		}
 		for i, p := range runs {
 			if runs[i], err = partByNumber(
 				p.n,
-			).one(t.ctx, t); err != nil { // another station's repair may have changed it
+			).One(t.ctx, t); err != nil { // another station's repair may have changed it
 				return err
 			}
 			if err := t.addRepair(runs[i], r); err != nil {
@@ -57,8 +57,8 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 }
 
 // runsToRepair returns the deciding run of each station that a repair concerns.
-func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, error) {
-	runs, err := selectParts(currentRuns(t.dialect(), "$1")+" AND p.replaced = 0", r.Serial).all(t.ctx, t)
+func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, error) {
+	runs, err := selectParts(currentRuns(t.Dialect(), "$1")+" AND p.replaced = 0", r.Serial).All(t.ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 }
 
 // addRepair records a repair with the run that decides at a station.
-func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
+func (t *Tx) addRepair(p *partRow, r inspection.Repair) error {
 	before := p.Part
 	findings := len(p.StandingFindings())
 	if added, err := p.AddRepair(r); !added {
@@ -123,7 +123,7 @@ func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 	if err := t.saveRun(p, others, runChange{before: before, revision: revision, repair: &r}); err != nil {
 		return err
 	}
-	return t.audit(inspection.AuditEntry{
+	return t.Audit(inspection.AuditEntry{
 		Action:  "part.repair",
 		Subject: r.Serial,
 		Before:  fmt.Sprintf("standing findings: %d\n", findings),

@@ -10,12 +10,12 @@ import (
 )
 
 // openRequest records a request of an armed station. It is idempotent.
-func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
+func (t *Tx) openRequest(it *preparedEntry, now time.Time) error {
 	r := it.Request
 	at := t.w.timeline.Load().entryCaptureTime(it.Entry)
 	deadline := at.Received.Add(r.Lifetime)
 	t.trackDeadline(deadline)
-	err := t.insertIfNew("open_requests", []column{
+	err := t.InsertIfNew("open_requests", []Column{
 		{"run_id", r.RunID},
 		{"line", r.Line},
 		{"station", r.Station},
@@ -26,8 +26,8 @@ func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
 		{"deadline", int64(deadline)},
 	})
 	if err == nil && r.Number != 0 {
-		station := []column{{"line", r.Line}, {"station", r.Station}}
-		err = t.upsert("last_requests", station, []column{{"number", int64(r.Number)}, {"serial", r.Serial}})
+		station := []Column{{"line", r.Line}, {"station", r.Station}}
+		err = t.Upsert("last_requests", station, []Column{{"number", int64(r.Number)}, {"serial", r.Serial}})
 	}
 	if err != nil {
 		return fmt.Errorf("write a request: %w", err)
@@ -36,11 +36,11 @@ func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
 }
 
 // closeRequest deletes the request of a run that has begun, if it had one. The run speaks for it from then on.
-func (t *tx) closeRequest(runID string) error {
+func (t *Tx) closeRequest(runID string) error {
 	if !strings.HasPrefix(runID, inspection.ArmedRunPrefix) {
 		return nil
 	}
-	if _, err := t.exec("DELETE FROM open_requests WHERE run_id = $1", runID); err != nil {
+	if _, err := t.Exec("DELETE FROM open_requests WHERE run_id = $1", runID); err != nil {
 		return fmt.Errorf("close a request: %w", err)
 	}
 	return nil
@@ -52,7 +52,7 @@ func readNewerRequest(p *partRow) batchedRead {
 	const query = `SELECT run_id FROM open_requests
 		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
 	began, _ := p.Order.StartTimes()
-	return selectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
+	return SelectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
 		if len(newer) > 0 {
 			p.InDoubt = "the part was requested again, and no image of that is recorded yet: " +
 				"ask again, or inspect it again"
@@ -65,8 +65,8 @@ func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (boo
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	query := "SELECT number FROM last_requests WHERE number = $3 AND serial = $4 AND " +
-		s.dialect().liveRow("last_requests", "line = $1 AND station = $2")
-	same, err := readAll(ctx, s, s.nodePool, selectValues[int64](query, r.Line, r.Station, int64(r.Number), r.Serial))
+		s.dialect().LiveRow("last_requests", "line = $1 AND station = $2")
+	same, err := ReadAll(ctx, s.nodePool, SelectValues[int64](query, r.Line, r.Station, int64(r.Number), r.Serial))
 	if err != nil {
 		return false, fmt.Errorf("store: read the last request of %s/%s: %w", r.Line, r.Station, err)
 	}
@@ -74,29 +74,29 @@ func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (boo
 }
 
 // readOverdueRequests returns a gap for each request that has outlived its node, at most closeBatch.
-func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant) ([]inspection.Entry, error) {
+func readOverdueRequests(ctx context.Context, q Querier, now inspection.Instant) ([]inspection.Entry, error) {
 	const why = "no image of the request was recorded, probably because its node stopped: inspect the part again"
 	return readRequestGaps(ctx, q, why, "deadline <= $1 LIMIT $2", int64(now), closeBatch)
 }
 
 // readRequestGaps returns a gap for each open request that the terms select.
-func readRequestGaps(ctx context.Context, q querier, why, terms string, args ...any) ([]inspection.Entry, error) {
+func readRequestGaps(ctx context.Context, q Querier, why, terms string, args ...any) ([]inspection.Entry, error) {
 	type overdue struct {
 		inspection.OpenRequest
 		received  time.Time
 		requested inspection.Instant
 	}
-	requests, err := selectRows(func(r *overdue) []column {
-		return []column{
+	requests, err := SelectRows(func(r *overdue) []Column {
+		return []Column{
 			{"run_id", &r.RunID},
 			{"line", &r.Line},
 			{"station", &r.Station},
 			{"serial", &r.Serial},
 			{"recipe", &r.Recipe},
-			{"received", timeColumn{&r.received}},
+			{"received", TimeColumn{&r.received}},
 			{"requested", &r.requested},
 		}
-	}, "open_requests WHERE "+terms, args...).all(ctx, q)
+	}, "open_requests WHERE "+terms, args...).All(ctx, q)
 
 	var gaps []inspection.Entry
 	for _, r := range requests {
@@ -116,7 +116,7 @@ func exactlyAt(at inspection.Instant) inspection.CaptureTime {
 // closeOverdueRequests gives each request that has outlived its node an UNDETERMINED run, so that consumers hear of it.
 func (s *Store) closeOverdueRequests(ctx context.Context) error {
 	var gaps []inspection.Entry
-	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) { // usually there is none: avoid the write lock
+	err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) { // usually there is none: avoid the write lock
 		gaps, err = readOverdueRequests(ctx, q, s.Now())
 		return err
 	})
@@ -124,7 +124,7 @@ func (s *Store) closeOverdueRequests(ctx context.Context) error {
 		return err
 	}
 	defer s.changes.Notify()
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transact(ctx, func(t *Tx) error {
 		gaps, err := readOverdueRequests(t.ctx, t, s.Now())
 		if err != nil {
 			return err
@@ -134,7 +134,7 @@ func (s *Store) closeOverdueRequests(ctx context.Context) error {
 }
 
 // applyRequestGaps records gaps that the store has made for requests, and closes these.
-func (t *tx) applyRequestGaps(gaps []inspection.Entry) error {
+func (t *Tx) applyRequestGaps(gaps []inspection.Entry) error {
 	for i := range gaps {
 		if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, t.w.wall()); err != nil {
 			return err

@@ -22,17 +22,17 @@ const (
 )
 
 // recordRestore holds all parts recorded so far. It follows beginHistory.
-func (t *tx) recordRestore(evidence string, at time.Time) error {
+func (t *Tx) recordRestore(evidence string, at time.Time) error {
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
 	}
 	t.revision += restoreGap
-	return t.insert("restores", restoreColumns(revision, at, t.w.timeline.now(), evidence))
+	return t.Insert("restores", restoreColumns(revision, at, t.w.timeline.now(), evidence))
 }
 
-func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, evidence string) []column {
-	return []column{
+func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, evidence string) []Column {
+	return []Column{
 		{"revision", int64(revision)},
 		{"at", at.UnixMicro()},
 		{"instant", int64(instant)},
@@ -49,7 +49,7 @@ const unreleased = `restores r WHERE r.revision = (SELECT max(revision) FROM res
 func readRestoreHold(p *partRow) batchedRead {
 	const query = "SELECT 1 FROM " + unreleased + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := p.Order.StartTimes()
-	return selectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
+	return SelectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
 		p.Restored = len(restores) > 0
 	})
 }
@@ -65,8 +65,8 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 	if r.All {
 		serials = []string{""}
 	}
-	err := s.w.transact(ctx, func(t *tx) error {
-		last, err := selectValues[int64]("SELECT revision FROM restores ORDER BY revision DESC LIMIT 1").all(t.ctx, t)
+	err := s.w.transact(ctx, func(t *Tx) error {
+		last, err := SelectValues[int64]("SELECT revision FROM restores ORDER BY revision DESC LIMIT 1").All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				inspection.ErrRefused,
 			)
 		}
-		restored, err := selectValues[inspection.Instant]("SELECT max(instant) FROM restores").one(t.ctx, t)
+		restored, err := SelectValues[inspection.Instant]("SELECT max(instant) FROM restores").One(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -86,7 +86,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 		}
 		for _, serial := range serials {
 			const hasRun = "SELECT 1 FROM parts WHERE serial = $1 AND serial <> '' LIMIT 1"
-			runs, err := selectValues[int](hasRun, serial).all(t.ctx, t)
+			runs, err := SelectValues[int](hasRun, serial).All(t.ctx, t)
 			if err != nil {
 				return err
 			}
@@ -97,7 +97,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 					inspection.ErrNotFound,
 				)
 			}
-			err = t.insertIfNew("releases", []column{
+			err = t.InsertIfNew("releases", []Column{
 				{"restore_revision", last[0]},
 				{"serial", serial},
 				{"author", r.By},
@@ -108,7 +108,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				return err
 			}
 		}
-		return t.audit(r.AuditEntry())
+		return t.Audit(r.AuditEntry())
 	})
 	if err != nil {
 		return fmt.Errorf("store: release parts: %w", err)
@@ -120,8 +120,8 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 func (s *Store) RestoreWarnings(ctx context.Context) []string {
 	var at time.Time
 	var evidence string
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		return readRow(ctx, q, []column{{"r.at", timeColumn{&at}}, {"r.evidence", &evidence}}, unreleased, "")
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
+		return ReadRow(ctx, q, []Column{{"r.at", TimeColumn{&at}}, {"r.evidence", &evidence}}, unreleased, "")
 	})
 	switch {
 	case errors.Is(err, sql.ErrNoRows),
@@ -142,7 +142,7 @@ func (s *Store) OpenedRestored() bool { return s.openedRestored }
 // that cursors also notice a restore that leaves no sign, such as that of a disk image.
 func (s *Store) recordStart(ctx context.Context) error {
 	if s.cfg.shared() { // the data directory says nothing of that database
-		return s.w.transact(ctx, (*tx).beginHistory)
+		return s.w.transact(ctx, (*Tx).beginHistory)
 	}
 	found, err := datadir.ReadMarkers(s.cfg.Dir)
 	if err != nil {
@@ -150,7 +150,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	var recorded datadir.Start
 	var revision uint64
-	if err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+	if err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
 		recorded, revision, err = readLastStart(ctx, q)
 		return err
 	}); err != nil {
@@ -160,11 +160,11 @@ func (s *Store) recordStart(ctx context.Context) error {
 	s.openedRestored = evidence != ""
 	starts := max(found.Count, recorded.Count) + 1
 	restored := evidence != "" && revision > 0
-	err = s.w.transact(ctx, func(t *tx) error {
+	err = s.w.transact(ctx, func(t *Tx) error {
 		if err := t.beginHistory(); err != nil {
 			return err
 		}
-		err := t.update("database_file", []column{{"file_id", found.FileID}, {"starts", starts}}, column{"one", 1})
+		err := t.Update("database_file", []Column{{"file_id", found.FileID}, {"starts", starts}}, Column{"one", 1})
 		if err == nil && restored {
 			err = t.recordRestore(evidence, s.cfg.Now())
 		}
@@ -192,8 +192,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 }
 
 // readLastStart returns the start that a SQLite database recorded last, and its last revision.
-func readLastStart(ctx context.Context, q rowSource) (start datadir.Start, revision uint64, err error) {
-	columns := []column{{"file_id", &start.FileID}, {"starts", &start.Count}, {"revision", &revision}}
-	err = readRow(ctx, q, columns, "database_file, revision_counter")
+func readLastStart(ctx context.Context, q RowSource) (start datadir.Start, revision uint64, err error) {
+	columns := []Column{{"file_id", &start.FileID}, {"starts", &start.Count}, {"revision", &revision}}
+	err = ReadRow(ctx, q, columns, "database_file, revision_counter")
 	return start, revision, err
 }

@@ -43,15 +43,15 @@ func (r *resultRow) countScope() countScope {
 type countDelta struct{ results, bytes int64 }
 
 // addToCounts adds a delta to the result counts. flushCounters writes them.
-func (t *tx) addToCounts(of countScope, v inspection.Verdict, state string, results, bytes int64) {
+func (t *Tx) addToCounts(of countScope, v inspection.Verdict, state string, results, bytes int64) {
 	k := countKey{countScope: of, verdict: v.String(), state: state}
 	d := t.resultCounts[k]
 	t.resultCounts[k] = countDelta{d.results + results, d.bytes + bytes}
 }
 
 // countRows stands for all rows of result_counts.
-func countRows(d dialect) string {
-	return d.liveRows("result_counts", "image_node", "simulated", "verdict", "image_state")
+func countRows(d Dialect) string {
+	return d.LiveRows("result_counts", "image_node", "simulated", "verdict", "image_state")
 }
 
 func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
@@ -61,11 +61,11 @@ func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 		verdict       inspection.Verdict
 		holder, state string
 	}
-	rows, err := readAll(ctx, s.Store, s.nodePool, selectRows(func(c *counted) []column {
-		return []column{
+	rows, err := ReadAll(ctx, s.nodePool, SelectRows(func(c *counted) []Column {
+		return []Column{
 			{"image_node", &c.holder},
 			{"simulated", &c.origin},
-			{"verdict", textColumn{&c.verdict}},
+			{"verdict", TextColumn{&c.verdict}},
 			{"image_state", &c.state},
 			{"results", &c.results},
 			{"bytes", &c.bytes},

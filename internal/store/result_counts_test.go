@@ -100,6 +100,6 @@ func recount(ctx context.Context, s *Store) (string, error) {
 			FROM result_counts WHERE results <> 0 OR bytes <> 0)
 		SELECT 'only counted: ' || v FROM (SELECT v FROM counted EXCEPT SELECT v FROM stored)
 		UNION ALL SELECT 'only stored: ' || v FROM (SELECT v FROM stored EXCEPT SELECT v FROM counted)`
-	lines, err := readAll(ctx, s, s.queryPool, selectValues[string](differences))
+	lines, err := ReadAll(ctx, s.queryPool, SelectValues[string](differences))
 	return strings.Join(lines, "\n"), err
 }

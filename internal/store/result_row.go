@@ -39,10 +39,10 @@ type resultRow struct {
 }
 
 // columns are those of results, under the alias r, that a row is read from.
-func (r *resultRow) columns() []column {
+func (r *resultRow) columns() []Column {
 	f := &r.Frame
 	im := &r.Image
-	return []column{
+	return []Column{
 		{"r.n", &r.n},
 		{"r.id", &r.ID},
 		{"r.line", &f.Key.Line},
@@ -60,11 +60,11 @@ func (r *resultRow) columns() []column {
 		{"r.work_order", &f.WorkOrder},
 		{"r.product", &f.Product},
 		{"r.recipe", &f.Recipe},
-		{"r.captured_at", timeColumn{&f.CapturedAt}},
+		{"r.captured_at", TimeColumn{&f.CapturedAt}},
 		{"r.encoder", &f.Encoder},
 		{"r.budget_ns", &f.Budget},
 		{"r.simulated", &f.Simulated},
-		{"r.image_format", textColumn{&im.Format}},
+		{"r.image_format", TextColumn{&im.Format}},
 		{"r.pixel_format", &im.PixelFormat},
 		{"r.width", &im.Width},
 		{"r.height", &im.Height},
@@ -75,11 +75,11 @@ func (r *resultRow) columns() []column {
 		{"r.image_ref", &im.Ref},
 		{"r.image_node", &im.Node},
 		{"r.image_state", &r.imageState},
-		{"r.effective_verdict", textColumn{&r.Effective.Verdict}},
-		{"r.effective_source", textColumn{&r.Effective.Source}},
+		{"r.effective_verdict", TextColumn{&r.Effective.Verdict}},
+		{"r.effective_source", TextColumn{&r.Effective.Source}},
 		{"r.effective_reason", &r.Effective.Reason},
-		{"r.received", timeColumn{&r.Received}},
-		{"r.recorded", timeColumn{&r.Recorded}},
+		{"r.received", TimeColumn{&r.Received}},
+		{"r.recorded", TimeColumn{&r.Recorded}},
 		{"r.revision", &r.Revision},
 		{"r.part", &r.part},
 		{"r.duplicate", &r.duplicate},
@@ -93,7 +93,7 @@ var resultColumns = selectList(new(resultRow).columns())
 
 func scanResult(rows *sql.Rows) (*resultRow, error) {
 	var r resultRow
-	if err := scanColumns(rows, r.columns()); err != nil {
+	if err := ScanColumns(rows, r.columns()); err != nil {
 		return nil, fmt.Errorf("read a result: %w", err)
 	}
 
@@ -118,10 +118,10 @@ func scanResult(rows *sql.Rows) (*resultRow, error) {
 }
 
 // selectResults is a query for results without their evidence. from is all that follows FROM.
-func selectResults(from string, args ...any) query[*resultRow] {
-	return newQuery(scanResult, "SELECT "+resultColumns+" FROM "+from, args...)
+func selectResults(from string, args ...any) Query[*resultRow] {
+	return NewQuery(scanResult, "SELECT "+resultColumns+" FROM "+from, args...)
 }
 
-func resultByID(id inspection.ResultID) query[*resultRow] {
+func resultByID(id inspection.ResultID) Query[*resultRow] {
 	return selectResults("results r WHERE r.id = $1", id)
 }

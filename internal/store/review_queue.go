@@ -18,7 +18,7 @@ const partLeftQueue = `(SELECT count(*) FROM parts p WHERE p.n = results.part AN
 
 // syncQueue takes the open frames of a superseded run out of the review queue, and puts them back when late evidence
 // makes the run count again. Each gets a new revision, so that watchers see it.
-func (t *tx) syncQueue(p *partRow) error {
+func (t *Tx) syncQueue(p *partRow) error {
 	left := p.leftQueue()
 	was := p.hadLeftQueue
 	p.hadLeftQueue = left
@@ -29,11 +29,11 @@ func (t *tx) syncQueue(p *partRow) error {
 	if left {
 		moving = "r.open = 1"
 	}
-	from, args := p.framesClause(t.dialect())
+	from, args := p.framesClause(t.Dialect())
 	from += " AND " + rowByRow(moving)
 	most := p.Frames() // saves the usual case a read, for which all nodes would wait
 	if left == was {
-		count, err := selectValues[int]("SELECT count(*) FROM "+from, args...).one(t.ctx, t)
+		count, err := SelectValues[int]("SELECT count(*) FROM "+from, args...).One(t.ctx, t)
 		if err != nil {
 			return fmt.Errorf("count the frames of a superseded run: %w", err)
 		}
@@ -51,7 +51,7 @@ func (t *tx) syncQueue(p *partRow) error {
 	base := sel.addArg(int64(first - 1))
 	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + base +
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
-	if _, err := t.exec(update, sel.args...); err != nil {
+	if _, err := t.Exec(update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
 	}
 	return nil
@@ -72,7 +72,7 @@ func reviewFlags(q inspection.Query) (columns []string) {
 
 // scanFlagIndex scans the index of the first of reviewFlags, once for each value of simulated.
 func (s *filterSQL) scanFlagIndex(flags, simulated []string) {
-	s.from = s.dialect.indexed("results r", "results_"+flags[0])
+	s.from = s.dialect.Indexed("results r", "results_"+flags[0])
 	for _, sim := range simulated {
 		s.scans = append(s.scans, "r.simulated = "+sim+" AND r."+flags[0]+" = 1")
 	}

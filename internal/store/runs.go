@@ -23,7 +23,7 @@ type frameInfo struct {
 }
 
 // describeFrame describes an entry's frame.
-func (t *tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time) frameInfo {
+func (t *Tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time) frameInfo {
 	return frameInfo{
 		frame:    f,
 		spec:     it.Part,
@@ -46,7 +46,7 @@ type placement struct {
 
 // runOf finds the run that a frame belongs to, or makes it. There is none for a simulated frame, which would make a
 // good part of an image that no camera took, and none for a gap of which nothing is known but its number.
-func (t *tx) runOf(m frameInfo) (to placement, err error) {
+func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 	f := m.frame
 	fresh := t.newRun(m)
 	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
@@ -60,7 +60,7 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 		return placement{part: fresh, others: to.others}, nil
 	}
 	if f.RunID != "" {
-		to.part, err = namedRunQuery(t.dialect(), stationSerialOf(&fresh.Part), f.RunID).first(t.ctx, t)
+		to.part, err = namedRunQuery(t.Dialect(), stationSerialOf(&fresh.Part), f.RunID).First(t.ctx, t)
 		if err != nil {
 			return to, err
 		}
@@ -81,7 +81,7 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 }
 
 // showsOtherProduct reports whether the frames of next must not join a run of their serial, as they otherwise would.
-func (t *tx) showsOtherProduct(next, run *partRow) bool {
+func (t *Tx) showsOtherProduct(next, run *partRow) bool {
 	named := next.RunID != "" && next.RunID == run.RunID
 	switch {
 	case named && isArmed(run.RunID), run.Serial == "", run.Carrier, run.Master:
@@ -123,7 +123,7 @@ func (m frameInfo) timeout() time.Duration {
 	return cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
 }
 
-func (t *tx) newRun(m frameInfo) *partRow {
+func (t *Tx) newRun(m frameInfo) *partRow {
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
 	serial := f.Serial
@@ -173,13 +173,13 @@ type runChange struct {
 
 // saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of a station's runs that
 // none supersedes, one decides: all others are marked as replaced. That one inherits the findings that still stand.
-func (t *tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
+func (t *Tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
 	others := runs.here
 	if p.Master {
 		return t.saveMasterRun(p, others, c)
 	}
 	if !c.joins && p.Serial != "" { // a late view may show that the run is older than it seemed
-		older, err := supersededRunsQuery(t.dialect(), stationSerialOf(&p.Part), p.n).all(t.ctx, t)
+		older, err := supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Part), p.n).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -214,7 +214,7 @@ func (t *tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
 
 // compareProducts refuses a run if its serial is another product's. Where each product has its own serials, it makes
 // sure instead that the newer of two parts is not taken for a double trigger.
-func (t *tx) compareProducts(p *partRow, runs []*partRow) {
+func (t *Tx) compareProducts(p *partRow, runs []*partRow) {
 	for _, r := range runs {
 		switch {
 		case r == p, r.Serial != p.Serial, r.Carrier, p.Carrier:
@@ -235,7 +235,7 @@ func closeWindowBefore(run, next *partRow) {
 }
 
 // reconcileRuns orders and numbers the runs of p's serial at its station, and returns the one that decides.
-func (t *tx) reconcileRuns(p *partRow, others []*partRow, c runChange) (deciding *partRow) {
+func (t *Tx) reconcileRuns(p *partRow, others []*partRow, c runChange) (deciding *partRow) {
 	samePart := t.rules.Findings.SamePart
 	all := append(slices.Clip(others), p)
 	decided := slices.IndexFunc(all, func(r *partRow) bool { return !r.Replaced })
@@ -304,11 +304,11 @@ func numberRun(p *partRow, others []*partRow) {
 
 // SerialWarnings names the serials that too many parts had within the last hour.
 func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
-	from := "(SELECT serial, line, station FROM " + s.dialect().indexed("parts", "parts_in_doubt") + `
+	from := "(SELECT serial, line, station FROM " + s.dialect().Indexed("parts", "parts_in_doubt") + `
 			WHERE serial_in_doubt = 1 AND deadline > $1 ORDER BY deadline DESC LIMIT 100) p
 		GROUP BY serial, line, station ORDER BY serial, line, station LIMIT 5`
-	serials, err := readAll(ctx, s, s.nodePool, selectRows(func(p *stationSerial) []column {
-		return []column{{"serial", &p.serial}, {"line", &p.line}, {"station", &p.station}}
+	serials, err := ReadAll(ctx, s.nodePool, SelectRows(func(p *stationSerial) []Column {
+		return []Column{{"serial", &p.serial}, {"line", &p.line}, {"station", &p.station}}
 	}, from, int64(s.Now().Add(-time.Hour))))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the serials that are in doubt: %w", err)

@@ -25,9 +25,9 @@ func openOn(t *testing.T, db postgres.Config) *Store {
 }
 
 // queryStrings returns the one column of a query's rows.
-func queryStrings(t *testing.T, q rowSource, query string) (values []string) {
+func queryStrings(t *testing.T, q RowSource, query string) (values []string) {
 	t.Helper()
-	values, err := selectValues[string](query).all(t.Context(), q)
+	values, err := SelectValues[string](query).All(t.Context(), q)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}

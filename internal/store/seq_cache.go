@@ -151,7 +151,7 @@ const idPrefix = 16
 func (s *Store) lastSeq(ctx context.Context, key inspection.FrameKey) (last uint64, err error) {
 	prefix := string(key.ID()[:idPrefix])
 	const query = "SELECT id FROM results WHERE id > $1 AND id < $1 || 'g' ORDER BY id DESC LIMIT 1"
-	id, err := selectValues[string](query, prefix).first(ctx, s.nodePool.db)
+	id, err := SelectValues[string](query, prefix).First(ctx, s.nodePool.db)
 	if err != nil || id == "" {
 		return 0, err
 	}

@@ -15,7 +15,7 @@ import (
 // id is the result id of any of the part's frames. The call is idempotent. It returns ErrNotFound for an unknown part,
 // and ErrExists if the part has another serial.
 func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		p, err := t.partOf(id)
 		switch {
 		case err != nil:
@@ -46,7 +46,7 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 
 // auditBinding records a binding that may change what the interlock says of a serial that the station has judged. A
 // serial's first binding is production data, and comes with every part.
-func (t *tx) auditBinding(p *partRow, serial string) error {
+func (t *Tx) auditBinding(p *partRow, serial string) error {
 	runs, err := t.runsOf(stationSerial{p.Line, p.Station, serial})
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (t *tx) auditBinding(p *partRow, serial string) error {
 	if !slices.ContainsFunc(runs.here, func(r *partRow) bool { return p.RunID == "" || r.RunID != p.RunID }) {
 		return nil
 	}
-	return t.audit(inspection.AuditEntry{
+	return t.Audit(inspection.AuditEntry{
 		Action:  "part.bind",
 		Subject: serial,
 		Detail: fmt.Sprintf("a %s run without a serial was given this one, which %s/%s had judged before",
@@ -63,15 +63,15 @@ func (t *tx) auditBinding(p *partRow, serial string) error {
 }
 
 // partOf returns the part that a frame belongs to, or ErrNotFound.
-func (t *tx) partOf(id inspection.ResultID) (*partRow, error) {
-	p, err := partOfResult(id).first(t.ctx, t)
+func (t *Tx) partOf(id inspection.ResultID) (*partRow, error) {
+	p, err := partOfResult(id).First(t.ctx, t)
 	if err == nil && p == nil {
 		err = inspection.ErrNotFound
 	}
 	return p, err
 }
 
-func (t *tx) checkSerial(serial string) error {
+func (t *Tx) checkSerial(serial string) error {
 	if t.rules.isNoRead(serial) {
 		return fmt.Errorf(
 			"%w: serial %q stands for one that nobody could read: give the one that is on the part",
@@ -83,7 +83,7 @@ func (t *tx) checkSerial(serial string) error {
 }
 
 // bindSerial assigns a serial to a part that has none.
-func (t *tx) bindSerial(p *partRow, serial string) error {
+func (t *Tx) bindSerial(p *partRow, serial string) error {
 	if err := t.checkSerial(serial); err != nil {
 		return err
 	}
@@ -127,15 +127,15 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 
 // resetKnownImageTimes clears the earliest capture time of each view whose image was already recorded under serial. An
 // old image must not count as a new measurement.
-func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
-	from, args := p.framesClause(t.dialect())
-	frames, err := selectResults(from+" AND r.image_xxh128 <> ''", args...).all(t.ctx, t)
+func (t *Tx) resetKnownImageTimes(p *partRow, serial string) error {
+	from, args := p.framesClause(t.Dialect())
+	frames, err := selectResults(from+" AND r.image_xxh128 <> ''", args...).All(t.ctx, t)
 	if err != nil {
 		return err
 	}
 	for _, r := range frames {
-		query := "SELECT count(*) FROM " + sameImage(t.dialect())
-		known, err := selectValues[int](query, serial, p.Line, p.Station, r.Image.XXH128).one(t.ctx, t)
+		query := "SELECT count(*) FROM " + sameImage(t.Dialect())
+		known, err := SelectValues[int](query, serial, p.Line, p.Station, r.Image.XXH128).One(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -149,9 +149,9 @@ func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
 }
 
 // moveFrames gives the frames of a part that has no serial yet to one that has.
-func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
-	from, args := p.framesClause(t.dialect())
-	ns, err := selectValues[int64]("SELECT r.n FROM "+from, args...).all(t.ctx, t)
+func (t *Tx) moveFrames(p *partRow, part int64, serial string) error {
+	from, args := p.framesClause(t.Dialect())
+	ns, err := SelectValues[int64]("SELECT r.n FROM "+from, args...).All(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -160,8 +160,8 @@ func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
 		if err != nil {
 			return err
 		}
-		moved := []column{{"serial", serial}, {"part", part}, {"revision", int64(revision)}}
-		if err := t.update("results", moved, column{"n", n}); err != nil {
+		moved := []Column{{"serial", serial}, {"part", part}, {"revision", int64(revision)}}
+		if err := t.Update("results", moved, Column{"n", n}); err != nil {
 			return fmt.Errorf("write the serial of a frame: %w", err)
 		}
 	}
@@ -169,7 +169,7 @@ func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
 }
 
 // joinRun counts the frames of a part in another one, which is the same run of the serial.
-func (t *tx) joinRun(p, into *partRow, runs serialRuns) error {
+func (t *Tx) joinRun(p, into *partRow, runs serialRuns) error {
 	if err := t.moveFrames(p, into.n, into.Serial); err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (t *tx) joinRun(p, into *partRow, runs serialRuns) error {
 		into.earliest = p.earliest
 	}
 	p.Clear()
-	if _, err := t.exec("UPDATE parts SET run_id = '' WHERE n = $1", p.n); err != nil { // no frame must find it
+	if _, err := t.Exec("UPDATE parts SET run_id = '' WHERE n = $1", p.n); err != nil { // no frame must find it
 		return fmt.Errorf("write a part that joined another: %w", err)
 	}
 	if err := t.rewritePart(p, before); err != nil {
@@ -199,7 +199,7 @@ func (t *tx) joinRun(p, into *partRow, runs serialRuns) error {
 }
 
 // addAsNewRun makes a part a run of its own among those of its serial.
-func (t *tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
+func (t *Tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
 	if err := t.moveFrames(p, p.n, serial); err != nil {
 		return err
 	}
@@ -209,10 +209,10 @@ func (t *tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
 }
 
 // writeBoundPart writes a part with its serial and its run id.
-func (t *tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error) {
+func (t *Tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error) {
 	t.noteMasterRun(p)
-	bound := []column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.Master}}
-	if err := t.update("parts", bound, column{"n", p.n}); err != nil {
+	bound := []Column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.Master}}
+	if err := t.Update("parts", bound, Column{"n", p.n}); err != nil {
 		return fmt.Errorf("write the serial of a part: %w", err)
 	}
 	if c.revision, err = t.nextRevision(); err != nil {
@@ -222,7 +222,7 @@ func (t *tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error
 }
 
 // rewritePart writes an existing part under a new revision.
-func (t *tx) rewritePart(p *partRow, before inspection.Part) error {
+func (t *Tx) rewritePart(p *partRow, before inspection.Part) error {
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
@@ -232,7 +232,7 @@ func (t *tx) rewritePart(p *partRow, before inspection.Part) error {
 
 // withBoundSerial returns a frame with the serial that was bound to its run id, or the frame as it is. A binding serves
 // one part. It ends when the id expires, when a new part has the id, and as bindingEndsWith says.
-func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
+func (t *Tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	f, k := m.frame, m.frame.Key
 	if f.RunID == "" || f.Simulated || !t.rules.isNoRead(f.Serial) {
 		return f, nil
@@ -241,7 +241,7 @@ func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	if err != nil || bound == nil || bound.bindingEndsWith(f) {
 		return f, err
 	}
-	next, err := namedRunQuery(t.dialect(), stationSerial{k.Line, k.Station, ""}, f.RunID).first(t.ctx, t)
+	next, err := namedRunQuery(t.Dialect(), stationSerial{k.Line, k.Station, ""}, f.RunID).First(t.ctx, t)
 	if err != nil || next != nil && next.n > bound.n {
 		return f, err
 	}
@@ -262,9 +262,9 @@ func (p *partRow) bindingEndsWith(f *inspection.Frame) bool {
 }
 
 // writeBinding binds a serial to a run id.
-func (t *tx) writeBinding(line, station, runID, serial string) error {
-	run := []column{{"run_id", runID}, {"line", line}, {"station", station}}
-	if err := t.upsert("run_serials", run, []column{{"serial", serial}}); err != nil {
+func (t *Tx) writeBinding(line, station, runID, serial string) error {
+	run := []Column{{"run_id", runID}, {"line", line}, {"station", station}}
+	if err := t.Upsert("run_serials", run, []Column{{"serial", serial}}); err != nil {
 		return fmt.Errorf("write the serial of a run: %w", err)
 	}
 	return nil

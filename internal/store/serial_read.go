@@ -10,12 +10,12 @@ import (
 // bindReadSerial binds the serial that was read from a new frame to the frame's run id, before the frame is recorded.
 // The part's earlier frames get the serial now, and later ones through withBoundSerial. It returns how far the id can
 // be trusted.
-func (t *tx) bindReadSerial(it *preparedEntry, now time.Time) (inspection.RunIDUse, error) {
+func (t *Tx) bindReadSerial(it *preparedEntry, now time.Time) (inspection.RunIDUse, error) {
 	f := it.Frame
 	if !it.SerialRead || f.RunID == "" || f.Simulated || t.rules.isNoRead(f.Serial) {
 		return inspection.RunIDPlain, nil
 	}
-	if known, err := resultByID(it.id).first(t.ctx, t); err != nil || known != nil && !known.stub {
+	if known, err := resultByID(it.id).First(t.ctx, t); err != nil || known != nil && !known.stub {
 		return inspection.RunIDPlain, err
 	}
 	m := t.describeFrame(it, f, now)
@@ -42,7 +42,7 @@ func (t *tx) bindReadSerial(it *preparedEntry, now time.Time) (inspection.RunIDU
 // reuseRunID handles a frame whose run id has named two serials. bound is the run that has the id, and unnamed the run
 // without a serial under it, or nil. Parts that consist of one frame do not depend on the id. Of all others it is
 // unknown which frame shows which part.
-func (t *tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (inspection.RunIDUse, error) {
+func (t *Tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (inspection.RunIDUse, error) {
 	if err := t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial); err != nil {
 		return inspection.RunIDPlain, err
 	}
@@ -62,12 +62,12 @@ func (t *tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (inspectio
 
 // bindLateSerial gives a part without a serial the one that a further judgement of its frame r has read, such as that
 // of a second node. Otherwise that judgement's defects would not stay with the part. It leaves r out of date.
-func (t *tx) bindLateSerial(r *resultRow, j *inspection.Judgement) error {
+func (t *Tx) bindLateSerial(r *resultRow, j *inspection.Judgement) error {
 	serial := j.ReadIdentity().Serial
 	if serial == "" || r.part == 0 || !t.rules.isNoRead(r.Frame.Serial) || t.rules.isNoRead(serial) {
 		return nil
 	}
-	p, err := partByNumber(r.part).first(t.ctx, t)
+	p, err := partByNumber(r.part).First(t.ctx, t)
 	if err != nil || p == nil || p.Serial != "" || p.Frames() > maxBoundFrames {
 		return err
 	}
@@ -75,9 +75,9 @@ func (t *tx) bindLateSerial(r *resultRow, j *inspection.Judgement) error {
 }
 
 // boundRun returns the run whose serial is bound to a frame's run id, or nil if there is none or the id has expired.
-func (t *tx) boundRun(m frameInfo) (*partRow, error) {
+func (t *Tx) boundRun(m frameInfo) (*partRow, error) {
 	const query = "SELECT serial FROM run_serials WHERE run_id = $1 AND line = $2 AND station = $3"
-	serials, err := selectValues[string](query, m.frame.RunID, m.frame.Key.Line, m.frame.Key.Station).all(t.ctx, t)
+	serials, err := SelectValues[string](query, m.frame.RunID, m.frame.Key.Line, m.frame.Key.Station).All(t.ctx, t)
 	if err != nil || len(serials) == 0 {
 		return nil, err
 	}
@@ -85,9 +85,9 @@ func (t *tx) boundRun(m frameInfo) (*partRow, error) {
 }
 
 // currentRun returns the last run of a serial under a frame's run id, or nil if there is none or the id has expired.
-func (t *tx) currentRun(m frameInfo, serial string) (*partRow, error) {
+func (t *Tx) currentRun(m frameInfo, serial string) (*partRow, error) {
 	f := m.frame
-	p, err := namedRunQuery(t.dialect(), stationSerial{f.Key.Line, f.Key.Station, serial}, f.RunID).first(t.ctx, t)
+	p, err := namedRunQuery(t.Dialect(), stationSerial{f.Key.Line, f.Key.Station, serial}, f.RunID).First(t.ctx, t)
 	if err != nil || p == nil || !isArmed(f.RunID) && !p.Order.Continues(m.at.Taken, m.timeout()) {
 		return nil, err
 	}

@@ -28,23 +28,23 @@ type serialChange struct {
 }
 
 // serialChanges selects the next segmentResults changes after a revision, as filterSQL.changesQuery does.
-func serialChanges(d dialect, after int64) query[serialChange] {
+func serialChanges(d Dialect, after int64) Query[serialChange] {
 	scan := func(revision, table, which string) string {
 		return "SELECT " + revision + " AS revision, line, CASE WHEN simulated = 0 THEN serial ELSE '' END AS serial" +
 			" FROM " + table + " WHERE " + revision + " > $1 AND " + which
 	}
 	scans := []string{
-		scan("r.n", d.unindexed("results r"), "r.revision = r.n"),
-		scan("r.revision", d.indexed("results r", "results_changed"), "r.revision <> r.n"),
+		scan("r.n", d.Unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", d.Indexed("results r", "results_changed"), "r.revision <> r.n"),
 	}
-	return newQuery(scanner(func(c *serialChange) []column {
-		return []column{{"revision", &c.revision}, {"line", &c.line}, {"serial", &c.serial}}
-	}), d.mergeScans(scans, "revision", fmt.Sprint(segmentResults)), after)
+	return NewQuery(scanner(func(c *serialChange) []Column {
+		return []Column{{"revision", &c.revision}, {"line", &c.line}, {"serial", &c.serial}}
+	}), d.MergeScans(scans, "revision", fmt.Sprint(segmentResults)), after)
 }
 
 // lastSegment selects the revision up to which serials are in segments. Without a row, that is 0.
-func lastSegment() query[int64] {
-	return selectValues[int64]("SELECT through FROM serial_segments ORDER BY through DESC LIMIT 1")
+func lastSegment() Query[int64] {
+	return SelectValues[int64]("SELECT through FROM serial_segments ORDER BY through DESC LIMIT 1")
 }
 
 // IndexSerials copies the serials of new and changed results into segments, one short transaction each. Any node may
@@ -53,13 +53,13 @@ func (s *Store) IndexSerials(ctx context.Context) error {
 	for {
 		var after int64
 		var changes []serialChange
-		err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-			if after, err = lastSegment().first(ctx, q); err != nil {
+		err := s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
+			if after, err = lastSegment().First(ctx, q); err != nil {
 				return err
 			}
-			newest, err := readRevision(ctx, q)
+			newest, err := ReadRevision(ctx, q)
 			if err == nil && int64(newest)-after >= segmentResults {
-				changes, err = serialChanges(q.dialect(), after).all(ctx, q)
+				changes, err = serialChanges(q.Dialect(), after).All(ctx, q)
 			}
 			return err
 		})
@@ -81,21 +81,21 @@ func (s *Store) writeSegment(ctx context.Context, after int64, changes []serialC
 	for _, c := range slices.Backward(changes) {
 		byLine[c.line] = append(byLine[c.line], c.serial)
 	}
-	var rows [][]column
+	var rows [][]Column
 	for _, line := range slices.Sorted(maps.Keys(byLine)) {
-		rows = append(rows, []column{
+		rows = append(rows, []Column{
 			{"through", changes[len(changes)-1].revision},
 			{"line", line},
 			{"since", after},
 			{"serials", "\n" + strings.Join(slices.Compact(byLine[line]), "\n") + "\n"},
 		})
 	}
-	return s.w.transact(ctx, func(t *tx) error {
-		if last, err := lastSegment().first(t.ctx, t); err != nil || last != after {
+	return s.w.transact(ctx, func(t *Tx) error {
+		if last, err := lastSegment().First(t.ctx, t); err != nil || last != after {
 			return err // another node was first
 		}
 		for _, row := range rows {
-			if err := t.insert("serial_segments", row); err != nil {
+			if err := t.Insert("serial_segments", row); err != nil {
 				return err
 			}
 		}
@@ -120,7 +120,7 @@ func (s *Store) search(ctx context.Context, q inspection.Query, limit int) (page
 	}
 	var f serialSearch
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(from querier) error {
+		return s.queryPool.Snapshot(ctx, func(from Querier) error {
 			f = serialSearch{text: foldASCII(q.Search), lines: q.Lines, limit: limit, seen: map[string]bool{}}
 			if err := f.scanRecent(ctx, from); err != nil {
 				return err
@@ -144,14 +144,14 @@ func (s *Store) search(ctx context.Context, q inspection.Query, limit int) (page
 }
 
 // scanRecent searches the changes that are in no segment yet.
-func (f *serialSearch) scanRecent(ctx context.Context, q querier) error {
-	after, err := lastSegment().first(ctx, q)
+func (f *serialSearch) scanRecent(ctx context.Context, q Querier) error {
+	after, err := lastSegment().First(ctx, q)
 	if err != nil {
 		return err
 	}
 	var serials []string
 	for {
-		changes, err := serialChanges(q.dialect(), after).all(ctx, q)
+		changes, err := serialChanges(q.Dialect(), after).All(ctx, q)
 		if err != nil {
 			return err
 		}
@@ -173,12 +173,12 @@ type serialSegment struct {
 	line, serials string
 }
 
-func (s *serialSegment) columns() []column {
-	return []column{{"through", &s.through}, {"line", &s.line}, {"serials", &s.serials}}
+func (s *serialSegment) columns() []Column {
+	return []Column{{"through", &s.through}, {"line", &s.line}, {"serials", &s.serials}}
 }
 
 // scanSegments searches the segments, the newest first, until enough is found.
-func (f *serialSearch) scanSegments(ctx context.Context, q querier) error {
+func (f *serialSearch) scanSegments(ctx context.Context, q Querier) error {
 	literal := strings.NewReplacer("!", "!!", "%", "!%", "_", "!_").Replace(f.text)
 	for last := (serialSegment{through: math.MaxInt64}); len(f.found) < f.limit; {
 		var where filterSQL
@@ -192,7 +192,7 @@ func (f *serialSearch) scanSegments(ctx context.Context, q querier) error {
 			" THEN "+like("%\n"+literal+"%")+" OR "+like("%"+literal+"\n%")+" END")
 		from := fmt.Sprint("serial_segments WHERE ", strings.Join(where.terms, " AND "),
 			" ORDER BY through DESC, line DESC LIMIT ", segmentsPerRead)
-		segments, err := selectRows((*serialSegment).columns, from, where.args...).cancellable(q.dialect()).all(ctx, q)
+		segments, err := SelectRows((*serialSegment).columns, from, where.args...).cancellable(q.Dialect()).All(ctx, q)
 		if err != nil {
 			return err
 		}
@@ -209,17 +209,17 @@ func (f *serialSearch) scanSegments(ctx context.Context, q querier) error {
 }
 
 // add looks up those of the serials that match. Retention may have deleted their results.
-func (f *serialSearch) add(ctx context.Context, q querier, serials []string) error {
+func (f *serialSearch) add(ctx context.Context, q Querier, serials []string) error {
 	for _, serial := range serials {
 		if len(f.found) == f.limit || f.seen[serial] || !f.matches(serial) {
 			continue
 		}
 		f.seen[serial] = true
-		sel, err := newResultFilter(q.dialect(), inspection.Query{Serial: serial, Lines: f.lines})
+		sel, err := newResultFilter(q.Dialect(), inspection.Query{Serial: serial, Lines: f.lines})
 		if err != nil {
 			return err
 		}
-		newest, err := query[*resultRow]{sel.pageStatement(nil, false, 1), scanResult}.all(ctx, q)
+		newest, err := Query[*resultRow]{sel.pageStatement(nil, false, 1), scanResult}.All(ctx, q)
 		if err != nil {
 			return err
 		}

@@ -18,13 +18,13 @@ const sessionKeep = 2 * time.Hour
 
 // AddSession stores a new session, and deletes those that have long ended.
 func (s *Store) AddSession(ctx context.Context, session inspection.LoginSession) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		now := s.Now()
 		const prune = "DELETE FROM sessions WHERE used < $1"
-		if _, err := t.exec(prune, int64(now.Add(-sessionKeep))); err != nil {
+		if _, err := t.Exec(prune, int64(now.Add(-sessionKeep))); err != nil {
 			return err
 		}
-		return t.upsert("sessions", []column{{"digest", session.Digest}}, []column{
+		return t.Upsert("sessions", []Column{{"digest", session.Digest}}, []Column{
 			{"account", session.Account},
 			{"account_at", session.AccountAt.UnixMicro()},
 			{"generation", t.server.generation},
@@ -43,15 +43,15 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]inspection.L
 		inspection.LoginSession
 		used inspection.Instant
 	}
-	q := selectRows(func(r *row) []column {
-		return []column{
+	q := SelectRows(func(r *row) []Column {
+		return []Column{
 			{"digest", &r.Digest},
 			{"account", &r.Account},
-			{"account_at", timeColumn{&r.AccountAt}},
+			{"account_at", TimeColumn{&r.AccountAt}},
 			{"used", &r.used},
 		}
 	}, "sessions WHERE digest = ANY (string_to_array($1, ',')) AND "+sessionCounts, strings.Join(digests, ","))
-	rows, err := readAll(ctx, s, s.nodePool, q)
+	rows, err := ReadAll(ctx, s.nodePool, q)
 	if err != nil {
 		return nil, fmt.Errorf("store: read sessions: %w", err)
 	}
@@ -66,15 +66,15 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]inspection.L
 // UpdateSessions notes how long ago sessions were used at this node, and deletes those that were logged out. Both are
 // named by their digests. It never adds a session.
 func (s *Store) UpdateSessions(ctx context.Context, idle map[string]time.Duration, loggedOut []string) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		for digest, ago := range idle {
 			const touch = "UPDATE sessions SET used = greatest(used, $2) WHERE digest = $1"
-			if _, err := t.exec(touch, digest, int64(s.Now().Add(-ago))); err != nil {
+			if _, err := t.Exec(touch, digest, int64(s.Now().Add(-ago))); err != nil {
 				return err
 			}
 		}
 		for _, digest := range loggedOut {
-			if _, err := t.exec("DELETE FROM sessions WHERE digest = $1", digest); err != nil {
+			if _, err := t.Exec("DELETE FROM sessions WHERE digest = $1", digest); err != nil {
 				return err
 			}
 		}

@@ -24,9 +24,9 @@ const (
 
 // correctModes sorts frames again whose node had missed a switch of their station. It returns the judgements that they
 // need, to be applied after them. Only a switch that the node did not know counts: the database may have lost others.
-func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry, _ error) {
+func (t *Tx) correctModes(items []preparedEntry) (judgements []inspection.Entry, _ error) {
 	if t.w.shared && t.server.modes != t.w.modes.Load().stamp {
-		all, err := allModesQuery.all(t.ctx, t)
+		all, err := allModesQuery.All(t.ctx, t)
 		if err != nil {
 			return nil, fmt.Errorf("read the modes of stations: %w", err)
 		}
@@ -70,13 +70,13 @@ func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry,
 
 // mayHaveLeftAsGood reports whether a camera may have heard PASS for a product's frame. Only a journal lets a node
 // answer before the commit.
-func (t *tx) mayHaveLeftAsGood(e *inspection.Entry) bool {
+func (t *Tx) mayHaveLeftAsGood(e *inspection.Entry) bool {
 	passed := e.Frame.Capture.Taken == inspection.TakenInProduction && e.Judgement.Verdict == inspection.Pass
 	return passed && t.w.shared && !t.challenges.masters[e.Frame.Serial]
 }
 
 // applyAll writes entries in their order, by the modes that the database has.
-func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
+func (t *Tx) applyAll(items []preparedEntry, now time.Time) error {
 	late, err := t.correctModes(items)
 	if err != nil {
 		return err
@@ -113,12 +113,12 @@ func (r *resultRow) isSetup() bool {
 
 // failedSetupSerials returns the serials that a setup frame may show, if j or another view under its run id calls a
 // defect. Setup frames form no parts, and the code may be in another view than the defect.
-func (t *tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([]string, error) {
+func (t *Tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([]string, error) {
 	serials := append(j.ReadSerials(), f.Serial)
 	failed := j.CallsDefect()
 	var views []*resultRow
 	if f.RunID != "" {
-		from := t.dialect().indexed("results r", "results_run") +
+		from := t.Dialect().Indexed("results r", "results_run") +
 			" WHERE r.run_id = $1 AND r.run_id <> '' ORDER BY r.received DESC LIMIT $2"
 		var err error
 		if views, err = readWithEvidence(t.ctx, t, selectResults(from, f.RunID, maxSetupViews)); err != nil {
@@ -146,7 +146,7 @@ func (t *tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([
 }
 
 // recordSetupFailure withdraws the station's earlier runs of the failedSetupSerials of an entry's judgement.
-func (t *tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error {
+func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error {
 	if f.Capture.Simulated || t.rules.hasCarriers(f.Key) || e.Judgement.Reason == inspection.ReasonSetup {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (t *tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 		ON CONFLICT (serial, line, station) DO UPDATE SET taken = $4 WHERE setup_failures.taken < $4`
 	taken := t.w.timeline.Load().entryCaptureTime(e).Latest
 	for _, serial := range serials {
-		if _, err := t.exec(upsert, serial, f.Key.Line, f.Key.Station, int64(taken)); err != nil {
+		if _, err := t.Exec(upsert, serial, f.Key.Line, f.Key.Station, int64(taken)); err != nil {
 			return err
 		}
 		runs, err := t.runsOf(stationSerial{f.Key.Line, f.Key.Station, serial})
@@ -179,20 +179,20 @@ func (t *tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 }
 
 // applySetupFailure withdraws a run that is recorded after a later setup frame, as from another node's journal.
-func (t *tx) applySetupFailure(p *partRow) error {
+func (t *Tx) applySetupFailure(p *partRow) error {
 	if p.Serial == "" || t.w.modes.of(p.Line, p.Station).Latest().Since <= p.Order.Start {
 		return nil
 	}
 	const query = "SELECT taken FROM setup_failures WHERE serial = $1 AND line = $2 AND station = $3"
-	taken, err := selectValues[inspection.Instant](query, p.Serial, p.Line, p.Station).first(t.ctx, t)
+	taken, err := SelectValues[inspection.Instant](query, p.Serial, p.Line, p.Station).First(t.ctx, t)
 	p.Withdraw(taken)
 	return err
 }
 
 // listSetupFrames adds recorded frames to setup_frames. It leaves out one that an earlier delivery, or the report of
 // its loss, has made a product's: a part needs all its results.
-func (t *tx) listSetupFrames(first, last inspection.ResultID) error {
-	_, err := t.exec(`INSERT INTO setup_frames (result, line, station, camera, received, has_image)
+func (t *Tx) listSetupFrames(first, last inspection.ResultID) error {
+	_, err := t.Exec(`INSERT INTO setup_frames (result, line, station, camera, received, has_image)
 		SELECT n, line, station, camera, received, CASE WHEN image_state IN ('pending', 'kept') THEN 1 ELSE 0 END
 		FROM results WHERE id BETWEEN $1 AND $2 AND `+rowByRow("simulated = 1 AND part = 0")+`
 		ON CONFLICT DO NOTHING`, first, last)
@@ -202,16 +202,16 @@ func (t *tx) listSetupFrames(first, last inspection.ResultID) error {
 // SetupFrames returns the last setup frames of a station whose images can be opened, the latest first. ErrInvalid
 // for a limit that is no page size.
 func (s *Store) SetupFrames(ctx context.Context, line, station string, limit int) ([]inspection.Result, error) {
-	limit, err := pageSize(limit)
+	limit, err := PageSize(limit)
 	if err != nil {
 		return nil, err
 	}
-	from := "setup_frames s" + s.dialect().lookupJoin("results", "r", "r.n = s.result") + `
+	from := "setup_frames s" + s.dialect().LookupJoin("results", "r", "r.n = s.result") + `
 		WHERE s.line = $1 AND s.station = $2 AND s.has_image = 1 AND s.received >= $3
 		AND ` + rowByRow("r.image_state = 'kept'") + " ORDER BY s.result DESC LIMIT $4"
 	oldest := s.cfg.Now().Add(-inspection.SetupFrameAge).UnixMicro()
 	var rows []*resultRow
-	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
 		rows, err = readWithEvidence(ctx, q, selectResults(from, line, station, oldest, limit))
 		return err
 	})
@@ -251,7 +251,7 @@ func (s *Store) SweepSetupFrames(ctx context.Context, discard func(context.Conte
 			err = discard(ctx, kept)
 		}
 		if err == nil {
-			err = s.w.transact(ctx, func(t *tx) error { return t.deleteSetupFrames(batch) })
+			err = s.w.transact(ctx, func(t *Tx) error { return t.deleteSetupFrames(batch) })
 		}
 		if err != nil {
 			break
@@ -264,19 +264,19 @@ func (s *Store) SweepSetupFrames(ctx context.Context, discard func(context.Conte
 }
 
 // deleteSetupFrames deletes results with their evidence. They belong to no part and no statistics.
-func (t *tx) deleteSetupFrames(files []images.File) error {
+func (t *Tx) deleteSetupFrames(files []images.File) error {
 	numbers := make([]int64, len(files))
 	for i, f := range files {
 		numbers[i] = f.Number
 	}
-	from := t.dialect().integerTable("$1", "l") + t.dialect().lookupJoin("results", "r", "r.n = l.value")
-	rows, err := readWithEvidence(t.ctx, t, selectResults(from, jsonList(numbers)))
+	from := t.Dialect().IntegerTable("$1", "l") + t.Dialect().LookupJoin("results", "r", "r.n = l.value")
+	rows, err := readWithEvidence(t.ctx, t, selectResults(from, JSONList(numbers)))
 	if err != nil {
 		return err
 	}
 	run := func(query string, args ...any) {
 		if err == nil {
-			_, err = t.exec(query, args...)
+			_, err = t.Exec(query, args...)
 		}
 	}
 	for _, r := range rows {

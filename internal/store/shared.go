@@ -50,13 +50,13 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 	s.leases = postgres.Open(cfg.Shared, 2, shortTimeout)
 	s.w = newWriter(postgres.Open(cfg.Shared, 1, roundTripTimeout), cfg)
 	var readers postgres.IdleSessions
-	if s.queryPool, err = newReader(
+	if s.queryPool, err = s.newReader(
 		ctx,
 		readers.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout),
 	); err != nil {
 		return err
 	}
-	if s.nodePool, err = newReader(ctx, readers.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
+	if s.nodePool, err = s.newReader(ctx, readers.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
 		return err
 	}
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -83,7 +83,7 @@ func refuseShared(dir string) error {
 
 // DatabaseID identifies the shared database, however its URL is spelled. Replicas and backups have the same ID.
 func (s *Store) DatabaseID(ctx context.Context) (id string, err error) {
-	id, err = readFirst(ctx, s, s.nodePool, selectValues[string]("SELECT file_id FROM database_file"))
+	id, err = ReadFirst(ctx, s.nodePool, SelectValues[string]("SELECT file_id FROM database_file"))
 	if err != nil {
 		return "", fmt.Errorf("store: read the database's ID: %w", err)
 	}

@@ -9,7 +9,7 @@ import (
 
 // SharedRecords returns the latest version of each administrative record, sorted by kind and name.
 func (s *Store) SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error) {
-	records, err := readAll(ctx, s, s.nodePool, selectSharedRecords(""))
+	records, err := ReadAll(ctx, s.nodePool, selectSharedRecords(""))
 	if err != nil {
 		return nil, fmt.Errorf("store: read shared records: %w", err)
 	}
@@ -23,10 +23,10 @@ func (s *Store) SaveSharedRecords(
 	ctx context.Context,
 	records ...inspection.SharedRecord,
 ) (saved []inspection.SharedRecord, err error) {
-	err = s.w.transact(ctx, func(t *tx) error {
+	err = s.w.transact(ctx, func(t *Tx) error {
 		saved = nil
 		for _, r := range records {
-			existing, err := selectSharedRecords("WHERE kind = $1 AND name = $2", r.Kind, r.Name).all(t.ctx, t)
+			existing, err := selectSharedRecords("WHERE kind = $1 AND name = $2", r.Kind, r.Name).All(t.ctx, t)
 			if err != nil {
 				return err
 			}
@@ -34,7 +34,7 @@ func (s *Store) SaveSharedRecords(
 				continue
 			}
 
-			err = t.upsert("shared_records", []column{{"kind", r.Kind}, {"name", r.Name}}, []column{
+			err = t.Upsert("shared_records", []Column{{"kind", r.Kind}, {"name", r.Name}}, []Column{
 				{"version", r.Count},
 				{"author", r.By},
 				{"at", r.At.UnixMicro()},
@@ -44,7 +44,7 @@ func (s *Store) SaveSharedRecords(
 				return fmt.Errorf("%s %s: %w", r.Kind, r.Name, err)
 			}
 			if r.Audit != nil {
-				if err := t.audit(*r.Audit); err != nil {
+				if err := t.Audit(*r.Audit); err != nil {
 					return err
 				}
 			}
@@ -59,14 +59,14 @@ func (s *Store) SaveSharedRecords(
 	return saved, nil
 }
 
-func selectSharedRecords(where string, args ...any) query[inspection.SharedRecord] {
-	return selectRows(func(r *inspection.SharedRecord) []column {
-		return []column{
+func selectSharedRecords(where string, args ...any) Query[inspection.SharedRecord] {
+	return SelectRows(func(r *inspection.SharedRecord) []Column {
+		return []Column{
 			{"kind", &r.Kind},
 			{"name", &r.Name},
 			{"version", &r.Count},
 			{"author", &r.By},
-			{"at", timeColumn{&r.At}},
+			{"at", TimeColumn{&r.At}},
 			{"body", &r.Body},
 		}
 	}, "shared_records "+where+" ORDER BY kind, name", args...)

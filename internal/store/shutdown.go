@@ -127,11 +127,11 @@ func (s *stationLog) stopped(starts int64) lastProcess {
 }
 
 // restoreLastProcesses writes back the starts and stops of other nodes that this one saw, and the database has lost.
-func (j *Journal) restoreLastProcesses(t *tx) error {
+func (j *Journal) restoreLastProcesses(t *Tx) error {
 	j.mu.Lock()
 	seen := j.seen
 	j.mu.Unlock()
-	rows, err := selectJournals("id <> $1", j.file.id).all(t.ctx, t)
+	rows, err := selectJournals("id <> $1", j.file.id).All(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -140,8 +140,8 @@ func (j *Journal) restoreLastProcesses(t *tx) error {
 		if i < 0 || !seen[i].decodeLastProcess().isNewerThan(row.decodeLastProcess()) {
 			continue
 		}
-		set := []column{{"last_process", seen[i].decodeLastProcess().encode()}}
-		if err := t.update("journals", set, column{"id", row.id}); err != nil {
+		set := []Column{{"last_process", seen[i].decodeLastProcess().encode()}}
+		if err := t.Update("journals", set, Column{"id", row.id}); err != nil {
 			return err
 		}
 	}

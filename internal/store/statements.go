@@ -34,10 +34,10 @@ type insertStatement struct {
 	mergeable *postgres.Insert // nil: it cannot be merged with others of its kind
 }
 
-func newInsertStatement(d dialect, kind insertKind, names []string) *insertStatement {
+func newInsertStatement(d Dialect, kind insertKind, names []string) *insertStatement {
 	placeholders := make([]string, len(names))
 	for i := range names {
-		placeholders[i] = d.placeholder(i + 1)
+		placeholders[i] = d.Placeholder(i + 1)
 	}
 	columns := strings.Join(names, ", ")
 	values := strings.Join(placeholders, ", ")
@@ -72,8 +72,8 @@ func newInsertStatement(d dialect, kind insertKind, names []string) *insertState
 }
 
 // insertStatement returns the SQL for a row. It is built once, because every frame takes several inserts.
-func (w *writer) insertStatement(kind insertKind, columns []column) *insertStatement {
-	sameName := func(name string, c column) bool { return name == c.name }
+func (w *writer) insertStatement(kind insertKind, columns []Column) *insertStatement {
+	sameName := func(name string, c Column) bool { return name == c.Name }
 	if s := w.inserts[kind]; s != nil && slices.EqualFunc(s.names, columns, sameName) {
 		return s
 	}
@@ -81,110 +81,110 @@ func (w *writer) insertStatement(kind insertKind, columns []column) *insertState
 	return w.inserts[kind]
 }
 
-func (t *tx) execInsert(kind insertKind, columns []column) error {
+func (t *Tx) execInsert(kind insertKind, columns []Column) error {
 	s := t.w.insertStatement(kind, columns)
 	if t.w.shared && s.mergeable != nil {
 		t.statements++
 		return t.pipeline().queueInsert(s.mergeable, columnValues(columns))
 	}
-	_, err := t.exec(s.text, columnValues(columns)...)
+	_, err := t.Exec(s.text, columnValues(columns)...)
 	return err
 }
 
-// insert adds a row. Like exec, it only queues the statement on PostgreSQL.
-func (t *tx) insert(table string, columns []column) error {
+// Insert adds a row. Like exec, it only queues the statement on PostgreSQL.
+func (t *Tx) Insert(table string, columns []Column) error {
 	return t.execInsert(insertKind{table: table}, columns)
 }
 
-// insertIfNew adds a row unless its key exists.
-func (t *tx) insertIfNew(table string, columns []column) error {
+// InsertIfNew adds a row unless its key exists.
+func (t *Tx) InsertIfNew(table string, columns []Column) error {
 	return t.execInsert(insertKind{table: table, conflict: conflictSkips}, columns)
 }
 
 // tryInsert is insertIfNew that reports whether it added the row. That costs a round trip on PostgreSQL.
-func (t *tx) tryInsert(table string, columns []column) (inserted bool, err error) {
+func (t *Tx) tryInsert(table string, columns []Column) (inserted bool, err error) {
 	s := t.w.insertStatement(insertKind{table: table, conflict: conflictSkips}, columns)
-	n, err := t.execCounting(s.text, columnValues(columns)...)
+	n, err := t.ExecCounting(s.text, columnValues(columns)...)
 	return n > 0, err
 }
 
-// upsert adds a row, or replaces the values of the row with that key.
-func (t *tx) upsert(table string, key, values []column) error {
+// Upsert adds a row, or replaces the values of the row with that key.
+func (t *Tx) Upsert(table string, key, values []Column) error {
 	return t.execInsert(insertKind{table, conflictReplaces, len(key)}, slices.Concat(key, values))
 }
 
-// increment adds to the counters of the row with a key, which it creates if needed.
-func (t *tx) increment(table string, key, counters []column) error {
+// Increment adds to the counters of the row with a key, which it creates if needed.
+func (t *Tx) Increment(table string, key, counters []Column) error {
 	return t.execInsert(insertKind{table, conflictAdds, len(key)}, slices.Concat(key, counters))
 }
 
 // insertDirectly adds a row to the shared database, outside any transaction.
-func insertDirectly(ctx context.Context, db *sql.DB, table string, columns []column) error {
+func insertDirectly(ctx context.Context, db *sql.DB, table string, columns []Column) error {
 	s := newInsertStatement(postgresDialect{}, insertKind{table: table}, columnNames(columns))
 	_, err := db.ExecContext(ctx, s.text, columnValues(columns)...)
 	return err
 }
 
-// expression is a value of an UPDATE that the database computes. Each %s stands for one argument.
-type expression struct {
+// Expression is a value of an UPDATE that the database computes. Each %s stands for one argument.
+type Expression struct {
 	format string
 	args   []any
 }
 
-func compute(format string, args ...any) expression { return expression{format, args} }
+func Compute(format string, args ...any) Expression { return Expression{format, args} }
 
 // updateStatement sets columns of the rows that equal all of where.
-func updateStatement(d dialect, table string, set []column, where ...column) statement {
+func updateStatement(d Dialect, table string, set []Column, where ...Column) Statement {
 	args := make([]any, 0, len(set)+len(where))
 	bind := func(value any) string {
 		args = append(args, value)
-		return d.placeholder(len(args))
+		return d.Placeholder(len(args))
 	}
-	equations := func(columns []column, separator string) string {
+	equations := func(columns []Column, separator string) string {
 		list := make([]string, len(columns))
 		for i, c := range columns {
-			e, isExpression := c.value.(expression)
+			e, isExpression := c.Value.(Expression)
 			if !isExpression {
-				list[i] = c.name + " = " + bind(c.value)
+				list[i] = c.Name + " = " + bind(c.Value)
 				continue
 			}
 			placeholders := make([]any, len(e.args))
 			for k, arg := range e.args {
 				placeholders[k] = bind(arg)
 			}
-			list[i] = c.name + " = " + fmt.Sprintf(e.format, placeholders...)
+			list[i] = c.Name + " = " + fmt.Sprintf(e.format, placeholders...)
 		}
 		return strings.Join(list, separator)
 	}
 
 	text := "UPDATE " + table + " SET " + equations(set, ", ")
 	text += " WHERE " + equations(where, " AND ")
-	return statement{text, args}
+	return Statement{text, args}
 }
 
-// update sets columns of the rows that equal all of where. Like exec, it only queues the statement on PostgreSQL.
-func (t *tx) update(table string, set []column, where ...column) error {
-	s := updateStatement(t.dialect(), table, set, where...)
-	_, err := t.exec(s.text, s.args...)
+// Update sets columns of the rows that equal all of where. Like exec, it only queues the statement on PostgreSQL.
+func (t *Tx) Update(table string, set []Column, where ...Column) error {
+	s := updateStatement(t.Dialect(), table, set, where...)
+	_, err := t.Exec(s.Text, s.Args...)
 	return err
 }
 
-// tryUpdate is update that reports whether it found a row. That costs a round trip on PostgreSQL.
-func (t *tx) tryUpdate(table string, set []column, where ...column) (found bool, err error) {
-	s := updateStatement(t.dialect(), table, set, where...)
-	n, err := t.execCounting(s.text, s.args...)
+// TryUpdate is update that reports whether it found a row. That costs a round trip on PostgreSQL.
+func (t *Tx) TryUpdate(table string, set []Column, where ...Column) (found bool, err error) {
+	s := updateStatement(t.Dialect(), table, set, where...)
+	n, err := t.ExecCounting(s.Text, s.Args...)
 	return n > 0, err
 }
 
 // updateExistingRow is update for the row n, which exists, and for plain values outside its key. On PostgreSQL later
 // inserts may overtake it, so that they can be merged with earlier ones.
-func (t *tx) updateExistingRow(table string, set []column, n int64) error {
+func (t *Tx) updateExistingRow(table string, set []Column, n int64) error {
 	if !t.w.shared {
-		return t.update(table, set, column{"n", n})
+		return t.Update(table, set, Column{"n", n})
 	}
 	t.statements++
-	s := updateStatement(t.dialect(), table, set, column{"n", n})
+	s := updateStatement(t.Dialect(), table, set, Column{"n", n})
 	return t.pipeline().do(func(c *postgres.Conn) error {
-		return c.QueueRowUpdate(s.text, s.args...)
+		return c.QueueRowUpdate(s.Text, s.Args...)
 	})
 }

@@ -140,7 +140,7 @@ func (l *StationLeases) Terms(ctx context.Context) ([]inspection.StationTerm, er
 func (l *StationLeases) readTerms(ctx context.Context, now renewal) error {
 	var server serverRow
 	var terms []inspection.StationTerm
-	err := sharedSnapshot(ctx, l.journal.store.leases, func(q querier) error {
+	err := sharedSnapshot(ctx, l.journal.store.leases, func(q Querier) error {
 		return readBatch{serverQuery.oneInto(&server), newestTermsQuery.allInto(&terms)}.run(ctx, q)
 	})
 	if err != nil {
@@ -179,15 +179,15 @@ func (l *StationLeases) Take(ctx context.Context, line, station string) error {
 		return nil
 	}
 	j := l.journal
-	return l.change(ctx, name, func(t *tx, last inspection.StationTerm, now renewal) error {
+	return l.change(ctx, name, func(t *Tx, last inspection.StationTerm, now renewal) error {
 		if last.Journal == j.file.id {
 			return nil
 		}
 		if last.Journal != "" {
 			// The row lock makes a renewal wait, so that its node then finds the new term.
 			locked := selectJournal(last.Journal)
-			locked.text += " FOR UPDATE"
-			holder, err := locked.first(t.ctx, t)
+			locked.Text += " FOR UPDATE"
+			holder, err := locked.First(t.ctx, t)
 			if err != nil || !l.isGone(name, holder, t.server, now) {
 				return err
 			}
@@ -232,7 +232,7 @@ func (l *StationLeases) isGone(name armedStation, holder journalRow, server serv
 // committed.
 func (l *StationLeases) Release(ctx context.Context, line, station string) error {
 	name := armedStation{line, station}
-	return l.change(ctx, name, func(t *tx, last inspection.StationTerm, _ renewal) error {
+	return l.change(ctx, name, func(t *Tx, last inspection.StationTerm, _ renewal) error {
 		if last.Journal != l.journal.file.id {
 			return nil
 		}
@@ -245,12 +245,12 @@ func (l *StationLeases) Release(ctx context.Context, line, station string) error
 func (l *StationLeases) change(
 	ctx context.Context,
 	name armedStation,
-	fn func(t *tx, last inspection.StationTerm, now renewal) error,
+	fn func(t *Tx, last inspection.StationTerm, now renewal) error,
 ) error {
 	if _, err := l.current(); err != nil {
 		return err
 	}
-	err := l.journal.writer.transactFirst(ctx, nil, func(t *tx) error {
+	err := l.journal.writer.transactFirst(ctx, nil, func(t *Tx) error {
 		now, err := l.current() // the wait for the lock may have been long
 		if err != nil {
 			return err
@@ -258,7 +258,7 @@ func (l *StationLeases) change(
 		if t.server.generation != now.generation {
 			return errDetached
 		}
-		last, err := newestTermQuery(name).first(t.ctx, t)
+		last, err := newestTermQuery(name).First(t.ctx, t)
 		if err != nil {
 			return err
 		}

@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func selectTerms(terms string, args ...any) query[inspection.StationTerm] {
-	return selectRows(func(t *inspection.StationTerm) []column {
-		return []column{
+func selectTerms(terms string, args ...any) Query[inspection.StationTerm] {
+	return SelectRows(func(t *inspection.StationTerm) []Column {
+		return []Column{
 			{"line", &t.Line},
 			{"station", &t.Station},
 			{"since", &t.Since},
@@ -25,13 +25,13 @@ func selectTerms(terms string, args ...any) query[inspection.StationTerm] {
 var newestTermsQuery = selectTerms(`WHERE (line, station, since) IN
 	(SELECT line, station, max(since) FROM station_terms GROUP BY line, station)`)
 
-func newestTermQuery(name armedStation) query[inspection.StationTerm] {
+func newestTermQuery(name armedStation) Query[inspection.StationTerm] {
 	return selectTerms("WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1", name.line, name.station)
 }
 
 // foreignTermQuery selects the last term of another journal that overlaps an interval. A term lasts until the next
 // holder's here.
-func foreignTermQuery(name armedStation, journal string, from, to inspection.Instant) query[inspection.StationTerm] {
+func foreignTermQuery(name armedStation, journal string, from, to inspection.Instant) Query[inspection.StationTerm] {
 	const held = "WHERE line = $1 AND station = $2 AND journal <> ''"
 	const overlapping = held + ` AND journal <> $3 AND since <= $5
 		AND since >= (SELECT coalesce(max(since), 0) FROM station_terms ` + held + ` AND since <= $4)
@@ -43,7 +43,7 @@ func foreignTermQuery(name armedStation, journal string, from, to inspection.Ins
 type termScope struct{}
 
 // nextTerm returns a term without a holder that begins now.
-func (t *tx) nextTerm(name armedStation, last inspection.StationTerm) inspection.StationTerm {
+func (t *Tx) nextTerm(name armedStation, last inspection.StationTerm) inspection.StationTerm {
 	return inspection.StationTerm{
 		Line:    name.line,
 		Station: name.station,
@@ -52,13 +52,13 @@ func (t *tx) nextTerm(name armedStation, last inspection.StationTerm) inspection
 }
 
 // insertTerms writes those that are not there yet.
-func (t *tx) insertTerms(terms ...inspection.StationTerm) error {
+func (t *Tx) insertTerms(terms ...inspection.StationTerm) error {
 	for _, term := range terms {
 		abrupt := 0
 		if term.Abrupt {
 			abrupt = 1
 		}
-		err := t.insertIfNew("station_terms", []column{
+		err := t.InsertIfNew("station_terms", []Column{
 			{"line", term.Line},
 			{"station", term.Station},
 			{"since", int64(term.Since)},
@@ -75,7 +75,7 @@ func (t *tx) insertTerms(terms ...inspection.StationTerm) error {
 }
 
 // closeRequestsOf makes the open requests of a station UNDETERMINED.
-func (t *tx) closeRequestsOf(name armedStation) error {
+func (t *Tx) closeRequestsOf(name armedStation) error {
 	const why = "another node took the station over before an image was recorded: inspect the part again"
 	gaps, err := readRequestGaps(t.ctx, t, why, "line = $1 AND station = $2", name.line, name.station)
 	if err != nil {
@@ -101,13 +101,13 @@ func requestOf(e *inspection.Entry) (r inspection.OpenRequest, ok bool) {
 }
 
 // prefetchTerms prefetches what fence reads.
-func (t *tx) prefetchTerms(items []preparedEntry) {
+func (t *Tx) prefetchTerms(items []preparedEntry) {
 	seen := map[armedStation]bool{}
 	for _, it := range items {
 		r, ok := requestOf(it.Entry)
 		if name := (armedStation{r.Line, r.Station}); ok && !seen[name] {
 			seen[name] = true
-			t.prefetch(termScope{}, newestTermQuery(name).statement)
+			t.prefetch(termScope{}, newestTermQuery(name).Statement)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (t *tx) prefetchTerms(items []preparedEntry) {
 // applyFenced is applyShipment for the records of a journal, after restoreTerms. What its node requested while another
 // one held the station is UNDETERMINED. What it assigned then is recorded without serial and run: the image may answer
 // a request that was made at the other node.
-func (t *tx) applyFenced(journal string, b shipment, items []preparedEntry) error {
+func (t *Tx) applyFenced(journal string, b shipment, items []preparedEntry) error {
 	gaps, err := t.fence(journal, items)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (t *tx) applyFenced(journal string, b shipment, items []preparedEntry) erro
 
 // fence returns a gap for each request and frame that a journal's node received during the term of another. It
 // takes such frames out of their runs.
-func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Entry, err error) {
+func (t *Tx) fence(journal string, items []preparedEntry) (gaps []inspection.Entry, err error) {
 	newest := map[armedStation]inspection.StationTerm{}
 	for i := range items {
 		it := &items[i]
@@ -139,7 +139,7 @@ func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 		name := armedStation{r.Line, r.Station}
 		term, read := newest[name]
 		if !read {
-			if term, err = newestTermQuery(name).first(t.ctx, t); err != nil {
+			if term, err = newestTermQuery(name).First(t.ctx, t); err != nil {
 				return nil, err
 			}
 			newest[name] = term
@@ -152,7 +152,7 @@ func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 		from := min(it.At.Taken, it.At.Received).Add(leaseMargin)
 		if term.Since > from || term.Since != 0 && term.Journal == "" {
 			foreign := foreignTermQuery(name, journal, from, it.At.Received.Add(leaseMargin))
-			if term, err = foreign.first(t.ctx, t); err != nil {
+			if term, err = foreign.First(t.ctx, t); err != nil {
 				return nil, err
 			}
 		}
@@ -194,7 +194,7 @@ const (
 
 // restoreTerms writes back the terms of a shipment that the database has lost. Until it reports that it is done, the
 // shipment must be tried again in another transaction.
-func (t *tx) restoreTerms(b shipment) (done bool, _ error) {
+func (t *Tx) restoreTerms(b shipment) (done bool, _ error) {
 	for _, r := range b.records {
 		for _, term := range r.Terms {
 			if done, err := t.restoreTerm(term); !done || err != nil {
@@ -206,15 +206,15 @@ func (t *tx) restoreTerms(b shipment) (done bool, _ error) {
 }
 
 // restoreTerm first fences the runs that other nodes have shipped while the term was missing.
-func (t *tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
+func (t *Tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
 	const fromThenOn = "WHERE line = $1 AND station = $2 AND since >= $3 AND journal <> '' ORDER BY since LIMIT 1"
-	next, err := selectTerms(fromThenOn, term.Line, term.Station, int64(term.Since)).first(t.ctx, t)
+	next, err := selectTerms(fromThenOn, term.Line, term.Station, int64(term.Since)).First(t.ctx, t)
 	if err != nil || next.Since == term.Since {
 		return true, err
 	}
 	var runs []*partRow
 	if term.Journal != "" {
-		if runs, err = unfencedRunsQuery(term, cmp.Or(next.Since, math.MaxInt64)).all(t.ctx, t); err != nil {
+		if runs, err = unfencedRunsQuery(term, cmp.Or(next.Since, math.MaxInt64)).All(t.ctx, t); err != nil {
 			return false, err
 		}
 	}
@@ -235,9 +235,9 @@ func (t *tx) restoreTerm(term inspection.StationTerm) (done bool, _ error) {
 
 // unfencedRunsQuery selects armed runs without a gap, of which another node received a frame between the beginning of a
 // term and until. A run's deadline and until are one moment, on the timeline and by its node's wall clock.
-func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) query[*partRow] {
+func unfencedRunsQuery(term inspection.StationTerm, until inspection.Instant) Query[*partRow] {
 	const frames = "(SELECT count(*) FROM results r WHERE r.run_id = p.run_id AND r.run_id <> '' AND "
-	taken := postgresDialect{}.jsonInteger("p.run_order", "start")
+	taken := postgresDialect{}.JSONInteger("p.run_order", "start")
 	from := "parts p WHERE p.line = $1 AND p.station = $2 AND p.run_id LIKE '" + inspection.ArmedRunPrefix + `%'
 		AND p.deadline >= $3 AND p.last + p.deadline - p.until >= $4 AND ` + taken + ` < $5
 		AND ` + frames + rowByRow("r.camera = $6") + ") = 0 AND " + frames + rowByRow("r.image_node <> $7") + `) > 0

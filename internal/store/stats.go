@@ -15,16 +15,16 @@ type statsTable struct {
 	name string
 	keys []string
 	// counters pairs the counter columns with their fields. A statsDelta has the same order.
-	counters     func(s *stats.Sum) []column
+	counters     func(s *stats.Sum) []Column
 	counterNames []string
 }
 
-func newStatsTable(name string, keys []string, counters func(*stats.Sum) []column) *statsTable {
+func newStatsTable(name string, keys []string, counters func(*stats.Sum) []Column) *statsTable {
 	return &statsTable{name, keys, counters, columnNames(counters(new(stats.Sum)))}
 }
 
 var (
-	partStats = newStatsTable("stats_parts", nil, func(s *stats.Sum) []column {
+	partStats = newStatsTable("stats_parts", nil, func(s *stats.Sum) []Column {
 		return partCounters(&s.Parts)
 	})
 	defectStats   = newStatsTable("stats_defects", []string{"class", "code"}, outcomeCounters)
@@ -32,8 +32,8 @@ var (
 	answerStats   = newStatsTable("stats_answers", []string{"time_bin", "budget_bin"}, answerCounters)
 )
 
-func partCounters(p *stats.Parts) []column {
-	return []column{
+func partCounters(p *stats.Parts) []Column {
+	return []Column{
 		{"pass", &p.Pass},
 		{"review", &p.Review},
 		{"fail", &p.Fail},
@@ -47,8 +47,8 @@ func partCounters(p *stats.Parts) []column {
 }
 
 // outcomeCounters is indexed by outcome.
-func outcomeCounters(s *stats.Sum) []column {
-	return []column{
+func outcomeCounters(s *stats.Sum) []Column {
+	return []Column{
 		stats.Undecided: {"undecided", &s.Defects.Undecided},
 		stats.FalseCall: {"false_calls", &s.Defects.FalseCalls},
 		stats.Real:      {"confirmed", &s.Defects.Real},
@@ -63,8 +63,8 @@ const (
 	answerBudget
 )
 
-func answerCounters(s *stats.Sum) []column {
-	return []column{
+func answerCounters(s *stats.Sum) []Column {
+	return []Column{
 		answerCount:  {"answers", &s.Answers.Count},
 		answerLate:   {"late", &s.Answers.Late},
 		answerBudget: {"budget_us", &s.Answers.BudgetMicros},
@@ -147,12 +147,12 @@ func keyText(s string) string {
 	return strings.ToValidUTF8(s[:min(len(s), limit)], "")
 }
 
-func (t *tx) writeStats(ds statsDeltas) error {
+func (t *Tx) writeStats(ds statsDeltas) error {
 	for k, d := range ds {
 		if d == (statsDelta{}) {
 			continue
 		}
-		key := []column{
+		key := []Column{
 			{"step", k.step},
 			{"line", keyText(k.line)},
 			{"station", keyText(k.station)},
@@ -161,14 +161,14 @@ func (t *tx) writeStats(ds statsDeltas) error {
 			{"node", t.imageNode},
 		}
 		for i, name := range k.table.keys {
-			key = append(key, column{name, k.keys[i]})
+			key = append(key, Column{name, k.keys[i]})
 		}
-		counters := make([]column, len(k.table.counterNames))
+		counters := make([]Column, len(k.table.counterNames))
 		for i, name := range k.table.counterNames {
-			counters[i] = column{name, d[i]}
+			counters[i] = Column{name, d[i]}
 		}
 
-		if err := t.increment(k.table.name, key, counters); err != nil {
+		if err := t.Increment(k.table.name, key, counters); err != nil {
 			return fmt.Errorf("write %s: %w", k.table.name, err)
 		}
 	}

@@ -78,7 +78,7 @@ func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 		if len(batch) == 0 {
 			break
 		}
-		if err := s.w.transactUnordered(ctx, func(t *tx) error {
+		if err := s.w.transactUnordered(ctx, func(t *Tx) error {
 			return t.writeStats(batch)
 		}); err != nil {
 			s.answers.putBack(batch)

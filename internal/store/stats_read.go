@@ -54,7 +54,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 		}))
 	}
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.snapshot(ctx, s.queryPool, func(qr querier) error {
+		return s.queryPool.Snapshot(ctx, func(qr Querier) error {
 			return reads.run(ctx, qr)
 		})
 	})
@@ -72,7 +72,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 }
 
 // query selects the table's sums for a report.
-func (table *statsTable) query(q stats.Query) query[stats.Sum] {
+func (table *statsTable) query(q stats.Query) Query[stats.Sum] {
 	groups := table.groupColumns(q.By)
 	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationStats}
 	if table == answerStats {
@@ -81,7 +81,7 @@ func (table *statsTable) query(q stats.Query) query[stats.Sum] {
 
 	var sum stats.Sum
 	var first, last int64
-	columns := append(table.columns(&sum, groups), column{"min(step)", &first}, column{"max(step)", &last})
+	columns := append(table.columns(&sum, groups), Column{"min(step)", &first}, Column{"max(step)", &last})
 	destinations := columnValues(columns)
 	scan := func(rows *sql.Rows) (stats.Sum, error) {
 		sum = blank
@@ -103,7 +103,7 @@ func (table *statsTable) query(q stats.Query) query[stats.Sum] {
 		text += " ORDER BY " + total + " DESC, " + strings.Join(groups, ", ")
 		limit = maxLocations
 	}
-	return newQuery(scan, fmt.Sprint(text, " LIMIT ", limit), filter.args...)
+	return NewQuery(scan, fmt.Sprint(text, " LIMIT ", limit), filter.args...)
 }
 
 func statsFilter(q stats.Query) (s filterSQL) {
@@ -125,7 +125,7 @@ func statsFilter(q stats.Query) (s filterSQL) {
 }
 
 // columns pairs the group columns and the sums of the counters with their fields.
-func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []column) {
+func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []Column) {
 	byName := map[string]any{
 		"step":       new(int64),
 		"line":       &s.Line,
@@ -141,10 +141,10 @@ func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []colum
 		"budget_bin": &s.Answers.Budget,
 	}
 	for _, name := range groups {
-		columns = append(columns, column{name, byName[name]})
+		columns = append(columns, Column{name, byName[name]})
 	}
 	for _, c := range table.counters(s) {
-		columns = append(columns, column{"CAST(sum(" + c.name + ") AS BIGINT)", c.value})
+		columns = append(columns, Column{"CAST(sum(" + c.Name + ") AS BIGINT)", c.Value})
 	}
 	return columns
 }

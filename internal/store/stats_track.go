@@ -40,7 +40,7 @@ func (ds *statsDeltas) addPart(c partCount, sign int64) {
 	}
 	var d statsDelta
 	for i, counter := range partCounters(&c.Parts) {
-		d[i] = *counter.value.(*int64)
+		d[i] = *counter.Value.(*int64)
 	}
 	ds.add(statsKey{table: partStats, statsScope: c.statsScope}, sign, d)
 }
@@ -87,7 +87,7 @@ func (s *statsTracker) trackPart(p *partRow) {
 }
 
 // flushStats brings the statistics up to date with the transaction.
-func (t *tx) flushStats() error {
+func (t *Tx) flushStats() error {
 	s := &t.stats
 	if err := t.recountResults(); err != nil {
 		return err
@@ -105,14 +105,14 @@ func (t *tx) flushStats() error {
 	return t.writeStats(s.deltas)
 }
 
-func (t *tx) recountResults() error {
+func (t *Tx) recountResults() error {
 	s := &t.stats
 	if len(s.results) == 0 {
 		return nil
 	}
-	from := t.dialect().integerTable("$1", "l") + t.dialect().lookupJoin("results", "r", "r.n = l.value")
+	from := t.Dialect().IntegerTable("$1", "l") + t.Dialect().LookupJoin("results", "r", "r.n = l.value")
 	numbers := slices.Collect(maps.Keys(s.results))
-	rs, err := readWithEvidence(t.ctx, t, selectResults(from, jsonList(numbers)))
+	rs, err := readWithEvidence(t.ctx, t, selectResults(from, JSONList(numbers)))
 	if err != nil {
 		return err
 	}
@@ -132,12 +132,12 @@ func (t *tx) recountResults() error {
 }
 
 // updateOverruled derives a part's column overruled from its frames with dispositions.
-func (t *tx) updateOverruled(n int64) error {
-	p, err := partByNumber(n).first(t.ctx, t)
+func (t *Tx) updateOverruled(n int64) error {
+	p, err := partByNumber(n).First(t.ctx, t)
 	if err != nil || p == nil { // retention may have deleted it
 		return err
 	}
-	from, args := p.framesClause(t.dialect())
+	from, args := p.framesClause(t.Dialect())
 	from += " AND " + rowByRow("(r.reviewed = 1 OR r.effective_reason = 'CONTAINED')")
 	rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
@@ -152,7 +152,7 @@ func (t *tx) updateOverruled(n int64) error {
 	}
 	p.overruled = overruled
 	t.stats.trackPart(p)
-	_, err = t.exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
+	_, err = t.Exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
 	return err
 }
 

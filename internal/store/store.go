@@ -28,8 +28,8 @@ type Store struct {
 	lock io.Closer
 
 	w         *writer
-	queryPool *readPool // for client queries, which may be slow and numerous
-	nodePool  *readPool // for frames, retention and status, so that clients cannot block them
+	queryPool *ReadPool // for client queries, which may be slow and numerous
+	nodePool  *ReadPool // for frames, retention and status, so that clients cannot block them
 
 	leases  *sql.DB    // of a shared database: for the lease and the clock, which must wait for nothing else
 	syncing sync.Mutex // held by syncClock
@@ -146,10 +146,10 @@ func (s *Store) openSQLite(ctx context.Context) error {
 	}
 	// Never reuse a released writer connection, so that an error state cannot persist.
 	db.SetMaxIdleConns(-1)
-	if s.queryPool, err = openReader(ctx, path, cfg, cfg.Readers); err != nil {
+	if s.queryPool, err = s.openReader(ctx, path, cfg, cfg.Readers); err != nil {
 		return err
 	}
-	if s.nodePool, err = openReader(ctx, path, cfg, nodeReaders); err != nil {
+	if s.nodePool, err = s.openReader(ctx, path, cfg, nodeReaders); err != nil {
 		return err
 	}
 	return nil
@@ -164,7 +164,7 @@ func (s *Store) Close() error {
 			s.stopPolling()
 		}
 		var errs []error
-		for _, r := range []*readPool{s.queryPool, s.nodePool} {
+		for _, r := range []*ReadPool{s.queryPool, s.nodePool} {
 			if r != nil {
 				errs = append(errs, r.exists.Close(), r.db.Close())
 			}

@@ -10,9 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func selectSuspects(where string, args ...any) query[inspection.SuspectRange] {
-	return selectRows(func(r *inspection.SuspectRange) []column {
-		return []column{
+func selectSuspects(where string, args ...any) Query[inspection.SuspectRange] {
+	return SelectRows(func(r *inspection.SuspectRange) []Column {
+		return []Column{
 			{"id", &r.ID},
 			{"line", &r.Line},
 			{"station", &r.Station},
@@ -20,8 +20,8 @@ func selectSuspects(where string, args ...any) query[inspection.SuspectRange] {
 			{"failure", &r.Failure},
 			{"since", &r.Taken.From},
 			{"until", &r.Taken.Until},
-			{"received_from", timeColumn{&r.From}},
-			{"received_to", timeColumn{&r.To}},
+			{"received_from", TimeColumn{&r.From}},
+			{"received_to", TimeColumn{&r.To}},
 		}
 	}, "suspect_ranges WHERE "+where+" ORDER BY until, id", args...)
 }
@@ -29,9 +29,9 @@ func selectSuspects(where string, args ...any) query[inspection.SuspectRange] {
 // openSuspectsQuery selects the ranges that await an engineer.
 var openSuspectsQuery = selectSuspects("freed = 0 AND containment = ''")
 
-func (t *tx) insertSuspects(r inspection.SuspectRange) error {
+func (t *Tx) insertSuspects(r inspection.SuspectRange) error {
 	t.checks.changed = true
-	return t.insertIfNew("suspect_ranges", []column{
+	return t.InsertIfNew("suspect_ranges", []Column{
 		{"id", string(r.ID)},
 		{"line", r.Line},
 		{"station", r.Station},
@@ -45,7 +45,7 @@ func (t *tx) insertSuspects(r inspection.SuspectRange) error {
 }
 
 // addSuspects records the runs before a stop as suspect, if a wrong run has begun it.
-func (t *tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
+func (t *Tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
 	if wrong.Kind != inspection.ChallengeWrong {
 		return nil
 	}
@@ -81,14 +81,14 @@ func (t *tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
 }
 
 // narrowSuspects fits the ranges to a good check or a waiver that was recorded after them.
-func (t *tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
 	const ofRecipe = " WHERE line = $1 AND station = $2 AND recipe = $3 AND "
 	const end = "UPDATE suspect_ranges SET received_to = $4" + ofRecipe + "until < $5 AND received_to > $4"
 	const begin = "UPDATE suspect_ranges SET received_from = $4, since = $5" + ofRecipe + "since < $5 AND until > $6"
 	args := []any{c.Line, c.Station, c.Recipe, m.Start.Received.UnixMicro(), int64(m.Start.Taken)}
-	_, err := t.exec(end+" AND received_from < $4", args...)
+	_, err := t.Exec(end+" AND received_from < $4", args...)
 	if err == nil && m.Kind == inspection.ChallengeGood {
-		_, err = t.exec(begin, append(args, int64(m.Latest))...)
+		_, err = t.Exec(begin, append(args, int64(m.Latest))...)
 	}
 	return err
 }
@@ -96,7 +96,7 @@ func (t *tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
 // readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
 //
 // A containment records its holds in the background. So a run of a held range stays suspect until it has its own.
-func (s *Store) readSuspect(q querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
+func (s *Store) readSuspect(q Querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
 	const openOrIncluding = `suspect_ranges
 		WHERE line = $1 AND station = $2 AND (until > $3 OR containment = '') AND since <= $4 AND freed = 0`
 	type suspects struct {
@@ -104,8 +104,8 @@ func (s *Store) readSuspect(q querier, p *partRow) (_ batchedRead, done func(con
 		until       inspection.Instant
 	}
 	var found []suspects
-	ranges := selectRows(func(r *suspects) []column {
-		return []column{{"containment", &r.containment}, {"until", &r.until}}
+	ranges := SelectRows(func(r *suspects) []Column {
+		return []Column{{"containment", &r.containment}, {"until", &r.until}}
 	}, openOrIncluding, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
 	return ranges.allInto(&found), func(ctx context.Context) (err error) {
 		isEarlier := func(r suspects) bool { return r.until <= p.Order.Start }
@@ -115,11 +115,11 @@ func (s *Store) readSuspect(q querier, p *partRow) (_ batchedRead, done func(con
 			}
 		}
 		for _, r := range slices.DeleteFunc(found, isEarlier) {
-			frames, args := p.framesClause(q.dialect())
+			frames, args := p.framesClause(q.Dialect())
 			args = append(args, r.containment)
 			items := fmt.Sprintf(`SELECT coalesce((SELECT i.state FROM containment_items i
 				WHERE i.containment = $%d AND i.result = r.n), '') FROM %s`, len(args), frames)
-			states, err := selectValues[string](items, args...).all(ctx, q)
+			states, err := SelectValues[string](items, args...).All(ctx, q)
 			if err != nil {
 				return err
 			}
@@ -130,16 +130,16 @@ func (s *Store) readSuspect(q querier, p *partRow) (_ batchedRead, done func(con
 }
 
 // hasSuspectRun reports whether any run of a part at its station is in an open range. Measuring it again frees none.
-func (s *Store) hasSuspectRun(ctx context.Context, q querier, p *partRow) (bool, error) {
+func (s *Store) hasSuspectRun(ctx context.Context, q Querier, p *partRow) (bool, error) {
 	if p.Serial == "" || p.Carrier || p.Master {
 		return false, nil
 	}
-	d := q.dialect()
+	d := q.Dialect()
 	inRange := `(SELECT count(*) FROM suspect_ranges r WHERE r.line = p.line AND r.station = p.station
-		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.jsonInteger("p.run_order", "start") +
-		" AND r.since <= " + d.jsonInteger("p.run_order", "latest") + ") > 0"
-	from := d.indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
-	runs, err := selectParts(from, p.Serial, p.Line, p.Station, maxStandingPerProduct).all(ctx, q)
+		AND r.freed = 0 AND r.containment = '' AND r.until > ` + d.JSONInteger("p.run_order", "start") +
+		" AND r.since <= " + d.JSONInteger("p.run_order", "latest") + ") > 0"
+	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
+	runs, err := selectParts(from, p.Serial, p.Line, p.Station, maxStandingPerProduct).All(ctx, q)
 	samePart := s.w.rules.Load().Findings.SamePart
 	return slices.ContainsFunc(runs, func(r *partRow) bool { return samePart(&p.Part, &r.Part) }), err
 }
@@ -160,24 +160,24 @@ func (s *Store) isSuspect(p *partRow) bool {
 
 // assignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are
 // open again.
-func (t *tx) assignSuspects(containment string) error {
+func (t *Tx) assignSuspects(containment string) error {
 	c, err := readContainment(t.ctx, t, containment)
 	if err != nil {
 		return err
 	}
 	t.checks.changed = true
 	if c.State == inspection.ContainmentUndone {
-		return t.update("suspect_ranges", []column{{"containment", ""}}, column{"containment", c.ID})
+		return t.Update("suspect_ranges", []Column{{"containment", ""}}, Column{"containment", c.ID})
 	}
 	scope := c.Scope
 	if len(c.Replays) > 0 || len(scope.Recipes) > 0 || scope.Lot != "" {
 		return nil
 	}
 	stations := inspection.ChallengeQuery{Line: scope.Line, Station: scope.Station, Lines: scope.Lines}
-	open, err := openSuspectsQuery.all(t.ctx, t)
+	open, err := openSuspectsQuery.All(t.ctx, t)
 	for _, r := range open {
 		if stations.Matches(r.Line, r.Station) && !scope.From.After(r.From) && !scope.To.Before(r.To) {
-			err = cmp.Or(err, t.update("suspect_ranges", []column{{"containment", c.ID}}, column{"id", string(r.ID)}))
+			err = cmp.Or(err, t.Update("suspect_ranges", []Column{{"containment", c.ID}}, Column{"id", string(r.ID)}))
 		}
 	}
 	return err
@@ -192,12 +192,12 @@ func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) er
 		return err
 	}
 	id := string(w.ID)
-	err := s.w.transact(ctx, func(t *tx) error {
-		r, err := selectSuspects("id = $1 AND line = $2 AND station = $3", id, w.Line, w.Station).first(t.ctx, t)
+	err := s.w.transact(ctx, func(t *Tx) error {
+		r, err := selectSuspects("id = $1 AND line = $2 AND station = $3", id, w.Line, w.Station).First(t.ctx, t)
 		if r.ID == "" {
 			return cmp.Or(err, fmt.Errorf("range %q: %w: see 'assay challenges'", id, inspection.ErrNotFound))
 		}
-		if n, err := t.execCounting(freeRange, id); n == 0 || err != nil {
+		if n, err := t.ExecCounting(freeRange, id); n == 0 || err != nil {
 			return err
 		}
 		t.checks.changed = true

@@ -109,11 +109,11 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	}
 	sync := &clockSync{local: time.Now()}
 	wall := s.cfg.Now()
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 		var last inspection.Instant
 		var lastWall time.Time
-		columns := []column{{"instant", &last}, {"wall", timeColumn{&lastWall}}}
-		err := readRow(ctx, q, columns, "revision_counter WHERE one = 1")
+		columns := []Column{{"instant", &last}, {"wall", TimeColumn{&lastWall}}}
+		err := ReadRow(ctx, q, columns, "revision_counter WHERE one = 1")
 		if err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 		}
 		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxEpochGap)
 		sync.at = last.Add(gap)
-		sync.epochs, err = epochsQuery.all(ctx, q)
+		sync.epochs, err = epochsQuery.All(ctx, q)
 		sync.epochs = slices.Insert(sync.epochs, 0, epoch{start: sync.at, gap: gap})
 		return err
 	})
@@ -136,18 +136,18 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 }
 
 // epochsQuery selects the last epochs, the newest first.
-var epochsQuery = selectRows(func(e *epoch) []column {
-	return []column{{"start", &e.start}, {"gap_ns", &e.gap}}
+var epochsQuery = SelectRows(func(e *epoch) []Column {
+	return []Column{{"start", &e.start}, {"gap_ns", &e.gap}}
 }, "epochs ORDER BY start DESC LIMIT $1", maxEpochs)
 
 const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES ($1, $2) ON CONFLICT DO NOTHING"
 
 // writeEpoch records this start's epoch with its first change: a node must be able to start on a full disk.
-func (t *tx) writeEpoch() error {
+func (t *Tx) writeEpoch() error {
 	if !t.w.newEpoch {
 		return nil
 	}
 	e := t.w.timeline.Load().epochs[0]
-	_, err := t.exec(insertEpoch, int64(e.start), int64(e.gap))
+	_, err := t.Exec(insertEpoch, int64(e.start), int64(e.gap))
 	return err
 }

@@ -46,14 +46,14 @@ func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample,
 			return c, nil
 		}
 	}
-	err = sharedSnapshot(ctx, s.leases, func(q querier) error {
+	err = sharedSnapshot(ctx, s.leases, func(q Querier) error {
 		const newestInstant = `SELECT greatest(instant, (SELECT max(renewed) FROM journals), (SELECT max(start) FROM epochs))
 			FROM revision_counter`
 		before := time.Now()
 		err := readBatch{
 			pulseQuery(journal).oneInto(&c.pulse),
 			epochsQuery.allInto(&c.epochs),
-			selectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
+			SelectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
 		}.run(ctx, q)
 		c.setClock(before)
 		return err

@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// tx is a transaction that is being written.
-type tx struct {
+// Tx is a transaction that is being written.
+type Tx struct {
 	w            *writer
 	ctx          context.Context // never cancelled
 	imageNode    string          // Config.imageNode of the node that the transaction is for
@@ -29,7 +29,7 @@ type tx struct {
 	gaps         []*inspection.Entry // see readGaps
 	dispositions map[int64]int       // by part, see dispositionsOfPart
 
-	decided []inspection.ResultID // whose truth may have changed; see updateTestSets
+	decided []inspection.ResultID // whose truth may have changed; see reportDecisions
 
 	firstDeadline inspection.Instant // see trackDeadline; 0: none
 
@@ -44,9 +44,9 @@ type tx struct {
 	orders  []inspection.JobOrder // that were written
 }
 
-func (t *tx) dialect() dialect { return t.w.dialect }
+func (t *Tx) Dialect() Dialect { return t.w.dialect }
 
-func (t *tx) stmt(query string) (*sql.Stmt, error) {
+func (t *Tx) stmt(query string) (*sql.Stmt, error) {
 	if s, ok := t.w.stmts[query]; ok {
 		return s, nil
 	}
@@ -58,10 +58,10 @@ func (t *tx) stmt(query string) (*sql.Stmt, error) {
 	return s, nil
 }
 
-// exec runs a statement that returns no rows. It calls the driver directly, because the argument lists of database/sql
+// Exec runs a statement that returns no rows. It calls the driver directly, because the argument lists of database/sql
 // were a sixth of a frame's allocations. On PostgreSQL it only queues the statement: a later call reports its error,
 // and only changed can count its rows.
-func (t *tx) exec(query string, args ...any) (res sql.Result, err error) {
+func (t *Tx) Exec(query string, args ...any) (res sql.Result, err error) {
 	t.statements++
 	if t.w.shared {
 		return driver.ResultNoRows, t.pipeline().queue(query, args...)
@@ -87,14 +87,14 @@ func (t *tx) exec(query string, args ...any) (res sql.Result, err error) {
 	return res, err
 }
 
-// execCounting runs a statement and returns how many rows it touched.
-func (t *tx) execCounting(query string, args ...any) (_ int64, err error) {
+// ExecCounting runs a statement and returns how many rows it touched.
+func (t *Tx) ExecCounting(query string, args ...any) (_ int64, err error) {
 	var r sql.Result
 	if t.w.shared {
 		t.statements++
 		r, err = t.w.conn.ExecContext(t.ctx, query, args...)
 	} else {
-		r, err = t.exec(query, args...)
+		r, err = t.Exec(query, args...)
 	}
 	if err != nil {
 		return 0, err
@@ -103,7 +103,7 @@ func (t *tx) execCounting(query string, args ...any) (_ int64, err error) {
 }
 
 // QueryContext lets the readers of this package read what the transaction sees.
-func (t *tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+func (t *Tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
 	t.statements++
 	s, err := t.stmt(query) //nolint:sqlclosecheck // kept for the next time, the writer closes it
 	if err != nil {
@@ -113,9 +113,9 @@ func (t *tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.
 }
 
 // nextRevision assigns the next revision.
-func (t *tx) nextRevision() (uint64, error) {
+func (t *Tx) nextRevision() (uint64, error) {
 	if t.revision == 0 {
-		last, err := readRevision(t.ctx, t)
+		last, err := ReadRevision(t.ctx, t)
 		if err != nil {
 			return 0, fmt.Errorf("read the last revision: %w", err)
 		}
@@ -127,11 +127,11 @@ func (t *tx) nextRevision() (uint64, error) {
 }
 
 // flushCounters writes the checks, revision, counts, statistics and test items that the transaction accumulated.
-func (t *tx) flushCounters() error {
+func (t *Tx) flushCounters() error {
 	if err := t.flushChecks(); err != nil {
 		return fmt.Errorf("update the checks with master parts: %w", err)
 	}
-	if err := t.updateTestSets(); err != nil {
+	if err := t.reportDecisions(); err != nil {
 		return fmt.Errorf("update the test sets: %w", err)
 	}
 	if err := t.flushStats(); err != nil {
@@ -141,11 +141,11 @@ func (t *tx) flushCounters() error {
 		if err := t.writeEpoch(); err != nil {
 			return fmt.Errorf("write the epoch: %w", err)
 		}
-		err := t.updateHot("revision_counter", []column{
+		err := t.updateHot("revision_counter", []Column{
 			{"revision", t.revision},
 			{"instant", int64(t.w.timeline.now())},
 			{"wall", t.w.wall().UnixMicro()},
-		}, column{"one", 1})
+		}, Column{"one", 1})
 		if err != nil {
 			return fmt.Errorf("write the last revision: %w", err)
 		}
@@ -154,13 +154,13 @@ func (t *tx) flushCounters() error {
 		if d == (countDelta{}) {
 			continue
 		}
-		key := []column{
+		key := []Column{
 			{"image_node", k.holder},
 			{"simulated", int64(k.origin)},
 			{"verdict", k.verdict},
 			{"image_state", k.state},
 		}
-		if err := t.increment("result_counts", key, []column{{"results", d.results}, {"bytes", d.bytes}}); err != nil {
+		if err := t.Increment("result_counts", key, []Column{{"results", d.results}, {"bytes", d.bytes}}); err != nil {
 			return fmt.Errorf("write result counts: %w", err)
 		}
 	}

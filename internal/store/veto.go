@@ -47,15 +47,15 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 		return v, nil
 	}
 	var v inspection.Veto
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		p, err := partOfResult(key.ID()).first(ctx, q)
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
+		p, err := partOfResult(key.ID()).First(ctx, q)
 		if p == nil {
 			return err
 		}
 		suspect := s.isSuspect(p) // also without a serial
 		if p.Replaced && p.Order.SecondProduct == nil {
 			var latest *partRow
-			latest, err = latestRunQuery(q.dialect(), stationSerialOf(&p.Part)).first(ctx, q)
+			latest, err = latestRunQuery(q.Dialect(), stationSerialOf(&p.Part)).First(ctx, q)
 			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Part, &latest.Part) {
 				p = latest
 			}

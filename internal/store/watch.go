@@ -104,12 +104,12 @@ func (s *Store) watchStart(ctx context.Context, cursor string) (changeCursor, er
 	return changeCursor{revision, history}, nil
 }
 
-func lastRevisionSQL(d dialect) string {
-	return "SELECT revision FROM revision_counter WHERE " + d.liveRow("revision_counter", "one = 1")
+func lastRevisionSQL(d Dialect) string {
+	return "SELECT revision FROM revision_counter WHERE " + d.LiveRow("revision_counter", "one = 1")
 }
 
-func readRevision(ctx context.Context, q querier) (uint64, error) {
-	return selectValues[uint64](lastRevisionSQL(q.dialect())).one(ctx, q)
+func ReadRevision(ctx context.Context, q Querier) (uint64, error) {
+	return SelectValues[uint64](lastRevisionSQL(q.Dialect())).One(ctx, q)
 }
 
 // changedAfter returns the next changes after a cursor, at most watchPage, and their lineage.
@@ -119,7 +119,7 @@ func (s *Store) changedAfter(
 	after changeCursor,
 ) (rs []*resultRow, line lineage, err error) {
 	changed := sel.changesQuery(after.revision)
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (s *Store) changedAfter(
 
 // changesQuery builds the query for results that changed after a revision. It merges two scans: the table for results
 // that are unchanged since their insert, and an index for the others.
-func (s *filterSQL) changesQuery(after uint64) query[*resultRow] {
+func (s *filterSQL) changesQuery(after uint64) Query[*resultRow] {
 	s = s.clone()
 	since := s.addArg(after)
 	terms := append(append(s.terms, s.visible), s.rangeTerms(nil, true)...)
@@ -143,7 +143,7 @@ func (s *filterSQL) changesQuery(after uint64) query[*resultRow] {
 	}
 	join := ""
 	if s.byClass {
-		join = s.dialect.lookupJoin("called_defects", "c", "c.result = r.n AND c.received = r.received AND "+terms[0])
+		join = s.dialect.LookupJoin("called_defects", "c", "c.result = r.n AND c.received = r.received AND "+terms[0])
 		terms = terms[1:]
 	}
 
@@ -153,8 +153,17 @@ func (s *filterSQL) changesQuery(after uint64) query[*resultRow] {
 			" WHERE " + revision + " > " + since + " AND " + which + " AND " + rowByRow(terms...)
 	}
 	scans := []string{
-		scan("r.n", s.dialect.unindexed("results r"), "r.revision = r.n"),
-		scan("r.revision", s.dialect.indexed("results r", "results_changed"), "r.revision <> r.n"),
+		scan("r.n", s.dialect.Unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", s.dialect.Indexed("results r", "results_changed"), "r.revision <> r.n"),
 	}
-	return newQuery(scanResult, s.dialect.mergeScans(scans, "revision", strconv.Itoa(watchPage)), s.args...)
+	return NewQuery(scanResult, s.dialect.MergeScans(scans, "revision", strconv.Itoa(watchPage)), s.args...)
+}
+
+// ChangeCursor returns the cursor with which PartsAfter continues after a revision.
+func (s *Store) ChangeCursor(ctx context.Context, revision uint64) (string, error) {
+	c, err := s.cursorOf(ctx, revision)
+	if err != nil {
+		return "", fmt.Errorf("store: cursor of revision %d: %w", revision, err)
+	}
+	return c.String(), nil
 }

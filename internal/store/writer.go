@@ -19,14 +19,13 @@ type writer struct {
 	turn    chan struct{} // see transact
 	db      *sql.DB
 	shared  bool // the database is PostgreSQL
-	dialect dialect
+	dialect Dialect
 	node    string // see tx.imageNode
 	name    string // of the node
 
 	runsOfSerial string // runsOfSerialSQL, which every frame needs
 
-	ownTestSet  TestSetLimit
-	releases    atomic.Pointer[ReleaseRules] // nil: no recipe has a rule or a predecessor
+	onDecisions func(*Tx, map[inspection.ResultID]inspection.TestItem) error
 	rules       latestRules
 	challenges  *challengeCache
 	modes       *modeCache
@@ -70,7 +69,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		inserts:    map[insertKind]*insertStatement{},
 	}
 	w.runsOfSerial = runsOfSerialSQL(w.dialect, "$1")
-	w.ownTestSet = cfg.OwnTestSet
+	w.onDecisions = cfg.OnDecisions
 	w.rules.parse = cfg.ParsePartRules
 	w.rules.Store(&cfg.Parts)
 	w.lock <- struct{}{}
@@ -94,7 +93,7 @@ func (w *writer) checkReachable() error {
 //
 // Its callers queue among themselves before they wait for the lock. So frames, which use transactFirst, wait for one
 // of them at most, however many there are.
-func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
+func (w *writer) transact(ctx context.Context, fn func(t *Tx) error) error {
 	arrived := arrival{time.Now(), w.timeline.Load()}
 	if err := w.checkReachable(); err != nil {
 		return err
@@ -111,7 +110,7 @@ func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
 		return context.Cause(ctx)
 	}
 	defer w.releaseShared()
-	return w.transactFirst(ctx, nil, func(t *tx) error {
+	return w.transactFirst(ctx, nil, func(t *Tx) error {
 		t.arrival = arrived
 		return fn(t)
 	})
@@ -132,7 +131,7 @@ func (w *writer) releaseShared() {
 
 // transactFirst is transact for what a line waits for: it goes ahead of the queue. On PostgreSQL, what prefetch asks
 // for is read in the round trip that takes the write lock.
-func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn func(t *tx) error) (err error) {
+func (w *writer) transactFirst(ctx context.Context, prefetch func(t *Tx), fn func(t *Tx) error) (err error) {
 	if err := w.checkReachable(); err != nil {
 		return err
 	}
@@ -145,7 +144,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 	if w.done {
 		return fmt.Errorf("store: %w", inspection.ErrClosed)
 	}
-	t := &tx{
+	t := &Tx{
 		w:            w,
 		ctx:          context.WithoutCancel(ctx),
 		imageNode:    w.node,
@@ -162,7 +161,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 		return t.runShared(prefetch, fn)
 	}
 	defer func() { w.trackDiskFull(err) }()
-	if _, err := t.exec("BEGIN IMMEDIATE"); err != nil {
+	if _, err := t.Exec("BEGIN IMMEDIATE"); err != nil {
 		w.disconnect()
 		return fmt.Errorf("begin: %w", classify(err))
 	}
@@ -185,7 +184,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 			return classify(err)
 		}
 	}
-	if _, err := t.exec("COMMIT"); err != nil {
+	if _, err := t.Exec("COMMIT"); err != nil {
 		return fmt.Errorf("commit: %w", classify(err))
 	}
 	committed = true

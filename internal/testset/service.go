@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 // resultsPerTransaction keeps the write lock short while many results are added.
@@ -17,12 +16,12 @@ const resultsPerTransaction = 100
 
 // Service is safe for concurrent use. It keeps no state, so all nodes see the same sets.
 type Service struct {
-	store  *store.Store
+	store  SQLStore
 	images Images
 }
 
 // New returns a service. It starts nothing: see CopyImages.
-func New(st *store.Store, images Images) *Service {
+func New(st SQLStore, images Images) *Service {
 	return &Service{store: st, images: images}
 }
 
@@ -150,9 +149,9 @@ func (s *Service) AddMatching(
 				ids = append(ids, r.ID)
 			}
 		}
-		if len(ids) > store.MaxPinnedItems {
+		if len(ids) > MaxPinnedItems {
 			return inspection.TestSetAddition{}, fmt.Errorf("%w: more than %d decided results pass the filter: "+
-				"narrow it, for example by time", inspection.ErrRefused, store.MaxPinnedItems)
+				"narrow it, for example by time", inspection.ErrRefused, MaxPinnedItems)
 		}
 		q.Cursor = page.Next
 	}

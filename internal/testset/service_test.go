@@ -28,7 +28,7 @@ const own = "board" // the recipe of storetest.Entry
 type plant struct {
 	*testset.Service
 	t      *testing.T
-	store  *store.Store
+	store  testset.SQLStore
 	images *images.Store
 	ahead  atomic.Int64 // of its clock, ns
 }
@@ -40,16 +40,17 @@ func onBothDatabases(t *testing.T, test func(*plant)) {
 		t.Run(map[bool]string{false: "SQLite", true: "PostgreSQL"}[shared], func(t *testing.T) {
 			t.Parallel()
 			p := &plant{t: t}
-			cfg := store.Config{Dir: t.TempDir(), Node: "a", OwnTestSet: store.TestSetLimit{Items: 3, Bytes: budget}}
+			p.store.Keeper = &testset.Keeper{OwnLimit: testset.Limit{Items: 3, Bytes: budget}}
+			cfg := store.Config{Dir: t.TempDir(), Node: "a", OnDecisions: p.store.Follow}
 			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(p.ahead.Load())) }
 			if shared {
 				cfg.Shared = pgtest.Database(t)
 			}
 			var err error
-			p.store, err = store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			p.store.Store, err = store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 			p.check(err)
 			t.Cleanup(func() { p.check(p.store.Close()) })
-			p.images = storetest.OpenImages(t, p.store, images.Config{
+			p.images = storetest.OpenImages(t, p.store.Store, images.Config{
 				Budget: budget,
 				BeforeEviction: func(ctx context.Context, from *images.Store, ids []inspection.ResultID) {
 					if err := testset.New(p.store, from).CopyImagesOf(ctx, ids); err != nil && ctx.Err() == nil {
@@ -75,9 +76,9 @@ func id(seq uint64) inspection.ResultID { return storetest.Key(seq).ID() }
 // inspect records a frame, and waits until its image is on disk or evicted.
 func (p *plant) inspect(seq uint64, v inspection.Verdict, size int, change func(*inspection.Entry)) {
 	p.t.Helper()
-	p.images.Keep(storetest.CommitWithImage(p.t, p.store, seq, v, size, change))
+	p.images.Keep(storetest.CommitWithImage(p.t, p.store.Store, seq, v, size, change))
 	storetest.WaitUntil(p.t, "the image is stored", func() bool {
-		return storetest.ImageState(p.t, p.store, seq) != inspection.ImagePending
+		return storetest.ImageState(p.t, p.store.Store, seq) != inspection.ImagePending
 	})
 }
 
@@ -189,7 +190,7 @@ func TestImagesOutliveEviction(t *testing.T) {
 		evicted := func(seq uint64) {
 			storetest.WaitUntil(p.t, "eviction", func() bool {
 				p.check(p.images.Retain(p.t.Context()))
-				return storetest.ImageState(p.t, p.store, seq) == inspection.ImageShed
+				return storetest.ImageState(p.t, p.store.Store, seq) == inspection.ImageShed
 			})
 		}
 		p.inspect(1, inspection.Pass, size, nil)
@@ -197,7 +198,7 @@ func TestImagesOutliveEviction(t *testing.T) {
 		evicted(1)
 		p.decide(1, inspection.JudgedBad)
 		p.decide(2, inspection.JudgedBad)
-		third := storetest.CommitWithImage(p.t, p.store, 3, inspection.Fail, size, nil)
+		third := storetest.CommitWithImage(p.t, p.store.Store, 3, inspection.Fail, size, nil)
 		p.decide(3, inspection.JudgedGood) // before its image is stored, so that the older one is evicted
 		p.images.Keep(third)
 		evicted(2) // nothing else has copied it

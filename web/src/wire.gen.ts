@@ -6409,9 +6409,6 @@ export interface components {
          *     }
          */
         SetJobRequest: {
-            /** @description Both are required. */
-            line?: string;
-            station?: string;
             lot?: string;
             workOrder?: string;
             product?: string;
@@ -8043,7 +8040,10 @@ export interface operations {
     };
     setJob: {
         parameters: {
-            query?: never;
+            query: {
+                line: string;
+                station: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;

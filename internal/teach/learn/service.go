@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Results reads recorded frames, and keeps the reports of proposals. store.Store implements it.
+// Results reads recorded frames, and keeps the reports of proposals. SQLStore implements it.
 type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -51,7 +51,7 @@ func largestTestSets(images [][]byte) []routeCall {
 	const first, second = `"name": "boards:first", `, "boards:second"
 	// ids makes the longest list that a request may have, from n different ones.
 	ids := func(field string, n int, id func(i int) string) string {
-		return fmt.Sprintf(`%s, %q: [%s]}`, signed, field, repeated(store.MaxPinnedItems, ",", func(i int) string {
+		return fmt.Sprintf(`%s, %q: [%s]}`, signed, field, repeated(testset.MaxPinnedItems, ",", func(i int) string {
 			return `"` + id(i%n) + `"`
 		}))
 	}

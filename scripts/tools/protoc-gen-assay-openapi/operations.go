@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -11,6 +12,9 @@ import (
 	"google.golang.org/genproto/googleapis/api/annotations"
 	"google.golang.org/protobuf/compiler/protogen"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
 )
 
 var capital = regexp.MustCompile(`\B[A-Z]`)
@@ -64,7 +68,7 @@ func adjustOperations(doc node, plugin *protogen.Plugin, extra overlay) error {
 		operation.set("operationId", id)
 		operation.set("summary", splitWords(method.GoName, " "))
 		unwrapDescription(operation)
-		adjustParameters(operation, method, schemas, extra)
+		adjustParameters(operation, method, queryBesideBody(plugin, method), schemas, extra)
 		applyOverlay(operation, path, verb, extra)
 		delete(unused, id)
 	}
@@ -92,11 +96,11 @@ func findOperation(doc node, id string) (path, verb string) {
 }
 
 // adjustParameters gives the query parameters their names, and removes from the body what the URL holds.
-func adjustParameters(operation node, method *protogen.Method, schemas node, extra overlay) {
+func adjustParameters(operation node, method *protogen.Method, besideBody []string, schemas node, extra overlay) {
 	bodyRef := operation.get("requestBody").get("content").get("application/json").get("schema").get("$ref")
 	body := schemas.get(strings.TrimPrefix(bodyRef.text(), schemaPrefix))
 	parameters := operation.get("parameters").items()
-	for _, name := range queryBesideBody(method) {
+	for _, name := range besideBody {
 		parameter := toNode(map[string]any{"name": name, "in": "query", "required": true})
 		parameter.set("schema", map[string]string{"type": "string"})
 		parameters = append(parameters, parameter)
@@ -132,16 +136,21 @@ func adjustParameters(operation node, method *protogen.Method, schemas node, ext
 	}
 }
 
-// queryBesideBody returns CallOptions.query. This module lacks its Go type, so protogen has read it dynamically.
-func queryBesideBody(method *protogen.Method) (names []string) {
-	for option, value := range method.Desc.Options().ProtoReflect().Range {
-		if option.FullName() != "assay.v1.call" {
-			continue
-		}
-		list := value.Message().Get(option.Message().Fields().ByName("query")).List()
-		for i := range list.Len() {
-			names = append(names, list.Get(i).String())
-		}
+// queryBesideBody returns CallOptions.query. This module lacks the Go type, so the options are parsed again with the
+// extension that the .proto file declares.
+func queryBesideBody(plugin *protogen.Plugin, method *protogen.Method) (names []string) {
+	call := dynamicpb.NewExtensionType(plugin.FilesByPath["assay/v1/options.proto"].Extensions[0].Desc)
+	known := &protoregistry.Types{}
+	options := &descriptorpb.MethodOptions{}
+	wire, err := proto.Marshal(method.Desc.Options())
+	err = errors.Join(err, known.RegisterExtension(call), proto.UnmarshalOptions{Resolver: known}.Unmarshal(wire, options))
+	if err != nil {
+		plugin.Error(err)
+	}
+	value := options.ProtoReflect().Get(call.TypeDescriptor()).Message()
+	list := value.Get(value.Descriptor().Fields().ByName("query")).List()
+	for i := range list.Len() {
+		names = append(names, list.Get(i).String())
 	}
 	return names
 }

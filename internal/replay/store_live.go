@@ -1,4 +1,4 @@
-package store
+package replay
 
 import (
 	"context"
@@ -6,12 +6,13 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 // AddLiveImages appends frames that a node has judged to a live replay, and counts those that it has skipped. A result
 // that the replay has already is left out, so the call may be repeated. It also works after the replay's end, because
 // nodes learn of that later. It returns the replay's totals: its images, and the bytes of those that it keeps.
-func (s *Store) AddLiveImages(
+func (s SQLStore) AddLiveImages(
 	ctx context.Context,
 	id string,
 	images []inspection.ReplayImage,
@@ -27,16 +28,16 @@ func (s *Store) AddLiveImages(
 		bodies[i] = string(body)
 		results[i] = im.Result
 	}
-	d := s.dialect()
-	ofResults := "SELECT result FROM " + d.indexed("replay_images", "replay_images_result") +
-		" WHERE replay = $1 AND " + d.inStrings("result", "$2")
-	err = s.writeReplay(ctx, id, func(t *tx) error {
+	d := s.DB().Dialect
+	ofResults := "SELECT result FROM " + d.Indexed("replay_images", "replay_images_result") +
+		" WHERE replay = $1 AND " + d.InStrings("result", "$2")
+	err = s.writeReplay(ctx, id, func(t *store.Tx) error {
 		const lock = "UPDATE replays SET skipped = skipped + $2 WHERE id = $1 AND kept >= 0 RETURNING total"
-		before, err := selectValues[int](lock, id, skipped).all(t.ctx, t)
+		before, err := store.SelectValues[int](lock, id, skipped).All(t.Context(), t)
 		if err != nil || len(before) == 0 {
 			return err
 		}
-		known, err := selectValues[inspection.ResultID](ofResults, id, jsonList(results)).all(t.ctx, t)
+		known, err := store.SelectValues[inspection.ResultID](ofResults, id, store.JSONList(results)).All(t.Context(), t)
 		if err != nil {
 			return err
 		}
@@ -55,7 +56,7 @@ func (s *Store) AddLiveImages(
 			if im.Image.State == inspection.ImageKept {
 				added += im.Image.Size
 			}
-			if err := t.insert("replay_images", []column{
+			if err := t.Insert("replay_images", []store.Column{
 				{"replay", id},
 				{"n", total},
 				{"result", string(im.Result)},
@@ -67,7 +68,7 @@ func (s *Store) AddLiveImages(
 		}
 		const count = `UPDATE replays SET total = $2, done = $2, kept_bytes = kept_bytes + $3
 			WHERE id = $1 RETURNING kept_bytes`
-		sum, err := selectValues[int64](count, id, total, added).all(t.ctx, t)
+		sum, err := store.SelectValues[int64](count, id, total, added).All(t.Context(), t)
 		if err == nil {
 			keptBytes = sum[0]
 		}
@@ -77,8 +78,8 @@ func (s *Store) AddLiveImages(
 }
 
 // NoteReplay says what a running live replay waits for.
-func (s *Store) NoteReplay(ctx context.Context, id, detail string) error {
-	return s.writeReplay(ctx, id, func(t *tx) error {
-		return t.update("replays", []column{{"detail", detail}}, runningReplay(id)...)
+func (s SQLStore) NoteReplay(ctx context.Context, id, detail string) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error {
+		return t.Update("replays", []store.Column{{"detail", detail}}, runningReplay(id)...)
 	})
 }

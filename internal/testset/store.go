@@ -1,4 +1,4 @@
-package store
+package testset
 
 import (
 	"cmp"
@@ -10,10 +10,17 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
 
-// TestSetLimit bounds items by their number and by the bytes of their images.
-type TestSetLimit struct {
+// SQLStore adds test sets and their images to the node's store. The methods for images need no Keeper.
+type SQLStore struct {
+	*store.Store
+	*Keeper
+}
+
+// Limit bounds items by their number and by the bytes of their images.
+type Limit struct {
 	Items int
 	Bytes int64
 }
@@ -31,13 +38,13 @@ type testItemRow struct {
 }
 
 // summaryColumns are enough to count and to name items.
-func (r *testItemRow) summaryColumns() []column {
-	return []column{
+func (r *testItemRow) summaryColumns() []store.Column {
+	return []store.Column{
 		{"test_set", &r.set},
 		{"id", &r.ID},
 		{"kind", &r.Kind},
 		{"pinned", &r.Pinned},
-		{"image_state", textColumn{&r.Image.State}},
+		{"image_state", store.TextColumn{&r.Image.State}},
 		{"image_size", &r.Image.Size},
 		{"sha256", &r.Image.SHA256},
 		{"file", &r.File},
@@ -45,21 +52,21 @@ func (r *testItemRow) summaryColumns() []column {
 }
 
 // selectTestItems reads whole items. terms follow WHERE.
-func selectTestItems(terms string, args ...any) query[testItemRow] {
-	columns := func(r *testItemRow) []column {
+func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
+	columns := func(r *testItemRow) []store.Column {
 		// The JSON of the image comes first, because the plain columns replace some of its fields.
-		return slices.Concat([]column{{"image", jsonColumn{&r.Image}}}, r.summaryColumns(), []column{
+		return slices.Concat([]store.Column{{"image", store.JSONColumn{&r.Image}}}, r.summaryColumns(), []store.Column{
 			{"missing", &r.Missing},
 			{"class", &r.Class},
 			{"author", &r.By},
-			{"at", timeColumn{&r.At}},
-			{"boxes", jsonColumn{&r.Boxes}},
-			{"frame", jsonColumn{&r.Frame}},
+			{"at", store.TimeColumn{&r.At}},
+			{"boxes", store.JSONColumn{&r.Boxes}},
+			{"frame", store.JSONColumn{&r.Frame}},
 		})
 	}
-	q := selectRows(columns, "test_items WHERE "+terms, args...)
-	q.scan = func(rows *sql.Rows) (r testItemRow, err error) {
-		if err = scanColumns(rows, columns(&r)); r.File == "" {
+	q := store.SelectRows(columns, "test_items WHERE "+terms, args...)
+	q.Scan = func(rows *sql.Rows) (r testItemRow, err error) {
+		if err = store.ScanColumns(rows, columns(&r)); r.File == "" {
 			r.Result = inspection.ResultID(r.ID)
 		}
 		return r, err
@@ -67,17 +74,15 @@ func selectTestItems(terms string, args ...any) query[testItemRow] {
 	return q
 }
 
-func selectTestSummaries(terms string, args ...any) query[testItemRow] {
-	return selectRows((*testItemRow).summaryColumns, "test_items WHERE "+terms, args...)
+func selectTestSummaries(terms string, args ...any) store.Query[testItemRow] {
+	return store.SelectRows((*testItemRow).summaryColumns, "test_items WHERE "+terms, args...)
 }
 
 // TestSetNames returns the names of the sets that have an item, sorted.
-func (s *Store) TestSetNames(ctx context.Context) ([]string, error) {
-	names, err := readAll(
-		ctx,
-		s,
-		s.queryPool,
-		selectValues[string]("SELECT DISTINCT test_set FROM test_items ORDER BY 1"),
+func (s SQLStore) TestSetNames(ctx context.Context) ([]string, error) {
+	names, err := store.ReadAll(
+		ctx, s.DB().Queries,
+		store.SelectValues[string]("SELECT DISTINCT test_set FROM test_items ORDER BY 1"),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("store: list test sets: %w", err)
@@ -88,7 +93,7 @@ func (s *Store) TestSetNames(ctx context.Context) ([]string, error) {
 // TestSet returns a set and its items: by kind, the most important first, and then the newest first. If lines is not
 // empty, both are limited to the files and to the results of these lines. An unknown set is empty. It includes the
 // sets with its label of the recipe's predecessors, and of the recipes in replaces.
-func (s *Store) TestSet(
+func (s SQLStore) TestSet(
 	ctx context.Context,
 	name string,
 	lines []string,
@@ -101,14 +106,14 @@ func (s *Store) TestSet(
 	var rows []testItemRow
 	var drops []drop
 	sets := s.withInherited(name, replaces...)
-	ofSets := selectTestItems(s.w.dialect.inStrings("test_set", "$1"), jsonList(sets))
-	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		if rows, err = ofSets.all(ctx, q); err != nil || len(rows) == 0 {
+	ofSets := selectTestItems(s.DB().Dialect.InStrings("test_set", "$1"), store.JSONList(sets))
+	err = s.DB().Queries.Snapshot(ctx, func(q store.Querier) (err error) {
+		if rows, err = ofSets.All(ctx, q); err != nil || len(rows) == 0 {
 			return err
 		}
-		drops, err = selectRows(func(d *drop) []column {
-			return []column{{"kind", &d.kind}, {"items", &d.items}}
-		}, "test_drops WHERE test_set = $1", name).all(ctx, q)
+		drops, err = store.SelectRows(func(d *drop) []store.Column {
+			return []store.Column{{"kind", &d.kind}, {"items", &d.items}}
+		}, "test_drops WHERE test_set = $1", name).All(ctx, q)
 		return err
 	})
 	if err != nil {
@@ -138,9 +143,9 @@ func (s *Store) TestSet(
 
 // TestItem returns one item, or ErrNotFound. Failing the set, any other will do: an id names one image, and a draft
 // may inherit it.
-func (s *Store) TestItem(ctx context.Context, set, id string) (inspection.TestItem, error) {
+func (s SQLStore) TestItem(ctx context.Context, set, id string) (inspection.TestItem, error) {
 	const terms = "id = $2 ORDER BY test_set <> $1, test_set LIMIT 1"
-	r, err := readFirst(ctx, s, s.queryPool, selectTestItems(terms, set, id))
+	r, err := store.ReadFirst(ctx, s.DB().Queries, selectTestItems(terms, set, id))
 	if err == nil && r.ID == "" {
 		err = inspection.ErrNotFound
 	}
@@ -149,13 +154,13 @@ func (s *Store) TestItem(ctx context.Context, set, id string) (inspection.TestIt
 
 // AddTestResults pins results into a set, with the truth that they have now, and audits that. Their images are yet to
 // be copied. Errors: ErrNotFound for an unknown result, ErrRefused if the set would be too large.
-func (s *Store) AddTestResults(
+func (s SQLStore) AddTestResults(
 	ctx context.Context,
 	c inspection.TestSetChange,
 	ids []inspection.ResultID,
 ) (out inspection.TestSetAddition, err error) {
-	err = s.w.transact(ctx, func(t *tx) error {
-		decided, err := t.readTruth(ids)
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		decided, err := t.ReadTruth(ids)
 		if err != nil {
 			return err
 		}
@@ -170,22 +175,23 @@ func (s *Store) AddTestResults(
 				items = append(items, it)
 			}
 		}
-		return t.pinTestItems(c, items, &out)
+		return pinTestItems(t, c, items, &out)
 	})
 	return out, err
 }
 
 // AddTestFiles is AddTestResults for files, whose images PutTestImage has stored within the last hour.
-func (s *Store) AddTestFiles(
+func (s SQLStore) AddTestFiles(
 	ctx context.Context,
 	c inspection.TestSetChange,
 	files []inspection.TestItem,
 ) (out inspection.TestSetAddition, err error) {
-	err = s.w.transact(ctx, func(t *tx) error { return t.pinTestItems(c, files, &out) })
+	err = s.DB().Transact(ctx, func(t *store.Tx) error { return pinTestItems(t, c, files, &out) })
 	return out, err
 }
 
-func (t *tx) pinTestItems(
+func pinTestItems(
+	t *store.Tx,
 	c inspection.TestSetChange,
 	items []inspection.TestItem,
 	out *inspection.TestSetAddition,
@@ -195,14 +201,14 @@ func (t *tx) pinTestItems(
 	for i, it := range items {
 		ids[i] = it.ID
 	}
-	these := "test_set = $1 AND " + t.dialect().inStrings("id", "$2")
-	rows, err := selectTestSummaries(these, c.Set, jsonList(ids)).all(t.ctx, t)
+	these := "test_set = $1 AND " + t.Dialect().InStrings("id", "$2")
+	rows, err := selectTestSummaries(these, c.Set, store.JSONList(ids)).All(t.Context(), t)
 	if err != nil {
 		return err
 	}
-	pinned, err := selectRows(func(l *TestSetLimit) []column {
-		return []column{{"count(*)", &l.Items}, {"CAST(coalesce(sum(image_size), 0) AS BIGINT)", &l.Bytes}}
-	}, "test_items WHERE test_set = $1 AND pinned = 1", c.Set).one(t.ctx, t)
+	pinned, err := store.SelectRows(func(l *Limit) []store.Column {
+		return []store.Column{{"count(*)", &l.Items}, {"CAST(coalesce(sum(image_size), 0) AS BIGINT)", &l.Bytes}}
+	}, "test_items WHERE test_set = $1 AND pinned = 1", c.Set).One(t.Context(), t)
 	if err != nil {
 		return err
 	}
@@ -219,7 +225,7 @@ func (t *tx) pinTestItems(
 		it.Pinned = true
 		it.Frame.Recipe = inspection.TestSetRecipe(c.Set)
 		it.By = c.By
-		it.At = t.w.wall()
+		it.At = t.WallClock()
 		switch old, found := known[it.ID]; {
 		case found && old.Kind.Truth() != it.Kind.Truth(): // a new label would remove a defect without a reason
 			out.Rejected = append(out.Rejected, fmt.Sprintf("%s is the same image as %s, which is labelled %s: "+
@@ -230,10 +236,10 @@ func (t *tx) pinTestItems(
 			continue
 		case found:
 			out.Known++
-			err = t.update("test_items", []column{{"pinned", true}}, column{"test_set", c.Set}, column{"id", it.ID})
+			err = t.Update("test_items", []store.Column{{"pinned", true}}, store.Column{"test_set", c.Set}, store.Column{"id", it.ID})
 		default:
 			out.Added++
-			err = t.insertTestItem(c.Set, it)
+			err = insertTestItem(t, c.Set, it)
 		}
 		if err != nil {
 			return err
@@ -256,10 +262,10 @@ func (t *tx) pinTestItems(
 	}
 	e := testSetEntry("testset.add", c, changed)
 	e.After = listTestItems(changed)
-	return t.audit(e)
+	return t.Audit(e)
 }
 
-func (t *tx) insertTestItem(set string, it inspection.TestItem) error {
+func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 	image, err := json.Marshal(it.Image)
 	if err != nil {
 		return err
@@ -275,7 +281,7 @@ func (t *tx) insertTestItem(set string, it inspection.TestItem) error {
 	if it.Image.State != inspection.ImageKept {
 		it.Image.SHA256 = ""
 	}
-	return t.insert("test_items", append(label, []column{
+	return t.Insert("test_items", append(label, []store.Column{
 		{"test_set", set},
 		{"id", it.ID},
 		{"pinned", it.Pinned},
@@ -285,16 +291,16 @@ func (t *tx) insertTestItem(set string, it inspection.TestItem) error {
 		{"missing", it.Missing},
 		{"file", it.File},
 		{"author", it.By},
-		{"at", micros(it.At)},
+		{"at", store.Micros(it.At)},
 		{"image", string(image)},
 		{"frame", string(frame)},
 	}...))
 }
 
 // labelColumns are those that a decision changes.
-func labelColumns(it inspection.TestItem) ([]column, error) {
+func labelColumns(it inspection.TestItem) ([]store.Column, error) {
 	boxes, err := json.Marshal(it.Boxes)
-	return []column{
+	return []store.Column{
 		{"kind", string(it.Kind)},
 		{"priority", priority(it)},
 		{"class", it.Class},
@@ -305,23 +311,23 @@ func labelColumns(it inspection.TestItem) ([]column, error) {
 // RemoveTestItems removes items from a set, all or none, and audits that. With nil ids it removes the whole set. It
 // returns how many it removed. Errors: ErrNotFound for an unknown set or item, ErrInvalid if an item is defective and
 // the change has no reason, ErrForbidden if a release rule rests on the set and the actor is no admin.
-func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange, ids []string) (n int, err error) {
+func (s SQLStore) RemoveTestItems(ctx context.Context, c inspection.TestSetChange, ids []string) (n int, err error) {
 	notFound := inspection.ErrNotFound
 	if from := s.withInherited(c.Set)[1:]; len(from) > 0 {
 		notFound = fmt.Errorf("%w: remove inherited images from %s", notFound, strings.Join(from, " or "))
 	}
-	err = s.w.transact(ctx, func(t *tx) error {
-		if !t.mayWeaken(c.Set) {
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		if !s.mayWeaken(t, c.Set) {
 			return fmt.Errorf("%w: a release rule rests on test set %s, so only an admin can remove its images: "+
 				"ask one", inspection.ErrForbidden, c.Set)
 		}
 		action := "testset.delete"
-		terms := statement{"test_set = $1", []any{c.Set}}
+		terms := store.Statement{"test_set = $1", []any{c.Set}}
 		if ids != nil {
 			action = "testset.remove"
-			terms = statement{terms.text + " AND " + t.dialect().inStrings("id", "$2"), []any{c.Set, jsonList(ids)}}
+			terms = store.Statement{terms.Text + " AND " + t.Dialect().InStrings("id", "$2"), []any{c.Set, store.JSONList(ids)}}
 		}
-		rows, err := selectTestSummaries(terms.text+" ORDER BY id", terms.args...).all(t.ctx, t)
+		rows, err := selectTestSummaries(terms.Text+" ORDER BY id", terms.Args...).All(t.Context(), t)
 		if err != nil {
 			return err
 		}
@@ -345,14 +351,14 @@ func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange,
 			return fmt.Errorf("%w: this removes defective images (%d), on which no release would be checked again: "+
 				"give a reason", inspection.ErrInvalid, defects)
 		}
-		if _, err := t.exec("DELETE FROM test_items WHERE "+terms.text, terms.args...); err != nil {
+		if _, err := t.Exec("DELETE FROM test_items WHERE "+terms.Text, terms.Args...); err != nil {
 			return err
 		}
 		const ofEmptySet = "test_set = $1 AND NOT EXISTS (SELECT 1 FROM test_items WHERE test_set = $1)"
-		if _, err := t.exec("DELETE FROM test_drops WHERE "+ofEmptySet, c.Set); err != nil {
+		if _, err := t.Exec("DELETE FROM test_drops WHERE "+ofEmptySet, c.Set); err != nil {
 			return err
 		}
-		return t.audit(e)
+		return t.Audit(e)
 	})
 	return n, err
 }

@@ -1,22 +1,23 @@
-package store
+package delivery
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 // maxDeadLetters limits the entries that DeadLetters returns.
 const maxDeadLetters = 100
 
 // AddDeadLetter stores a rejected part. It replaces earlier entries for that part.
-func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
-	err := s.w.transact(ctx, func(t *tx) error {
-		if err := t.deleteDeadLetters(a); err != nil {
+func (s SQLStore) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		if err := deleteDeadLetters(t, a); err != nil {
 			return err
 		}
-		return t.insertIfNew("dead_letters", []column{
+		return t.InsertIfNew("dead_letters", []store.Column{
 			{"consumer", a.Consumer},
 			{"part", string(a.Part)},
 			{"revision", int64(a.Revision)},
@@ -31,17 +32,17 @@ func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) err
 }
 
 // RemoveDeadLetter forgets a part that was delivered after all. A later revision that was refused meanwhile stays.
-func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
-	if err := s.w.transact(ctx, func(t *tx) error {
-		return t.deleteDeadLetters(a)
+func (s SQLStore) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
+	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		return deleteDeadLetters(t, a)
 	}); err != nil {
 		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
 	}
 	return nil
 }
 
-func (t *tx) deleteDeadLetters(a inspection.RefusedPart) error {
-	_, err := t.exec(
+func deleteDeadLetters(t *store.Tx, a inspection.RefusedPart) error {
+	_, err := t.Exec(
 		"DELETE FROM dead_letters WHERE consumer = $1 AND part = $2 AND revision <= $3",
 		a.Consumer,
 		string(a.Part),
@@ -51,14 +52,14 @@ func (t *tx) deleteDeadLetters(a inspection.RefusedPart) error {
 }
 
 // DeadLettersAfter returns at most limit of a consumer's dead letters, in the order of their ids.
-func (s *Store) DeadLettersAfter(
+func (s SQLStore) DeadLettersAfter(
 	ctx context.Context,
 	consumer string,
 	after inspection.ResultID,
 	limit int,
 ) (page []inspection.RefusedPart, err error) {
 	letters := selectDeadLetters("AND part > $2 ORDER BY part LIMIT $3", consumer, string(after), limit)
-	page, err = readAll(ctx, s, s.queryPool, letters)
+	page, err = store.ReadAll(ctx, s.DB().Queries, letters)
 	if err != nil {
 		return nil, fmt.Errorf("store: what %s refused: %w", consumer, err)
 	}
@@ -66,13 +67,13 @@ func (s *Store) DeadLettersAfter(
 }
 
 // DeadLetters returns the number of a consumer's dead letters, and the latest of them.
-func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		n, err = selectValues[int]("SELECT count(*) FROM dead_letters WHERE consumer = $1", consumer).one(ctx, q)
+func (s SQLStore) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
+	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
+		n, err = store.SelectValues[int]("SELECT count(*) FROM dead_letters WHERE consumer = $1", consumer).One(ctx, q)
 		if err != nil || n == 0 {
 			return err
 		}
-		latest, err = selectDeadLetters("ORDER BY revision DESC LIMIT $2", consumer, maxDeadLetters).all(ctx, q)
+		latest, err = selectDeadLetters("ORDER BY revision DESC LIMIT $2", consumer, maxDeadLetters).All(ctx, q)
 		return err
 	})
 	if err != nil {
@@ -82,14 +83,14 @@ func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest
 }
 
 // selectDeadLetters selects those of the consumer $1.
-func selectDeadLetters(terms string, args ...any) query[inspection.RefusedPart] {
-	return selectRows(func(a *inspection.RefusedPart) []column {
-		return []column{
+func selectDeadLetters(terms string, args ...any) store.Query[inspection.RefusedPart] {
+	return store.SelectRows(func(a *inspection.RefusedPart) []store.Column {
+		return []store.Column{
 			{"consumer", &a.Consumer},
 			{"part", &a.Part},
 			{"revision", &a.Revision},
 			{"error", &a.Error},
-			{"at", timeColumn{&a.At}},
+			{"at", store.TimeColumn{&a.At}},
 		}
 	}, "dead_letters WHERE consumer = $1 "+terms, args...)
 }

@@ -1,4 +1,4 @@
-package store
+package delivery
 
 import (
 	"cmp"
@@ -9,13 +9,11 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
 
-// Expressions of PostgreSQL: its clock in microseconds, and what identifies a connection.
-const (
-	serverMicros  = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS BIGINT)"
-	serverBackend = "concat(pg_postmaster_start_time(), ' ', pg_backend_pid())"
-)
+// serverBackend is the expression that identifies a connection to PostgreSQL.
+const serverBackend = "concat(pg_postmaster_start_time(), ' ', pg_backend_pid())"
 
 // ConsumerLease is one node's right to notify a consumer of a shared database, and to move its cursor.
 //
@@ -29,41 +27,41 @@ type ConsumerLease struct {
 }
 
 // LeasesConsumers reports whether other nodes may notify the same consumers.
-func (s *Store) LeasesConsumers() bool { return s.cfg.shared() }
+func (s SQLStore) LeasesConsumers() bool { return s.DB().Shared }
 
 // AcquireConsumer takes a consumer's lease for ttl, unless another node holds it. It returns the saved state either
 // way.
-func (s *Store) AcquireConsumer(
+func (s SQLStore) AcquireConsumer(
 	ctx context.Context,
 	name string,
 	ttl time.Duration,
 ) (c Consumer, l ConsumerLease, err error) {
 	var taken bool
-	read := func(ctx context.Context, q rowSource) (err error) {
+	read := func(ctx context.Context, q store.RowSource) (err error) {
 		c, l, taken, err = s.readLease(ctx, q, name, ttl)
 		return err
 	}
-	if s.w.checkReachable() == nil && read(ctx, s.nodePool.db) == nil && taken {
+	if read(ctx, s.DB().Node) == nil && taken {
 		return c, l, nil // a node that stands by needs one statement, and no write lock
 	}
-	err = s.w.transact(ctx, func(t *tx) error {
-		if err := t.createLease(name); err != nil {
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		if err := createLease(t, name); err != nil {
 			return err
 		}
-		if err := read(t.ctx, t); err != nil || taken {
+		if err := read(t.Context(), t); err != nil || taken {
 			return err
 		}
 		l = ConsumerLease{
-			Holder:   s.cfg.Node,
+			Holder:   s.DB().NodeName,
 			Held:     true,
 			renewals: l.renewals + 1,
 		}
-		return t.update("consumer_leases", []column{
+		return t.Update("consumer_leases", []store.Column{
 			{"holder", l.Holder},
 			{"renewals", l.renewals},
-			{"backend", compute(serverBackend)},
-			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
-		}, column{"name", name})
+			{"backend", store.Compute(serverBackend)},
+			{"expires_at", store.Compute(store.ServerMicros+" + %s", ttl.Microseconds())},
+		}, store.Column{"name", name})
 	})
 	if err != nil {
 		return Consumer{}, ConsumerLease{}, fmt.Errorf("store: lease of consumer %s: %w", name, err)
@@ -72,31 +70,31 @@ func (s *Store) AcquireConsumer(
 }
 
 // readLease returns a consumer's saved state and lease, and whether another node holds that.
-func (s *Store) readLease(
+func (s SQLStore) readLease(
 	ctx context.Context,
-	q rowSource,
+	q store.RowSource,
 	name string,
 	ttl time.Duration,
 ) (c Consumer, l ConsumerLease, taken bool, err error) {
 	// A lease that ends further ahead than any may was written before the server's clock was set back.
-	isTaken := "l.holder <> $2 AND l.expires_at - " + serverMicros + " BETWEEN 1 AND $3"
-	columns := append(c.columns(), []column{
+	isTaken := "l.holder <> $2 AND l.expires_at - " + store.ServerMicros + " BETWEEN 1 AND $3"
+	columns := append(c.columns(), []store.Column{
 		{"l.holder", &l.Holder},
 		{"l.renewals", &l.renewals},
 		{isTaken, &taken},
 	}...)
 	const from = "consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = $1"
-	err = readRow(ctx, q, columns, from, name, s.cfg.Node, 2*ttl.Microseconds())
+	err = store.ReadRow(ctx, q, columns, from, name, s.DB().NodeName, 2*ttl.Microseconds())
 	return c, l, taken, err
 }
 
 // ConsumerElsewhere returns a consumer's saved state if another node holds its lease, which lasts ttl. It takes none.
-func (s *Store) ConsumerElsewhere(
+func (s SQLStore) ConsumerElsewhere(
 	ctx context.Context,
 	name string,
 	ttl time.Duration,
 ) (c Consumer, served bool, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) (err error) {
 		if c, _, served, err = s.readLease(ctx, q, name, ttl); errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}
@@ -109,12 +107,12 @@ func (s *Store) ConsumerElsewhere(
 }
 
 // createLease gives a consumer its rows, unless it has them.
-func (t *tx) createLease(name string) error {
+func createLease(t *store.Tx, name string) error {
 	// A database that was restored to before the consumer's first start cannot say what it has received.
-	if err := t.createConsumer(name, 0); err != nil {
+	if err := createConsumer(t, name, 0); err != nil {
 		return err
 	}
-	return t.insertIfNew("consumer_leases", []column{
+	return t.InsertIfNew("consumer_leases", []store.Column{
 		{"name", name},
 		{"holder", ""},
 		{"backend", ""},
@@ -125,16 +123,16 @@ func (t *tx) createLease(name string) error {
 
 // RenewConsumer saves a consumer's state and extends its lease to ttl from now; 0 releases it. ErrStale: the lease has
 // ended, and nothing was saved.
-func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error {
-	err := s.w.transactUnordered(ctx, func(t *tx) error {
-		found, err := t.tryUpdate("consumer_leases", []column{
+func (s SQLStore) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error {
+	err := s.DB().TransactUnordered(ctx, func(t *store.Tx) error {
+		found, err := t.TryUpdate("consumer_leases", []store.Column{
 			{"renewals", l.renewals + 1},
-			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
-		}, column{"name", c.Name}, column{"renewals", l.renewals}, column{"backend", compute(serverBackend)})
+			{"expires_at", store.Compute(store.ServerMicros+" + %s", ttl.Microseconds())},
+		}, store.Column{"name", c.Name}, store.Column{"renewals", l.renewals}, store.Column{"backend", store.Compute(serverBackend)})
 		if err != nil || !found {
 			return cmp.Or(err, inspection.ErrStale)
 		}
-		return t.saveConsumer(c)
+		return saveConsumer(t, c)
 	})
 	if err != nil {
 		return fmt.Errorf("store: lease of consumer %s: %w", c.Name, err)
@@ -144,13 +142,13 @@ func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease,
 }
 
 // RewindConsumer moves a consumer's cursor back, never forward, and makes the holder of its lease begin there.
-func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+func (s SQLStore) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		// The lease first, as in RenewConsumer, or the two could deadlock.
-		if _, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = $1", name); err != nil {
+		if _, err := t.Exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = $1", name); err != nil {
 			return err
 		}
-		_, err := t.exec(
+		_, err := t.Exec(
 			"UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > $2 THEN $2 ELSE cursor END WHERE name = $1",
 			name,
 			int64(cursor),
@@ -161,4 +159,16 @@ func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) 
 		return fmt.Errorf("store: rewind consumer %s: %w", name, err)
 	}
 	return nil
+}
+
+// FailingConsumers names the consumers that fail at any running node of a shared database. With SQLite it is empty.
+func (s SQLStore) FailingConsumers(ctx context.Context) ([]string, error) {
+	if !s.DB().Shared {
+		return nil, nil
+	}
+	// Nobody renews the lease of a consumer that was removed from the configuration.
+	const leaseAge = 5 * time.Minute
+	const query = `SELECT c.name FROM consumers c JOIN consumer_leases l ON l.name = c.name
+		WHERE c.failing_since IS NOT NULL AND l.expires_at > ` + store.ServerMicros + " - $1"
+	return store.ReadAll(ctx, s.DB().Node, store.SelectValues[string](query, leaseAge.Microseconds()))
 }

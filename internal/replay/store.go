@@ -1,4 +1,4 @@
-package store
+package replay
 
 import (
 	"cmp"
@@ -9,7 +9,15 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/testset"
 )
+
+// SQLStore adds replays and their images to the node's store.
+type SQLStore struct{ *store.Store }
+
+// testImages keeps the images of a live replay for all nodes.
+func (s SQLStore) testImages() testset.SQLStore { return testset.SQLStore{Store: s.Store} }
 
 // Replays take no write lock of a shared database, except to be audited. Each write is a compare-and-swap, so a lease
 // only saves double work. See ADR 0073.
@@ -17,10 +25,10 @@ import (
 // replayDeleteBatch is how many images of an old replay one transaction deletes.
 const replayDeleteBatch = 1000
 
-func replayColumns(r *inspection.Replay) []column {
-	return []column{
+func replayColumns(r *inspection.Replay) []store.Column {
+	return []store.Column{
 		{"id", &r.ID},
-		{"request", jsonColumn{&r.ReplayRequest}},
+		{"request", store.JSONColumn{&r.ReplayRequest}},
 		{"set_digest", &r.SetDigest},
 		{"defect_digest", &r.DefectDigest},
 		{"state", &r.State},
@@ -30,20 +38,20 @@ func replayColumns(r *inspection.Replay) []column {
 		{"done", &r.Done},
 		{"skipped", &r.Skipped},
 		{"kept", &r.Kept},
-		{"started", timeColumn{&r.Started}},
-		{"ended", timeColumn{&r.Ended}},
-		{"report", jsonColumn{&r.Report}},
+		{"started", store.TimeColumn{&r.Started}},
+		{"ended", store.TimeColumn{&r.Ended}},
+		{"report", store.JSONColumn{&r.Report}},
 	}
 }
 
 // CreateReplay stores a running replay without images. node leads it for ttl, see LeadReplay.
-func (s *Store) CreateReplay(ctx context.Context, r inspection.Replay, node string, ttl time.Duration) error {
+func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node string, ttl time.Duration) error {
 	request, err := json.Marshal(r.ReplayRequest)
 	if err != nil {
 		return fmt.Errorf("store: create replay: %w", err)
 	}
-	err = s.w.transact(ctx, func(t *tx) error {
-		err := t.insert("replays", []column{
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		err := t.Insert("replays", []store.Column{
 			{"id", r.ID},
 			{"recipe", r.Recipe()},
 			{"draft_id", r.DraftID},
@@ -53,8 +61,8 @@ func (s *Store) CreateReplay(ctx context.Context, r inspection.Replay, node stri
 			{"defect_digest", r.DefectDigest},
 			{"state", string(inspection.ReplayRunning)},
 			{"leader", node},
-			{"led_until", t.after(ttl)},
-			{"started", micros(r.Started)},
+			{"led_until", s.after(ttl)},
+			{"started", store.Micros(r.Started)},
 		})
 		if err != nil {
 			return err
@@ -64,7 +72,7 @@ func (s *Store) CreateReplay(ctx context.Context, r inspection.Replay, node stri
 			detail = "draft " + r.DraftID + ", " + detail
 		}
 		by := inspection.Actor{Name: r.By}
-		return t.audit(inspection.AuditEntry{Action: "replay.start", Subject: r.ID, Detail: detail, Actor: by})
+		return t.Audit(inspection.AuditEntry{Action: "replay.start", Subject: r.ID, Detail: detail, Actor: by})
 	})
 	if err != nil {
 		return fmt.Errorf("store: create replay: %w", err)
@@ -72,28 +80,23 @@ func (s *Store) CreateReplay(ctx context.Context, r inspection.Replay, node stri
 	return nil
 }
 
-// after returns the instant at which d from now has passed, as it is stored.
-func (t *tx) after(d time.Duration) int64 { return int64(t.w.timeline.now().Add(d)) }
 
 // Replay returns one replay. The error wraps inspection.ErrNotFound.
-func (s *Store) Replay(ctx context.Context, id string) (inspection.Replay, error) {
-	r, err := readFirst(ctx, s, s.nodePool, selectRows(replayColumns, "replays WHERE id = $1 AND kept >= 0", id))
+func (s SQLStore) Replay(ctx context.Context, id string) (inspection.Replay, error) {
+	r, err := store.ReadFirst(ctx, s.DB().Node, store.SelectRows(replayColumns, "replays WHERE id = $1 AND kept >= 0", id))
 	if err != nil {
 		return r, fmt.Errorf("store: read replay: %w", err)
 	}
 	if r.ID == "" {
-		return r, errNoReplay(id)
+		return r, inspection.NoReplay(id)
 	}
 	return r, nil
 }
 
-func errNoReplay(id string) error {
-	return fmt.Errorf("%w: there is no replay %.40q: see 'assay replay list'", inspection.ErrNotFound, id)
-}
 
 // Replays returns one page of replays, the newest first.
-func (s *Store) Replays(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
-	limit, err := pageSize(q.Limit)
+func (s SQLStore) Replays(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
+	limit, err := store.PageSize(q.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +115,7 @@ func (s *Store) Replays(ctx context.Context, q inspection.ReplayQuery) ([]inspec
 		}
 	}
 	from += " ORDER BY started DESC, id DESC LIMIT $1"
-	all, err := readAll(ctx, s, s.queryPool, selectRows(replayColumns, from, args...))
+	all, err := store.ReadAll(ctx, s.DB().Queries, store.SelectRows(replayColumns, from, args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: list replays: %w", err)
 	}
@@ -129,16 +132,16 @@ type RunningReplay struct {
 
 // RunningReplays returns the replays that have not ended. Those with the fewest images left come first, so that a
 // release does not wait for last month's frames.
-func (s *Store) RunningReplays(ctx context.Context) ([]RunningReplay, error) {
+func (s SQLStore) RunningReplays(ctx context.Context) ([]RunningReplay, error) {
 	const due = "SELECT 1 FROM replay_images WHERE replay = replays.id AND state = 'open' AND due <= $1"
-	columns := func(r *RunningReplay) []column {
+	columns := func(r *RunningReplay) []store.Column {
 		return append(replayColumns(&r.Replay),
-			column{"cursor", &r.Cursor},
-			column{"CASE WHEN led_until > $1 THEN leader ELSE '' END", &r.Leader},
-			column{"EXISTS (" + due + ")", &r.Claimable})
+			store.Column{"cursor", &r.Cursor},
+			store.Column{"CASE WHEN led_until > $1 THEN leader ELSE '' END", &r.Leader},
+			store.Column{"EXISTS (" + due + ")", &r.Claimable})
 	}
 	const from = "replays WHERE state = 'running' ORDER BY listed DESC, total - done, started"
-	all, err := readAll(ctx, s, s.nodePool, selectRows(columns, from, int64(s.w.timeline.now())))
+	all, err := store.ReadAll(ctx, s.DB().Node, store.SelectRows(columns, from, int64(s.Now())))
 	if err != nil {
 		return nil, fmt.Errorf("store: list running replays: %w", err)
 	}
@@ -147,17 +150,17 @@ func (s *Store) RunningReplays(ctx context.Context) ([]RunningReplay, error) {
 
 // LeadReplay takes or extends the lease under which one node lists a replay's images, or writes its report. It returns
 // inspection.ErrStale if another node has it, or the replay has ended.
-func (s *Store) LeadReplay(ctx context.Context, id, node string, ttl time.Duration) error {
-	return s.writeReplay(ctx, id, func(t *tx) error {
-		n, err := t.execCounting(`UPDATE replays SET leader = $2, led_until = $3
-			WHERE id = $1 AND state = 'running' AND (leader = $2 OR led_until <= $4)`, id, node, t.after(ttl), t.after(0))
+func (s SQLStore) LeadReplay(ctx context.Context, id, node string, ttl time.Duration) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error {
+		n, err := t.ExecCounting(`UPDATE replays SET leader = $2, led_until = $3
+			WHERE id = $1 AND state = 'running' AND (leader = $2 OR led_until <= $4)`, id, node, s.after(ttl), s.after(0))
 		return staleUnless(n > 0, err)
 	})
 }
 
 // EnterReplay notes that a node begins work that may kill it, until LeaveReplay. It returns how often a node has come
 // back to this replay without having left it.
-func (s *Store) EnterReplay(ctx context.Context, id, node string) (deaths int, err error) {
+func (s SQLStore) EnterReplay(ctx context.Context, id, node string) (deaths int, err error) {
 	err = s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
 		nodes = append(nodes, node)
 		deaths = len(nodes) - len(slices.Compact(slices.Sorted(slices.Values(nodes))))
@@ -167,7 +170,7 @@ func (s *Store) EnterReplay(ctx context.Context, id, node string) (deaths int, e
 }
 
 // LeaveReplay undoes one EnterReplay.
-func (s *Store) LeaveReplay(ctx context.Context, id, node string) error {
+func (s SQLStore) LeaveReplay(ctx context.Context, id, node string) error {
 	return s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
 		if at := slices.Index(nodes, node); at >= 0 {
 			return slices.Delete(nodes, at, at+1)
@@ -176,10 +179,10 @@ func (s *Store) LeaveReplay(ctx context.Context, id, node string) error {
 	})
 }
 
-func (s *Store) changeNodesAtRisk(ctx context.Context, id string, change func(nodes []string) []string) error {
-	return s.writeReplay(ctx, id, func(t *tx) error {
+func (s SQLStore) changeNodesAtRisk(ctx context.Context, id string, change func(nodes []string) []string) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error {
 		const lock = "UPDATE replays SET at_risk = at_risk WHERE id = $1 RETURNING at_risk"
-		found, err := selectValues[string](lock, id).all(t.ctx, t)
+		found, err := store.SelectValues[string](lock, id).All(t.Context(), t)
 		if err != nil || len(found) == 0 {
 			return err
 		}
@@ -191,7 +194,7 @@ func (s *Store) changeNodesAtRisk(ctx context.Context, id string, change func(no
 		if err != nil {
 			return err
 		}
-		return t.update("replays", []column{{"at_risk", string(changed)}}, column{"id", id})
+		return t.Update("replays", []store.Column{{"at_risk", string(changed)}}, store.Column{"id", id})
 	})
 }
 
@@ -202,37 +205,37 @@ func staleUnless(found bool, err error) error {
 	return nil
 }
 
-func (s *Store) writeReplay(ctx context.Context, id string, fn func(t *tx) error) error {
-	if err := s.w.transactInTurn(ctx, fn); err != nil {
+func (s SQLStore) writeReplay(ctx context.Context, id string, fn func(t *store.Tx) error) error {
+	if err := s.DB().TransactInTurn(ctx, fn); err != nil {
 		return fmt.Errorf("store: replay %s: %w", id, err)
 	}
 	return nil
 }
 
-func runningReplay(id string) []column {
-	return []column{{"id", id}, {"state", string(inspection.ReplayRunning)}}
+func runningReplay(id string) []store.Column {
+	return []store.Column{{"id", id}, {"state", string(inspection.ReplayRunning)}}
 }
 
 // EndReplay stores the State, Detail and Report of a replay. It returns inspection.ErrStale if it has ended before.
-func (s *Store) EndReplay(ctx context.Context, r inspection.Replay) error {
+func (s SQLStore) EndReplay(ctx context.Context, r inspection.Replay) error {
 	report, err := json.Marshal(r.Report)
 	if err != nil {
 		return fmt.Errorf("store: end replay %s: %w", r.ID, err)
 	}
-	err = s.w.transact(ctx, func(t *tx) error {
-		err := staleUnless(t.tryUpdate("replays", []column{
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		err := staleUnless(t.TryUpdate("replays", []store.Column{
 			{"state", string(r.State)},
 			{"detail", r.Detail},
 			{"report", string(report)},
-			{"ended", micros(t.w.wall())},
+			{"ended", store.Micros(t.WallClock())},
 		}, runningReplay(r.ID)...))
 		if err == nil && r.Live() && r.State == inspection.ReplayDone {
-			return t.audit(inspection.AuditEntry{Action: "replay.stop", Subject: r.ID, Detail: r.Detail})
+			return t.Audit(inspection.AuditEntry{Action: "replay.stop", Subject: r.ID, Detail: r.Detail})
 		}
 		if err != nil || r.State != inspection.ReplayCancelled {
 			return err
 		}
-		return t.audit(inspection.AuditEntry{Action: "replay.cancel", Subject: r.ID, Detail: r.Detail})
+		return t.Audit(inspection.AuditEntry{Action: "replay.cancel", Subject: r.ID, Detail: r.Detail})
 	})
 	if err != nil {
 		return fmt.Errorf("store: end replay %s: %w", r.ID, err)
@@ -241,30 +244,22 @@ func (s *Store) EndReplay(ctx context.Context, r inspection.Replay) error {
 }
 
 // KeepReplay exempts a replay from DeleteReplays. The error wraps inspection.ErrNotFound.
-func (s *Store) KeepReplay(ctx context.Context, id string) error {
-	return s.writeReplay(ctx, id, func(t *tx) error { return t.keepReplay(id) })
+func (s SQLStore) KeepReplay(ctx context.Context, id string) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error { return t.KeepReplay(id) })
 }
 
-// keepReplay is KeepReplay for the transaction that cites the replay.
-func (t *tx) keepReplay(id string) error {
-	n, err := t.execCounting("UPDATE replays SET kept = 1 WHERE id = $1 AND kept >= 0", id)
-	if err == nil && n == 0 {
-		return errNoReplay(id)
-	}
-	return err
-}
 
 // DeleteReplays deletes the replays that ended before a time and that nothing cites, in small transactions.
-func (s *Store) DeleteReplays(ctx context.Context, before time.Time) error {
-	old := selectValues[string]("SELECT id FROM replays WHERE kept <= 0 AND ended < $1", before.UnixMicro())
-	ids, err := readAll(ctx, s, s.queryPool, old)
+func (s SQLStore) DeleteReplays(ctx context.Context, before time.Time) error {
+	old := store.SelectValues[string]("SELECT id FROM replays WHERE kept <= 0 AND ended < $1", before.UnixMicro())
+	ids, err := store.ReadAll(ctx, s.DB().Queries, old)
 	if err != nil {
 		return fmt.Errorf("store: find old replays: %w", err)
 	}
 	for _, id := range ids {
 		for more := true; more; {
-			err := s.writeReplay(ctx, id, func(t *tx) (err error) {
-				more, err = t.deleteSomeOfReplay(id)
+			err := s.writeReplay(ctx, id, func(t *store.Tx) (err error) {
+				more, err = deleteSomeOfReplay(t, id)
 				return err
 			})
 			if err != nil {
@@ -276,16 +271,19 @@ func (s *Store) DeleteReplays(ctx context.Context, before time.Time) error {
 }
 
 // deleteSomeOfReplay hides a replay first, so that nobody reads or cites half of it.
-func (t *tx) deleteSomeOfReplay(id string) (more bool, err error) {
-	hidden, err := t.execCounting("UPDATE replays SET kept = -1 WHERE id = $1 AND kept <= 0", id)
+func deleteSomeOfReplay(t *store.Tx, id string) (more bool, err error) {
+	hidden, err := t.ExecCounting("UPDATE replays SET kept = -1 WHERE id = $1 AND kept <= 0", id)
 	if err != nil || hidden == 0 {
 		return false, err
 	}
-	deleted, err := t.execCounting(`DELETE FROM replay_images
+	deleted, err := t.ExecCounting(`DELETE FROM replay_images
 		WHERE replay = $1 AND n < $2 + (SELECT min(n) FROM replay_images WHERE replay = $1)`, id, replayDeleteBatch)
 	if err != nil || deleted > 0 {
 		return true, err
 	}
-	_, err = t.exec("DELETE FROM replays WHERE id = $1", id)
+	_, err = t.Exec("DELETE FROM replays WHERE id = $1", id)
 	return false, err
 }
+
+// after returns the instant at which d from now has passed, as it is stored.
+func (s SQLStore) after(d time.Duration) int64 { return int64(s.Now().Add(d)) }

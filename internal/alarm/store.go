@@ -1,4 +1,4 @@
-package store
+package alarm
 
 import (
 	"cmp"
@@ -8,16 +8,20 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
+
+// SQLStore adds alarms and the checkpoints of their evaluation to the node's store.
+type SQLStore struct{ *store.Store }
 
 // alarmReadPause is the least time between two reads of a waiting AlarmEvents. Every frame's commit wakes it, and
 // hardly any brings an alarm.
 const alarmReadPause = 100 * time.Millisecond
 
 // alarmColumns reads a row of alarms as of one moment, given the expressions that differ between moments.
-func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*inspection.Alarm) []column {
-	return func(a *inspection.Alarm) []column {
-		return []column{
+func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*inspection.Alarm) []store.Column {
+	return func(a *inspection.Alarm) []store.Column {
+		return []store.Column{
 			{"id", &a.ID},
 			{"kind", &a.Kind},
 			{"line", &a.Line},
@@ -25,11 +29,11 @@ func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(
 			{"node", &a.Node},
 			{"subject", &a.Subject},
 			{"message", &a.Message},
-			{"raised_at", timeColumn{&a.RaisedAt}},
-			{clearedAt, timeColumn{&a.ClearedAt}},
+			{"raised_at", store.TimeColumn{&a.RaisedAt}},
+			{clearedAt, store.TimeColumn{&a.ClearedAt}},
 			{event + " AS event", &a.Event},
 			{acknowledgedBy, &a.AcknowledgedBy},
-			{acknowledgedAt, timeColumn{&a.AcknowledgedAt}},
+			{acknowledgedAt, store.TimeColumn{&a.AcknowledgedAt}},
 		}
 	}
 }
@@ -44,22 +48,22 @@ var (
 )
 
 // readAlarmEvents returns the first events, in an order, whose revision compares with a cursor by operator.
-func (s *Store) readAlarmEvents(
+func (s SQLStore) readAlarmEvents(
 	ctx context.Context,
 	operator string,
 	cursor uint64,
 	order string,
 	limit int,
 ) ([]inspection.Alarm, error) {
-	raised := selectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
+	raised := store.SelectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
 	isCleared := "cleared " + operator + " $1"
 	if operator == "<" {
 		isCleared += " AND cleared > 0" // only here: a second lower bound could become the start of the scan
 	}
-	cleared := selectRows(clearedColumns, "alarms WHERE "+isCleared)
-	text := s.dialect().mergeScans([]string{raised.text, cleared.text}, order, "$2")
+	cleared := store.SelectRows(clearedColumns, "alarms WHERE "+isCleared)
+	text := s.DB().Dialect.MergeScans([]string{raised.Text, cleared.Text}, order, "$2")
 
-	events, err := readAll(ctx, s, s.queryPool, newQuery(raised.scan, text, int64(cursor), limit))
+	events, err := store.ReadAll(ctx, s.DB().Queries, store.NewQuery(raised.Scan, text, int64(cursor), limit))
 	if err != nil {
 		return nil, fmt.Errorf("store: read alarms: %w", err)
 	}
@@ -68,53 +72,23 @@ func (s *Store) readAlarmEvents(
 
 // RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
 // key has an active one, and clears only an active one.
-func (s *Store) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
-	if err := s.w.transact(ctx, func(t *tx) error {
-		return t.recordAlarms(events)
+func (s SQLStore) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
+	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		return t.RecordAlarms(events)
 	}); err != nil {
 		return fmt.Errorf("store: record alarms: %w", err)
 	}
-	s.changes.Notify()
+	s.DB().Notify()
 	return nil
 }
 
-func (t *tx) recordAlarms(events []inspection.Alarm) error {
-	for _, a := range events {
-		event, err := t.nextRevision()
-		if err != nil {
-			return err
-		}
-		if a.Active() {
-			err = t.insertIfNew("alarms", []column{
-				{"id", a.ID},
-				{"kind", string(a.Kind)},
-				{"line", a.Line},
-				{"station", a.Station},
-				{"node", a.Node},
-				{"subject", a.Subject},
-				{"message", a.Message},
-				{"raised_at", micros(a.RaisedAt)},
-				{"raised", int64(event)},
-				{"cleared", 0},
-				{"acknowledged_by", ""},
-			})
-		} else {
-			cleared := []column{{"cleared", int64(event)}, {"cleared_at", micros(a.ClearedAt)}}
-			err = t.update("alarms", cleared, column{"id", a.ID}, column{"cleared", 0})
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // AcknowledgeAlarms records that a person has seen alarms, and returns those of them that are active. An earlier
 // acknowledgement stays.
-func (s *Store) AcknowledgeAlarms(ctx context.Context, ids []string, by string) (active []inspection.Alarm, err error) {
-	err = s.w.transact(ctx, func(t *tx) (err error) {
-		from := "alarms WHERE " + t.dialect().inStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
-		if active, err = selectRows(activeColumns, from, jsonList(ids)).all(t.ctx, t); err != nil {
+func (s SQLStore) AcknowledgeAlarms(ctx context.Context, ids []string, by string) (active []inspection.Alarm, err error) {
+	err = s.DB().Transact(ctx, func(t *store.Tx) (err error) {
+		from := "alarms WHERE " + t.Dialect().InStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
+		if active, err = store.SelectRows(activeColumns, from, store.JSONList(ids)).All(t.Context(), t); err != nil {
 			return err
 		}
 		var entries []inspection.AuditEntry
@@ -123,10 +97,10 @@ func (s *Store) AcknowledgeAlarms(ctx context.Context, ids []string, by string) 
 			if a.AcknowledgedBy != "" {
 				continue
 			}
-			a.AcknowledgedBy = storableText(by)
-			a.AcknowledgedAt = t.w.wall().UTC().Truncate(time.Microsecond)
-			set := []column{{"acknowledged_by", a.AcknowledgedBy}, {"acknowledged_at", micros(a.AcknowledgedAt)}}
-			if err := t.update("alarms", set, column{"id", a.ID}); err != nil {
+			a.AcknowledgedBy = store.StorableText(by)
+			a.AcknowledgedAt = t.WallClock().UTC().Truncate(time.Microsecond)
+			set := []store.Column{{"acknowledged_by", a.AcknowledgedBy}, {"acknowledged_at", store.Micros(a.AcknowledgedAt)}}
+			if err := t.Update("alarms", set, store.Column{"id", a.ID}); err != nil {
 				return err
 			}
 			entries = append(entries, inspection.AuditEntry{
@@ -136,7 +110,7 @@ func (s *Store) AcknowledgeAlarms(ctx context.Context, ids []string, by string) 
 				Detail:  a.Message,
 			})
 		}
-		return t.audit(entries...)
+		return t.Audit(entries...)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: acknowledge alarms: %w", err)
@@ -145,22 +119,22 @@ func (s *Store) AcknowledgeAlarms(ctx context.Context, ids []string, by string) 
 }
 
 // ForgetCamera clears the alarm of a camera that is away. ErrNotFound if it has none.
-func (s *Store) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+func (s SQLStore) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		const from = "alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
 		kind := string(inspection.AlarmCameraAway)
-		a, err := selectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).first(t.ctx, t)
+		a, err := store.SelectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).First(t.Context(), t)
 		if err != nil {
 			return err
 		}
 		if a.ID == "" {
 			return fmt.Errorf("%w: no alarm says that it is away: 'assay alarms' lists them", inspection.ErrNotFound)
 		}
-		a.ClearedAt = t.w.wall()
-		if err := t.recordAlarms([]inspection.Alarm{a}); err != nil {
+		a.ClearedAt = t.WallClock()
+		if err := t.RecordAlarms([]inspection.Alarm{a}); err != nil {
 			return err
 		}
-		return t.audit(inspection.AuditEntry{
+		return t.Audit(inspection.AuditEntry{
 			Action:  "alarm.forget_camera",
 			Actor:   inspection.Actor{Name: by},
 			Subject: name.String(),
@@ -170,25 +144,25 @@ func (s *Store) ForgetCamera(ctx context.Context, name inspection.CameraName, by
 	if err != nil {
 		return fmt.Errorf("forget camera %s: %w", name, err)
 	}
-	s.changes.Notify()
+	s.DB().Notify()
 	return nil
 }
 
 // AlarmEvents returns at most limit events after a Consumer's cursor, in order, and the cursor to continue with. If
 // there is none it waits up to wait.
-func (s *Store) AlarmEvents(
+func (s SQLStore) AlarmEvents(
 	ctx context.Context,
 	cursor uint64,
 	wait time.Duration,
 	limit int,
 ) ([]inspection.Alarm, uint64, error) {
-	limit, err := pageSize(limit)
+	limit, err := store.PageSize(limit)
 	if err != nil {
 		return nil, cursor, err
 	}
 	over := time.After(wait)
 	for {
-		more := s.changes.Next() // before reading, so that no commit falls in between
+		more := s.Changed() // before reading, so that no commit falls in between
 		events, err := s.readAlarmEvents(ctx, ">", cursor, "event", limit)
 		if len(events) > 0 {
 			return events, events[len(events)-1].Event, nil
@@ -206,7 +180,7 @@ func (s *Store) AlarmEvents(
 				return nil, cursor, nil
 			case <-ctx.Done():
 				return nil, cursor, context.Cause(ctx)
-			case <-s.closing:
+			case <-s.DB().Closing:
 				return nil, cursor, fmt.Errorf("store: read alarms: %w", inspection.ErrClosed)
 			}
 		}
@@ -214,8 +188,8 @@ func (s *Store) AlarmEvents(
 }
 
 // AlarmHistory returns one page of events, the latest first.
-func (s *Store) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (page []inspection.Alarm, err error) {
-	limit, err := pageSize(q.Limit)
+func (s SQLStore) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (page []inspection.Alarm, err error) {
+	limit, err := store.PageSize(q.Limit)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,12 @@
-package store
+package testset
 
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 // ReleaseRules says what the recipes demand of test sets. catalog.Catalog implements it. It is asked within
@@ -16,19 +18,27 @@ type ReleaseRules interface {
 	Predecessors(recipe string) []string
 }
 
+// Keeper makes the test sets follow decisions and release rules. The zero value is ready for use.
+type Keeper struct {
+	// OwnLimit bounds each kind of item in a recipe's own set. Zero means 500 items and 512 MiB.
+	OwnLimit Limit
+
+	rules atomic.Pointer[ReleaseRules] // nil: no recipe has a rule or a predecessor
+}
+
 // SetReleaseRules makes the test sets follow r, which itself needs the store.
-func (s *Store) SetReleaseRules(r ReleaseRules) { s.w.releases.Store(&r) }
+func (k *Keeper) SetReleaseRules(r ReleaseRules) { k.rules.Store(&r) }
 
 // Predecessors is that of ReleaseRules.
-func (s *Store) Predecessors(recipe string) []string {
-	if r := s.w.releases.Load(); r != nil {
+func (k *Keeper) Predecessors(recipe string) []string {
+	if r := k.rules.Load(); r != nil {
 		return (*r).Predecessors(recipe)
 	}
 	return nil
 }
 
 // withInherited returns the name of a set, and those with its label of the recipe's predecessors and of replaces.
-func (s *Store) withInherited(set string, replaces ...string) []string {
+func (s SQLStore) withInherited(set string, replaces ...string) []string {
 	recipe := inspection.TestSetRecipe(set)
 	names := []string{set}
 	for _, earlier := range slices.Concat(s.Predecessors(recipe), replaces) {
@@ -52,9 +62,9 @@ func distinctItems(rows []testItemRow, sets []string) map[string]inspection.Test
 
 // mayWeaken reports whether the transaction's actor may take evidence out of a set. That gets a change past a release
 // rule as an override does, so it needs the same role.
-func (t *tx) mayWeaken(set string) bool {
-	r := t.w.releases.Load()
-	isAdmin := inspection.ActorOf(t.ctx).Role == inspection.RoleAdmin
+func (k *Keeper) mayWeaken(t *store.Tx, set string) bool {
+	r := k.rules.Load()
+	isAdmin := inspection.ActorOf(t.Context()).Role == inspection.RoleAdmin
 	return r == nil || isAdmin || !(*r).Protects(inspection.TestSetRecipe(set))
 }
 

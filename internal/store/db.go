@@ -1,0 +1,59 @@
+package store
+
+import (
+	"context"
+	"time"
+)
+
+// DB is what a feature needs to keep tables of its own in the store's database. See DESIGN.md.
+type DB struct {
+	Dialect  Dialect
+	Shared   bool   // the database is a PostgreSQL that other nodes use too
+	NodeName string // of this node
+	Now func() time.Time // Config.Now
+
+	Queries *ReadPool // for the queries of clients, which may be slow and numerous
+	Node    *ReadPool // for the node's own short, indexed reads
+	Closing <-chan struct{} // closed when the store begins to close
+
+	store *Store
+}
+
+// DB returns the store's transactions and pools.
+func (s *Store) DB() DB {
+	return DB{
+		Dialect: s.dialect(),
+		Shared: s.cfg.shared(),
+		NodeName: s.cfg.Node,
+		Now: s.cfg.Now,
+		Queries: s.queryPool,
+		Node: s.nodePool,
+		Closing: s.closing,
+		store: s,
+	}
+}
+
+// Transact runs fn in a write transaction, for which the frames of all nodes wait. It commits unless fn fails. ctx ends
+// the wait for the writer, never the transaction. The errors are those of fn, and of Store.Commit.
+func (db DB) Transact(ctx context.Context, fn func(t *Tx) error) error { return db.store.w.transact(ctx, fn) }
+
+// TransactUnordered is Transact for which no other node waits. fn must assign no revision and audit nothing. It may write
+// only rows that no other node writes, or that it guards by compare-and-swap.
+func (db DB) TransactUnordered(ctx context.Context, fn func(t *Tx) error) error {
+	return db.store.w.transactUnordered(ctx, fn)
+}
+
+// TransactInTurn is TransactUnordered for work that comes from many goroutines at once. This node's frames wait for one
+// of them at most.
+func (db DB) TransactInTurn(ctx context.Context, fn func(t *Tx) error) error {
+	return db.store.w.transactInTurn(ctx, fn)
+}
+
+// Notify wakes whoever waits on Store.Changed.
+func (db DB) Notify() { db.store.changes.Notify() }
+
+// Context returns the context for the transaction's reads. It carries the actor, and is never cancelled.
+func (t *Tx) Context() context.Context { return t.ctx }
+
+// WallClock is Store.WallClock.
+func (t *Tx) WallClock() time.Time { return t.w.wall() }
