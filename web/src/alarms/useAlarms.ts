@@ -1,16 +1,10 @@
 import { useEffect, useState } from 'react'
-import { fetchJSON } from '../api/http.ts'
+import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { hasReviewerRole } from '../auth/api.ts'
 import { useClassLabel } from '../line/useClassLabel.ts'
 import { usePolled, useRequest } from '../ui/hooks.ts'
-import type {
-  AcknowledgeAlarmsRequest,
-  Alarm,
-  Identity,
-  ListAlarmsResponse,
-  ListRecipesResponse,
-} from '../wire.gen.ts'
+import type { Alarm, Identity } from '../wire.gen.ts'
 import { isAboutDefect } from './notices.ts'
 
 const pollInterval = 2000 // milliseconds
@@ -36,15 +30,14 @@ export function useAlarms(): Alarm[] | undefined {
     addEventListener(changedEvent, count)
     return () => removeEventListener(changedEvent, count)
   }, [])
-  const load = () => untilVisible().then(() => fetchJSON<ListAlarmsResponse>('/v1/alarms'))
+  const load = () => untilVisible().then(() => call('GET /v1/alarms'))
   return usePolled(load, pollInterval, changes).value?.alarms
 }
 
 /** Labels defect classes. It reads the recipes only if one of the alarms needs them. */
 export function useAlarmClassLabel(alarms: Alarm[] = []) {
   const needed = alarms.some(isAboutDefect)
-  const load = async () =>
-    needed ? (await fetchJSON<ListRecipesResponse>('/v1/recipes')).recipes : []
+  const load = async () => (needed ? (await call('GET /v1/recipes')).recipes : [])
   return useClassLabel(usePolled(load, recipesInterval, needed).value ?? [])
 }
 
@@ -65,8 +58,8 @@ export function useAcknowledge(identity: Identity) {
       run(async () => {
         for (let first = 0; first < alarms.length; first += maxAcknowledged) {
           const ids = alarms.slice(first, first + maxAcknowledged).map(({ id }) => id)
-          const body = JSON.stringify({ ids, by: operator } satisfies AcknowledgeAlarmsRequest)
-          await fetchJSON('/v1/alarms/acknowledge', { method: 'POST', body }).finally(reloadAlarms)
+          const body = { ids, by: operator }
+          await call('POST /v1/alarms/acknowledge', { body }).finally(reloadAlarms)
         }
       }),
   }

@@ -1,21 +1,18 @@
 // The requests of the review view. They use the node's public HTTP API.
 import type { Disposition } from '../state/item.ts'
 import type {
-  BulkDecisionRequest,
   BulkDecisionResponse,
   BulkTarget,
   ClaimResponse,
-  GetRecipeResponse,
-  GetResultResponse,
   ListResultsResponse,
   Readiness,
   Recipe,
   RecordDispositionsRequest,
-  RecordDispositionsResponse,
   Result,
 } from '../wire.gen.ts'
 import { toWireKind } from './enums.ts'
-import { defaultTimeout, fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
+import { defaultTimeout } from './http.ts'
+import { call, rawCall } from './routes.ts'
 import { watchResults } from './stream.ts'
 
 /** What the review view reads of a recipe. */
@@ -37,9 +34,6 @@ export interface BulkDecision {
 const claimTimeout = 10_000
 const bulkTimeout = 4 * defaultTimeout
 
-const claimURL = (id: string, operator: string, client: string) =>
-  `${resultURL(id)}/claim?${new URLSearchParams({ operator, client })}`
-
 export const apiClient = {
   watchResults,
 
@@ -48,38 +42,39 @@ export const apiClient = {
     pageSize: number,
     pageToken: string,
   ): Promise<ListResultsResponse> {
-    const query = new URLSearchParams([
-      ...filter,
-      ['page_size', `${pageSize}`],
-      ['page_token', pageToken],
-    ])
-    return fetchJSON(`/v1/results?${query}`)
+    return call('GET /v1/results', {
+      filter,
+      query: { page_size: pageSize, page_token: pageToken },
+    })
   },
 
   async getResult(id: string): Promise<Result> {
-    const { result } = await fetchJSON<GetResultResponse>(resultURL(id))
+    const { result } = await call('GET /v1/results/{id}', { path: { id } })
     return result
   },
 
   /** Newest first. */
   async findBySerial(serial: string): Promise<Result[]> {
-    const { results } = await fetchJSON<ListResultsResponse>(
-      `/v1/results?serial=${encodeURIComponent(serial)}&page_size=50`,
-    )
+    const { results } = await call('GET /v1/results', { query: { serial, page_size: 50 } })
     return results
   },
 
   claim(id: string, operator: string, client: string): Promise<ClaimResponse> {
-    return fetchJSON(claimURL(id, operator, client), { method: 'PUT' }, claimTimeout)
+    return call('PUT /v1/results/{id}/claim', {
+      path: { id },
+      query: { operator, client },
+      timeout: claimTimeout,
+    })
   },
 
   /** The request is sent even if the tab is closing. */
   async release(id: string, operator: string, client: string): Promise<void> {
-    await fetchJSON(
-      `${resultURL(id)}/claim/remove`,
-      { method: 'POST', body: JSON.stringify({ operator, client }), keepalive: true },
-      claimTimeout,
-    )
+    await call('POST /v1/results/{id}/claim/remove', {
+      path: { id },
+      body: { operator, client },
+      keepalive: true,
+      timeout: claimTimeout,
+    })
   },
 
   async addDispositions(
@@ -88,7 +83,7 @@ export const apiClient = {
     dispositions: Disposition[],
     revision?: string,
   ): Promise<Result> {
-    const request: RecordDispositionsRequest = {
+    const body: RecordDispositionsRequest = {
       operator,
       dispositions: dispositions.map((d) => ({
         ...d,
@@ -97,40 +92,33 @@ export const apiClient = {
         revision,
       })),
     }
-    const { result } = await fetchJSON<RecordDispositionsResponse>(
-      `${resultURL(id)}/dispositions`,
-      {
-        method: 'POST',
-        body: JSON.stringify(request),
-        headers: { 'Content-Type': 'application/json' },
-      },
-    )
+    const { result } = await call('POST /v1/results/{id}/dispositions', {
+      path: { id },
+      body,
+      headers: { 'Content-Type': 'application/json' },
+    })
     return result
   },
 
   decideBulk(id: string, decision: BulkDecision): Promise<BulkDecisionResponse> {
-    const request: BulkDecisionRequest = { ...decision, kind: toWireKind(decision.kind) }
-    return fetchJSON(
-      `/v1/bulk-decisions/${id}`,
-      { method: 'POST', body: JSON.stringify(request) },
-      bulkTimeout,
-    )
+    const body = { ...decision, kind: toWireKind(decision.kind) }
+    return call('POST /v1/bulk-decisions/{id}', { path: { id }, body, timeout: bulkTimeout })
   },
 
   withdrawBulk(id: string, operator: string): Promise<BulkDecisionResponse> {
-    const request = { method: 'POST', body: JSON.stringify({ operator }) }
-    return fetchJSON(`/v1/bulk-decisions/${id}/remove`, request, bulkTimeout)
+    const body = { operator }
+    return call('POST /v1/bulk-decisions/{id}/remove', { path: { id }, body, timeout: bulkTimeout })
   },
 
   async getRecipe(name: string, revision: number): Promise<ReviewRecipe> {
-    const { recipe } = await fetchJSON<GetRecipeResponse>(recipeRevisionURL(name, revision))
+    const path = { name, revision }
+    const { recipe } = await call('GET /v1/recipes/{name}/revisions/{revision}', { path })
     return recipe
   },
 
   /** A node that is not ready answers with an error status and the same body. */
   async getReadiness(): Promise<Readiness> {
-    const response = await fetch('/readyz', { signal: AbortSignal.timeout(defaultTimeout) })
-    return (await response.json()) as Readiness
+    return (await rawCall('GET /readyz')).json()
   },
 }
 
@@ -138,7 +126,6 @@ export type ApiClient = typeof apiClient
 
 /** The newest result of each serial that begins or ends with a text. */
 export async function searchSerials(text: string, count: number): Promise<Result[]> {
-  const query = new URLSearchParams({ search: text, page_size: `${count}` })
-  const { results } = await fetchJSON<ListResultsResponse>(`/v1/results?${query}`)
+  const { results } = await call('GET /v1/results', { query: { search: text, page_size: count } })
   return results
 }

@@ -62,15 +62,3 @@ export async function fetchJSON<T>(
     ? new RefusedError(message, status, body.held)
     : new Error(message)
 }
-
-/** Builds a query string from the parameters that are not empty. */
-export function toQuery(params: Record<string, string | undefined | null>): URLSearchParams {
-  return new URLSearchParams(
-    Object.entries(params).flatMap(([name, value]) => (value ? [[name, value]] : [])),
-  )
-}
-
-export const resultURL = (id: string) => `/v1/results/${encodeURIComponent(id)}`
-
-export const recipeRevisionURL = (name: string, revision: number) =>
-  `/v1/recipes/${encodeURIComponent(name)}/revisions/${revision}`

@@ -1,12 +1,12 @@
 // The URLs of a result's images.
 import { isLost, locatedPose } from '../viewer/pose.ts'
 import type { Box, Result, TaughtImageResponse } from '../wire.gen.ts'
-import { fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
+import { apiURL, call } from './routes.ts'
 
 /** Where an image comes from: one file, or tiles. */
 export interface ImageSource {
   url: string
-  tilesURL?: string
+  tileURL?(level: number, place: string): string
   thumbnailURL: string
   size: { width: number; height: number }
   /** The file has another size, and is scaled to this one. */
@@ -15,31 +15,40 @@ export interface ImageSource {
 
 /** An image with more pixels comes in tiles: a browser would take too long to load it whole. */
 const maxUntiledPixels = 4096 * 4096
+const thumbnailWidth = 300
 
 /** A result's image, or a crop of it, in a format that every browser shows. width is the maximum, in pixels. */
 export function previewURL(id: string, width: number, crop?: Box): string {
-  const url = `${resultURL(id)}/view?width=${width}`
-  return crop ? `${url}&box=${[crop.x1, crop.y1, crop.x2, crop.y2].map(Math.round)}` : url
+  const box = crop && [crop.x1, crop.y1, crop.x2, crop.y2].map(Math.round).join()
+  return apiURL('/v1/results/{id}/view', { path: { id }, query: { width, box } })
 }
 
-export const heatmapURL = (id: string) => `${resultURL(id)}/heatmap`
+export const heatmapURL = (id: string) => apiURL('/v1/results/{id}/heatmap', { path: { id } })
 
-export const templateURL = (recipe: { name: string; revision: number }, key: string) =>
-  `${recipeRevisionURL(recipe.name, recipe.revision)}/references/${encodeURIComponent(key)}`
+const templateRoute = '/v1/recipes/{name}/revisions/{revision}/references/{key}'
 
-function toSource(result: Result, baseURL: string, fileURL: string): ImageSource {
-  const size = { width: result.image?.width ?? 0, height: result.image?.height ?? 0 }
-  const thumbnailURL = `${baseURL}/view?width=300`
-  if (size.width * size.height <= maxUntiledPixels) return { url: fileURL, size, thumbnailURL }
-  return { url: baseURL, tilesURL: `${baseURL}/tiles`, size, thumbnailURL }
-}
+export const templatePreviewURL = (
+  recipe: { name: string; revision: number },
+  key: string,
+  width: number,
+) => apiURL(`${templateRoute}/view`, { path: { ...recipe, key }, query: { width } })
+
+const sizeOf = ({ image }: Result) => ({ width: image?.width ?? 0, height: image?.height ?? 0 })
+
+const isTiled = ({ size }: ImageSource) => size.width * size.height > maxUntiledPixels
 
 /** A result's image: the camera's own file if browsers can show its format. */
 export function imageOf(result: Result): ImageSource {
-  const baseURL = resultURL(result.id)
+  const path = { id: result.id }
   const format = result.image?.format
   const isNative = format === 'IMAGE_FORMAT_JPEG' || format === 'IMAGE_FORMAT_PNG'
-  return toSource(result, baseURL, isNative ? `${baseURL}/image` : `${baseURL}/view`)
+  const url = apiURL(`/v1/results/{id}/${isNative ? 'image' : 'view'}`, { path })
+  const source = { url, size: sizeOf(result), thumbnailURL: previewURL(result.id, thumbnailWidth) }
+  const tileURL = (level: number, place: string) =>
+    apiURL('/v1/results/{id}/tiles/{level}/{place}', { path: { ...path, level, place } })
+  return isTiled(source)
+    ? { ...source, url: apiURL('/v1/results/{id}', { path }), tileURL }
+    : source
 }
 
 /** A good image of the model that judged a result. The model keeps it at the size of its input. */
@@ -47,7 +56,7 @@ export function taughtImageOf(
   result: Result,
   { key, width, height }: TaughtImageResponse,
 ): ImageSource {
-  const url = `${resultURL(result.id)}/taught/${encodeURIComponent(key)}/view`
+  const url = apiURL('/v1/results/{id}/taught/{key}/view', { path: { id: result.id, key } })
   return { url, thumbnailURL: url, size: { width, height }, stretched: true }
 }
 
@@ -58,11 +67,14 @@ export function templateOf(result: Result, keys: string[]): ImageSource | undefi
   const named = result.frame?.reference || result.frame?.view
   const key = named && !(isLocated && keys.length === 1) ? named : keys[0]
   if (!recipe || !key || !keys.includes(key)) return
-  const url = templateURL(recipe, key)
-  const source = toSource(result, url, url)
+  const path = { ...recipe, key }
+  const thumbnailURL = templatePreviewURL(recipe, key, thumbnailWidth)
+  const source = { url: apiURL(templateRoute, { path }), size: sizeOf(result), thumbnailURL }
+  const tileURL = (level: number, place: string) =>
+    apiURL(`${templateRoute}/tiles/{level}/{place}`, { path: { ...path, level, place } })
   // Tiles need the image's size, and the template of a located part may be smaller than the frame.
-  return isLocated ? { ...source, tilesURL: undefined } : source
+  return isTiled(source) && !isLocated ? { ...source, tileURL } : source
 }
 
 export const fetchTaughtImage = (id: string, signal: AbortSignal) =>
-  fetchJSON<TaughtImageResponse>(`${resultURL(id)}/taught`, { signal })
+  call('GET /v1/results/{id}/taught', { path: { id }, signal })

@@ -1,5 +1,6 @@
 // The node's event stream, GET /v1/results/watch, with reconnection. All times are milliseconds.
 import type { QueueStatus, Readiness, Result } from '../wire.gen.ts'
+import { apiURL } from './routes.ts'
 
 export interface StreamListener {
   /** resumed: no change was missed since the last connection. */
@@ -49,13 +50,8 @@ export function watchResults(filter: URLSearchParams, listener: StreamListener):
     if (document.hidden) return
     if (Date.now() - lastEventAt > maxResumeGap) cursor = ''
 
-    const query = new URLSearchParams([
-      ...filter,
-      ['flagged', 'true'],
-      ['status', 'true'],
-      ['cursor', cursor],
-    ])
-    const stream = new EventSource(`/v1/results/watch?${query}`)
+    const query = { flagged: true, status: true, cursor }
+    const stream = new EventSource(apiURL('/v1/results/watch', { filter, query }))
     source = stream
     resetIdleTimer()
     stream.onopen = () => listener.opened(cursor !== '')

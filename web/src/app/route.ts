@@ -1,5 +1,6 @@
 // The URL's fragment, "#VIEW[/PATH][?PARAMS]", is the page's state. The node serves the page at "/" only.
 import { useMemo, useSyncExternalStore } from 'react'
+import type { Query } from '../api/routes.ts'
 
 export type Params = Record<string, string | undefined>
 export interface Route {
@@ -53,6 +54,10 @@ export function href(view: string, params: Params = {}): string {
   return `#${view}${query && `?${query}`}`
 }
 
+/** A template tag that escapes each value as one segment of a link. */
+export const path = (parts: TemplateStringsArray, ...values: (string | number)[]) =>
+  String.raw({ raw: parts }, ...values.map(encodeURIComponent))
+
 /** Opens a view. With replace, the Back button skips the present one. */
 export function navigate(view: string, params: Params = {}, replace = false): void {
   if (replace) location.replace(href(view, params))
@@ -90,7 +95,7 @@ export function toApiFilter(filter: Filter): URLSearchParams {
     defect_class: filter.decision === 'escape' ? '' : filter.class, // no model called a missed defect
     from: filter.from || (filter.day && midnight(filter.day, 0)),
     to: filter.to || (filter.day && midnight(filter.day, 1)),
-  }
+  } satisfies Query<'GET /v1/results'>
   const verdicts = filter.verdict?.split(',').map((v) => ['verdict', v]) ?? []
   return new URLSearchParams(
     [...Object.entries(params), ...verdicts].filter(

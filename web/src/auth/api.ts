@@ -1,12 +1,7 @@
 // Who uses this browser, and what they may do.
-import { defaultTimeout, fetchJSON, unauthorizedStatus } from '../api/http.ts'
-import type {
-  ChangePasswordRequest,
-  CreateFirstAdminRequest,
-  FirstAdmin,
-  Identity,
-  LoginRequest,
-} from '../wire.gen.ts'
+import { unauthorizedStatus } from '../api/http.ts'
+import { call, rawCall } from '../api/routes.ts'
+import type { ChangePasswordRequest, CreateFirstAdminRequest, Identity } from '../wire.gen.ts'
 
 export const minPasswordLength = 8 // as on the node
 
@@ -24,32 +19,24 @@ export const canChangeRecipes = (identity?: Identity | null) =>
 /** The name without the prefix that the node gives to the users of single sign-on. */
 export const displayName = (name: string) => name.replace(/^sso:/, '')
 
-export const fetchIdentity = () => fetchJSON<Identity>('/v1/me')
+export const fetchIdentity = () => call('GET /v1/me')
 
-export const needsFirstAdmin = async () => (await fetchJSON<FirstAdmin>('/v1/first-admin')).needed
+export const needsFirstAdmin = async () => (await call('GET /v1/first-admin')).needed
 
-export const createFirstAdmin = (request: CreateFirstAdminRequest) =>
-  fetchJSON('/v1/first-admin', { method: 'POST', body: JSON.stringify(request) })
+export const createFirstAdmin = (body: CreateFirstAdminRequest) =>
+  call('POST /v1/first-admin', { body })
 
 /** Returns undefined if the name or the password is wrong. */
 export async function logIn(name: string, password: string): Promise<Identity | undefined> {
-  const response = await fetch('/v1/login', {
-    method: 'POST',
-    body: JSON.stringify({ name, password } satisfies LoginRequest),
-    signal: AbortSignal.timeout(defaultTimeout),
-  })
+  const response = await rawCall('POST /v1/login', { body: { name, password } })
   if (response.status === unauthorizedStatus) return
   if (!response.ok) throw new Error(`HTTP ${response.status}`)
-  return (await response.json()) as Identity
+  return response.json()
 }
 
 /** Returns false if the old password is wrong. */
 export async function changePassword(request: ChangePasswordRequest): Promise<boolean> {
-  const response = await fetch('/v1/password', {
-    method: 'POST',
-    body: JSON.stringify(request),
-    signal: AbortSignal.timeout(defaultTimeout),
-  })
+  const response = await rawCall('POST /v1/password', { body: request })
   if (!response.ok && response.status !== unauthorizedStatus) {
     throw new Error(`HTTP ${response.status}`)
   }
@@ -57,9 +44,6 @@ export async function changePassword(request: ChangePasswordRequest): Promise<bo
 }
 
 export async function logOut(): Promise<void> {
-  const response = await fetch('/v1/logout', {
-    method: 'POST',
-    signal: AbortSignal.timeout(defaultTimeout),
-  })
+  const response = await rawCall('POST /v1/logout')
   if (!response.ok) throw new Error(`HTTP ${response.status}`)
 }

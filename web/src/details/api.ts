@@ -1,22 +1,12 @@
 // The requests of the details panel.
-import { fetchJSON, toQuery } from '../api/http.ts'
-import type {
-  ListPartsResponse,
-  ListResultsResponse,
-  Part,
-  RecordRepairRequest,
-  Repair,
-  Result,
-} from '../wire.gen.ts'
+import { call, nonEmpty, type Query } from '../api/routes.ts'
+import type { Part, Repair, Result } from '../wire.gen.ts'
 
 async function listResults(
-  filter: Parameters<typeof toQuery>[0],
+  query: Query<'GET /v1/results'>,
   signal: AbortSignal,
 ): Promise<Result[]> {
-  const { results } = await fetchJSON<ListResultsResponse>(`/v1/results?${toQuery(filter)}`, {
-    signal,
-  })
-  return results
+  return (await call('GET /v1/results', { query: nonEmpty(query), signal })).results
 }
 
 /** The earlier results of the same camera, newest first: enough to find some of the same product. */
@@ -26,16 +16,13 @@ export function listPreviousResults(
   count = 30,
 ): Promise<Result[]> {
   const camera = { line: key?.line, station: key?.station, camera: key?.camera }
-  return listResults(
-    { ...camera, recipe: frame?.recipe, to: received, page_size: `${count}` },
-    signal,
-  )
+  return listResults({ ...camera, recipe: frame?.recipe, to: received, page_size: count }, signal)
 }
 
 /** Up to six other results of the same serial, newest first: earlier runs and other views. */
 export async function listSameSerial(result: Result, signal: AbortSignal): Promise<Result[]> {
   if (!result.frame?.serial) return []
-  const results = await listResults({ serial: result.frame.serial, page_size: '7' }, signal)
+  const results = await listResults({ serial: result.frame.serial, page_size: 7 }, signal)
   return results.filter((other) => other.id !== result.id).slice(0, 6)
 }
 
@@ -47,8 +34,8 @@ const partKey = ({ frame, key }: Result) => ({
 
 /** The last runs of a result's serial at its station, newest first. The result must have a serial. */
 export async function listRuns(result: Result, signal: AbortSignal): Promise<Part[]> {
-  const query = new URLSearchParams({ ...partKey(result), page_size: '50' })
-  const { parts } = await fetchJSON<ListPartsResponse>(`/v1/parts?${query}`, { signal })
+  const query = { ...partKey(result), page_size: 50 }
+  const { parts } = await call('GET /v1/parts', { query, signal })
   return parts
 }
 
@@ -57,8 +44,5 @@ export async function recordRepair(
   result: Result,
   repair: Omit<Repair, 'at' | 'recordedBy'>,
 ): Promise<void> {
-  await fetchJSON('/v1/repairs', {
-    method: 'POST',
-    body: JSON.stringify({ ...partKey(result), ...repair } satisfies RecordRepairRequest),
-  })
+  await call('POST /v1/repairs', { body: { ...partKey(result), ...repair } })
 }

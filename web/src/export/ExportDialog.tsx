@@ -1,5 +1,6 @@
 import { useState, type FormEvent } from 'react'
 import { fetchJSON } from '../api/http.ts'
+import { apiURL } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { toApiFilter } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
@@ -30,7 +31,7 @@ async function download(url: string): Promise<void> {
 /** Begins with the filters of the view behind it. Only those that it shows apply. */
 export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }) {
   const { t } = useApp()
-  const [table, setTable] = useState('parts')
+  const [table, setTable] = useState<keyof typeof t.export.tables>('parts')
   const { busy, error, run } = useRequest()
   const viewFilter = route.view === 'products' ? { recipe: route.path.split('/')[0] } : route.params
   const filter = toApiFilter(viewFilter)
@@ -45,14 +46,16 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
     for (const name of timeFields) {
       if (query.has(name)) query.set(name, new Date(query.get(name)!).toISOString())
     }
-    run(() => download(`/v1/export/${table}?${query}`).then(onClose))
+    run(() =>
+      download(apiURL('/v1/export/{table}', { path: { table }, filter: query })).then(onClose),
+    )
   }
   return (
     <Dialog title={t.export.title} onClose={onClose} className="export" persistent>
       <form onSubmit={submit}>
         <label>
           {t.export.content}
-          <select value={table} onChange={(event) => setTable(event.target.value)}>
+          <select value={table} onChange={(event) => setTable(event.target.value as typeof table)}>
             {Object.entries(t.export.tables).map(([value, title]) => (
               <option key={value} value={value}>
                 {title}

@@ -1,5 +1,5 @@
 import { useState } from 'react'
-import { previewURL, templateURL } from '../api/images.ts'
+import { previewURL, templatePreviewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { LineData } from './api.ts'
 import { formatCount, groupByImage, imagesLink } from './format.ts'
@@ -87,7 +87,7 @@ function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
   const key = group.reference ?? group.view ?? ''
   const recipe = data.recipes.find((candidate) => candidate.ref.name === group.recipe)
 
-  if (recipe?.references.includes(key)) return `${templateURL(recipe.ref, key)}/view?width=512`
+  if (recipe?.references.includes(key)) return templatePreviewURL(recipe.ref, key, 512)
   const similar = data.stations
     .find((station) => station.name === group.station)
     ?.frames.find(

@@ -1,16 +1,7 @@
 // What the line view reads from the node. Names and meaning: docs/reference/statistics.md.
-import { fetchJSON, toQuery } from '../api/http.ts'
+import { call, nonEmpty, type Query } from '../api/routes.ts'
 import type { Params } from '../app/route.ts'
-import type {
-  ListPartsResponse,
-  ListRecipesResponse,
-  ListResultsResponse,
-  Recipe,
-  Result,
-  StatsFigures,
-  StatsGroup,
-  StatsReport,
-} from '../wire.gen.ts'
+import type { Recipe, Result, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
 
 export interface StationState {
   name: string
@@ -47,8 +38,9 @@ export interface LineData {
   recipes: Recipe[]
 }
 
-const get = <T>(path: string, params: Params = {}) => fetchJSON<T>(`/v1/${path}?${toQuery(params)}`)
-const stats = (params: Params) => get<StatsReport>('stats', params)
+type StatsQuery = Query<'GET /v1/stats'>
+
+const stats = (query: StatsQuery) => call('GET /v1/stats', { query: nonEmpty(query) })
 const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
     .filter((n) => n !== undefined)
@@ -63,10 +55,10 @@ async function loadStation(
   to: string,
   groups: StatsGroup[],
 ): Promise<StationState> {
-  const last = { line, station: name, to, page_size: `${rateParts}` }
+  const query = nonEmpty({ line, station: name, to, page_size: rateParts })
   const [{ results }, { parts }] = await Promise.all([
-    get<ListResultsResponse>('results', last),
-    get<ListPartsResponse>('parts', last),
+    call('GET /v1/results', { query }),
+    call('GET /v1/parts', { query }),
   ])
   return {
     name,
@@ -77,7 +69,10 @@ async function loadStation(
 }
 
 /** Hours or days, unless the URL says otherwise, or there are too few for a chart and lots give more. */
-async function loadSamples(filter: Params, by?: string): Promise<Pick<LineData, 'by' | 'samples'>> {
+async function loadSamples(
+  filter: StatsQuery,
+  by?: string,
+): Promise<Pick<LineData, 'by' | 'samples'>> {
   const load = async (by: LineData['by']) => ({ by, samples: await stats({ ...filter, by }) })
   const chosen = groupings.find((grouping) => grouping === by)
   if (chosen) return load(chosen)
@@ -97,12 +92,14 @@ export function moveRange({ from, to }: { from: string; to: string }, direction:
 
 export async function loadLine(params: Params): Promise<LineData> {
   const period = params.from ? 'range' : (periods.find((p) => p === params.period) ?? 'shift')
-  const when = params.from ? { from: params.from, to: params.to } : { period, at: params.at }
+  const when: StatsQuery =
+    period === 'range' ? { from: params.from, to: params.to } : { period, at: params.at }
   // The first answer fixes the period, so that a change of shift cannot fall between two requests.
   const { from, to, groups } = await stats({ by: 'station', ...when })
-  const before = params.from
-    ? moveRange({ from, to }, -1)
-    : { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
+  const before: StatsQuery =
+    period === 'range'
+      ? moveRange({ from, to }, -1)
+      : { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
   // A station that has stopped sending is still listed.
   const earlier = await stats({ ...before, by: 'station' })
   const known = [...groups, ...earlier.groups]
@@ -115,14 +112,14 @@ export async function loadLine(params: Params): Promise<LineData> {
       stats({ ...where, ...before }),
       stats({ ...filter, by: 'class' }),
       stats({ ...filter, by: 'location' }),
-      get<ListRecipesResponse>('recipes'),
+      call('GET /v1/recipes'),
       Promise.all(
         distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
           (name) => loadStation(line!, name, to, groups),
         ),
       ),
       ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
-        get<ListResultsResponse>('results', { ...figures, open: 'true', page_size: '1' }),
+        call('GET /v1/results', { query: nonEmpty({ ...figures, open: true, page_size: 1 }) }),
       ),
     ],
   )

@@ -248,7 +248,7 @@ function usePrefetch(): void {
     for (const item of [next, afterNext]) {
       if (item?.result.image?.state !== 'IMAGE_STATE_KEPT') continue
       const source = imageOf(item.result)
-      new Image().src = source.tilesURL ? previewURL(item.id, 512) : source.url
+      new Image().src = source.tileURL ? previewURL(item.id, 512) : source.url
     }
   }, [next?.id, afterNext?.id])
 }

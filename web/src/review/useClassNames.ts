@@ -1,10 +1,9 @@
 // The classes that an operator can give a defect. They need no recipe: the node's statistics know every name in use.
 import { useEffect, useState } from 'react'
-import { fetchJSON, toQuery } from '../api/http.ts'
+import { call, nonEmpty } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { classChoices } from '../state/rules.ts'
 import type { ReviewItem } from '../state/item.ts'
-import type { StatsReport } from '../wire.gen.ts'
 
 /** A name that nobody has used for so long is no longer offered. Milliseconds. */
 const nameLifetime = 90 * 86400_000
@@ -19,10 +18,8 @@ export interface ClassNames {
 
 async function fetchUsedNames(recipe: string, signal: AbortSignal): Promise<string[]> {
   const from = new Date(Date.now() - nameLifetime).toISOString()
-  const { groups } = await fetchJSON<StatsReport>(
-    `/v1/stats?${toQuery({ by: 'class', recipe, from })}`,
-    { signal },
-  )
+  const query = nonEmpty({ by: 'class', recipe, from })
+  const { groups } = await call('GET /v1/stats', { query, signal })
   return groups.flatMap((group) => group.class ?? []).sort()
 }
 

@@ -28,7 +28,7 @@ interface Props {
 
 /** An image of any size. The viewport positions it, so that all images and overlays move together. */
 export function ImageLayer(props: Props) {
-  return props.source.tilesURL ? <TiledImage {...props} /> : <PlainImage {...props} />
+  return props.source.tileURL ? <TiledImage {...props} /> : <PlainImage {...props} />
 }
 
 /** Above 1:1, an image pixel is drawn as a square. */
@@ -121,8 +121,7 @@ function TiledImage(props: Props) {
         ...source.size,
         tileSize: 512,
         tileOverlap: 0,
-        getTileUrl: (level: number, x: number, y: number) =>
-          `${source.tilesURL}/${level}/${x}_${y}`,
+        getTileUrl: (level: number, x: number, y: number) => source.tileURL!(level, `${x}_${y}`),
       },
     })
     return () => viewer.destroy()

@@ -1,11 +1,12 @@
 import { RefreshCw } from 'lucide-react'
 import { useId, useState, type FormEvent } from 'react'
+import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import type { Agent, ListDevicesResponse, NewCamera } from '../../wire.gen.ts'
+import type { Agent, NewCamera } from '../../wire.gen.ts'
 import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { agentURL, useCameras, type StationProps } from './api.ts'
+import { useCameras, type StationProps } from './api.ts'
 import { texts } from './texts.ts'
 import { useChange } from './useChange.tsx'
 
@@ -93,7 +94,8 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const { t } = useApp()
   const text = useTexts(texts)
   const group = useId()
-  const found = useResource<ListDevicesResponse>(`${agentURL(agent)}/devices`, searchInterval)
+  const path = { id: agent.id }
+  const found = useResource(apiURL('/v1/agents/{id}/devices', { path }), searchInterval)
   const change = useChange(props.setup)
   const [picked, setPicked] = useState<string>()
   const [typed, setTyped] = useState({
@@ -121,10 +123,11 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
+    const camera = { name: typed.name, line, station, source: { ...source, view: typed.view } }
     change.start({
       kind: 'add',
-      url: `${agentURL(agent)}/cameras`,
-      body: { name: typed.name, line, station, source: { ...source, view: typed.view } },
+      send: (common, timeout) =>
+        call('POST /v1/agents/{id}/cameras', { path, body: { ...camera, ...common }, timeout }),
       onDone() {
         found.reload()
         props.onAdded?.(typed.name)

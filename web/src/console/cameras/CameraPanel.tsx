@@ -1,5 +1,6 @@
 import { Plus, Trash2, Zap } from 'lucide-react'
 import { useState } from 'react'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Verdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
@@ -57,7 +58,7 @@ function StationCameras({ line, station }: StationProps) {
           <div className="button-row">
             {cameras.map((other) => (
               <button
-                key={other.url}
+                key={`${other.agent.id}/${other.name}`}
                 className="camera-tab button-secondary"
                 aria-pressed={other === camera}
                 onClick={() => setChosen(other.name)}
@@ -95,7 +96,12 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
   const box = drawn?.session === camera.session ? drawn.box : undefined
   const problems = [camera.problem, camera.nodeProblem, camera.agent.problem].filter(Boolean)
   const act = (kind: 'trigger' | 'remove') => () =>
-    change.start({ kind, url: `${camera.url}/${kind}`, onDone: onChanged })
+    change.start({
+      kind,
+      send: (body, timeout) =>
+        call(`POST /v1/agents/{id}/cameras/{name}/${kind}`, { path: camera.path, body, timeout }),
+      onDone: onChanged,
+    })
 
   return (
     <>

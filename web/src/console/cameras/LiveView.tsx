@@ -63,7 +63,7 @@ export function LiveView({ camera, box, onBox, children }: Props) {
   const series = JSON.stringify([camera.session, box])
   const [focus, setFocus] = useState({ series, trend: [] as number[], peak: 0 })
   const { canvas, preview, error } = usePreview(
-    camera.url,
+    camera.path,
     { session: camera.session, region: box, zoom: zoomCentre && zoomAround(zoomCentre, stageSize) },
     (next) =>
       setFocus((last) => {

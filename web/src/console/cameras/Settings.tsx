@@ -1,8 +1,8 @@
 // Exposure, gain, trigger and region of a GenICam camera, within the ranges that it states.
 import { useState, type FormEvent } from 'react'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { CameraChange, CameraNumber, CameraSettings, PixelRect } from '../../wire.gen.ts'
-import { fetchJSON } from '../../api/http.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -63,9 +63,9 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
   const [edits, setEdits] = useState<Edits>({})
   // The form keeps the last values while the camera restarts.
   const { value: settings } = usePolled(
-    () => fetchJSON<CameraSettings>(`${camera.url}/settings`),
+    () => call('GET /v1/agents/{id}/cameras/{name}/settings', { path: camera.path }),
     refreshInterval,
-    `${camera.url} ${camera.session} ${camera.state}`,
+    `${camera.agent.id} ${camera.name} ${camera.session} ${camera.state}`,
   )
   if (!settings) return <p className="muted">{text.noSettingsYet}</p>
 
@@ -93,8 +93,12 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
     event.preventDefault()
     change.start({
       kind: 'change',
-      url: `${camera.url}/settings`,
-      body: { settings: toChange(edits, settings) },
+      send: (common, timeout) =>
+        call('POST /v1/agents/{id}/cameras/{name}/settings', {
+          path: camera.path,
+          body: { settings: toChange(edits, settings), ...common },
+          timeout,
+        }),
       onDone() {
         setEdits({})
         onChanged()

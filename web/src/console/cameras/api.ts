@@ -1,6 +1,5 @@
-import { fetchJSON, toQuery } from '../../api/http.ts'
-import type { Agent, AgentCamera, ListAgentsResponse } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
+import { apiURL, nonEmpty } from '../../api/routes.ts'
+import type { Agent, AgentCamera } from '../../wire.gen.ts'
 import { useResource } from '../ui/useResource.ts'
 
 export interface StationProps {
@@ -10,8 +9,8 @@ export interface StationProps {
 
 export interface Camera extends AgentCamera {
   agent: Agent
-  /** The start of its routes. */
-  url: string
+  /** Names it in its routes. */
+  path: { id: string; name: string }
   /** Its agent has stopped reporting, so the other fields are old. */
   silent: boolean
 }
@@ -19,21 +18,19 @@ export interface Camera extends AgentCamera {
 /** An agent reports once a second. */
 const maxSilenceSeconds = 5
 /** A change may start the camera twice. Milliseconds. */
-const changeTimeout = 120_000
+export const changeTimeout = 120_000
 
 const silence = (agent: Agent) => parseFloat(agent.silent ?? '0')
 
-export const agentURL = (agent: Agent) => path`/v1/agents/${agent.id}`
-
 /** The cameras of a station, and the agents that have or could get one. */
 export function useCameras(line: string, station: string) {
-  const list = useResource<ListAgentsResponse>(`/v1/agents?${toQuery({ line, station })}`, 1000)
+  const list = useResource(apiURL('/v1/agents', { query: nonEmpty({ line, station }) }), 1000)
   const agents = list.value?.agents ?? []
   const all = agents.flatMap((agent) =>
     agent.cameras.map((camera): Camera => ({
       ...camera,
       agent,
-      url: agentURL(agent) + path`/cameras/${camera.name}`,
+      path: { id: agent.id, name: camera.name },
       silent: silence(agent) > maxSilenceSeconds,
     })),
   )
@@ -50,6 +47,3 @@ export function useCameras(line: string, station: string) {
     reload: list.reload,
   }
 }
-
-export const postChange = (url: string, body: object) =>
-  fetchJSON(url, { method: 'POST', body: JSON.stringify(body) }, changeTimeout)

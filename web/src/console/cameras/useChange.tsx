@@ -1,16 +1,17 @@
 import { useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import { useRequest } from '../../ui/hooks.ts'
+import type { CameraActionRequest } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { postChange } from './api.ts'
+import { changeTimeout } from './api.ts'
 import { texts } from './texts.ts'
 
 export interface Change {
   kind: 'add' | 'change' | 'trigger' | 'remove'
-  url: string
-  body?: object
+  /** Makes the call, with the fields that every change has. */
+  send(common: CameraActionRequest, timeout: number): Promise<unknown>
   onDone?(): void
 }
 
@@ -25,7 +26,7 @@ export function useChange(setup: boolean) {
   const { busy, error, run } = useRequest()
 
   const send = async (change: Change, reason = '') => {
-    await postChange(change.url, { ...change.body, by: operator, reason, inProduction: !setup })
+    await change.send({ by: operator, reason, inProduction: !setup }, changeTimeout)
     change.onDone?.()
   }
   const dialog = asked && (

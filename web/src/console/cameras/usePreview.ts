@@ -1,7 +1,9 @@
 import { useEffect, useRef, useState } from 'react'
-import { fetchJSON, RefusedError, toQuery } from '../../api/http.ts'
+import { RefusedError } from '../../api/http.ts'
+import { call, nonEmpty } from '../../api/routes.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import type { CameraPreview, PixelRect } from '../../wire.gen.ts'
+import type { Camera } from './api.ts'
 
 /** A preview that holds an image. */
 export interface Shown extends CameraPreview {
@@ -20,7 +22,7 @@ const format = (r?: PixelRect) => r && [r.x, r.y, r.width, r.height].join()
 
 /** Draws a camera's previews on a canvas. It asks for one at a time, and for none while the page is hidden. */
 export function usePreview(
-  url: string,
+  path: Camera['path'],
   request: { session: string; region?: PixelRect; zoom?: PixelRect },
   onPreview: (preview: Shown) => void,
 ) {
@@ -36,8 +38,8 @@ export function usePreview(
     const { signal } = controller
     let after = ''
     const fetchNext = async () => {
-      const query = toQuery({ after, region, zoom })
-      const next = await fetchJSON<Shown>(`${url}/preview?${query}`, { signal })
+      const query = nonEmpty({ after, region, zoom })
+      const next = await call('GET /v1/agents/{id}/cameras/{name}/preview', { path, query, signal })
       if (!next.id) return
       // The page's policy allows no data: or blob: images.
       const bytes = Uint8Array.from(atob(next.data), (character) => character.charCodeAt(0))
@@ -47,10 +49,11 @@ export function usePreview(
         canvas.current.height = image.height
         canvas.current.getContext('2d')?.drawImage(image, 0, 0)
         after = next.id
-        next.takenAt = performance.now() - 1000 * parseFloat(next.age ?? '0')
-        setPreview(next)
+        const takenAt = performance.now() - 1000 * parseFloat(next.age ?? '0')
+        const shown = { ...next, shown: next.shown!, region: next.region!, takenAt }
+        setPreview(shown)
         setError('')
-        notify.current(next)
+        notify.current(shown)
       }
       image.close()
     }
@@ -71,7 +74,7 @@ export function usePreview(
     }
     void poll()
     return () => controller.abort()
-  }, [url, request.session, region, zoom])
+  }, [path.id, path.name, request.session, region, zoom])
 
   return { canvas, preview, error }
 }

@@ -1,16 +1,11 @@
 import { GitCompareArrows, Plus } from 'lucide-react'
 import { Activity, lazy, Suspense, useEffect, useMemo, useState } from 'react'
-import { href, navigate, type Params } from '../../app/route.ts'
+import { apiURL } from '../../api/routes.ts'
+import { href, navigate, path, type Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
-import type { Draft, GetDraftResponse, GetRecipeResponse, Recipe } from '../../wire.gen.ts'
-import type {
-  ListDraftsResponse,
-  ListProductsResponse,
-  ListRecipesResponse,
-} from '../../wire.gen.ts'
+import type { Draft, ListProductsResponse, Recipe } from '../../wire.gen.ts'
 import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
-import { path } from '../ui/http.ts'
 import { ErrorText, Loaded, Note, Page, SideList, Status, Tabs } from '../ui/layout.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -33,8 +28,8 @@ const slowly = 30_000
 export default function ProductsPage({ route, identity }: ViewProps) {
   const text = useTexts(texts)
   const canChange = canChangeRecipes(identity)
-  const list = useResource<ListRecipesResponse>('/v1/recipes')
-  const taught = useResource<ListProductsResponse>(canChange ? '/v1/products' : undefined, slowly)
+  const list = useResource(apiURL('/v1/recipes'))
+  const taught = useResource(canChange ? apiURL('/v1/products') : undefined, slowly)
   const histories = useHistories()
   const recipes = list.value?.recipes ?? []
 
@@ -218,9 +213,11 @@ type OpenedProps = Pick<Props, 'name' | 'recipe' | 'user'> & {
 
 /** Gets the active revision or a draft, for the editor. */
 function OpenedRecipe({ name, recipe, draftID, user, readOnly, tab }: OpenedProps) {
-  const current = useResource<GetRecipeResponse>(recipe && path`/v1/recipes/${name}/revisions/0`)
-  const draft = useResource<GetDraftResponse>(draftID && path`/v1/drafts/${draftID}`, slowly)
-  const drafts = useResource<ListDraftsResponse>(draftID ? undefined : '/v1/drafts', slowly)
+  const current = useResource(
+    recipe && apiURL('/v1/recipes/{name}/revisions/{revision}', { path: { name, revision: 0 } }),
+  )
+  const draft = useResource(draftID && apiURL('/v1/drafts/{id}', { path: { id: draftID } }), slowly)
+  const drafts = useResource(draftID ? undefined : apiURL('/v1/drafts'), slowly)
   const active = current.value && { ...current.value, revision: current.value.recipe.ref.revision }
   const proposed = draft.value?.draft.recipes.find((listed) => listed.name === name)
 

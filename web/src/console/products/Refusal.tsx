@@ -1,6 +1,5 @@
 import type { Held } from '../../api/http.ts'
-import { href } from '../../app/route.ts'
-import { path } from '../ui/http.ts'
+import { href, path } from '../../app/route.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './texts.ts'
 

@@ -1,12 +1,12 @@
 import { Camera, FlaskConical, Images } from 'lucide-react'
 import { useState, type FormEvent } from 'react'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Station } from '../../wire.gen.ts'
 import { CameraPanel } from '../cameras/index.ts'
 import { inSetup, nameOf, titleOf } from '../stations/api.ts'
-import { send } from '../ui/http.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { type Progress, type StepProps } from './progress.ts'
@@ -47,7 +47,7 @@ function NewStation({ progress, stations, onChanged }: Props) {
     request.run(async () => {
       // A station that exists keeps its mode.
       const exists = stations.some((s) => s.line === place.line && s.station === place.station)
-      if (!exists) await send('POST', '/v1/stations', { ...place, by: operator })
+      if (!exists) await call('POST /v1/stations', { body: { ...place, by: operator } })
       onChanged()
       location.hash = progress.link('images', { ...place, source: undefined })
     })

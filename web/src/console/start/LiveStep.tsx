@@ -1,13 +1,13 @@
 import { previewURL } from '../../api/images.ts'
+import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import { href } from '../../app/route.ts'
+import { href, path } from '../../app/route.ts'
 import { formatTime } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type { ListResultsResponse, Recipe, Station } from '../../wire.gen.ts'
-import { inSetup, linkTo, nameOf, titleOf, urlOf } from '../stations/api.ts'
-import { path, send } from '../ui/http.ts'
+import type { Recipe, Station } from '../../wire.gen.ts'
+import { inSetup, linkTo, nameOf, setJob, titleOf } from '../stations/api.ts'
 import { Card, ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -46,10 +46,14 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
     request.run(async () => {
       if (job?.recipe !== recipe) {
         const order = { recipe, lot: job?.lot, workOrder: job?.workOrder, by }
-        await send('PUT', urlOf('/v1/job', props.station), order)
+        await setJob(props.station, order)
       }
-      const change = { mode: 'STATION_MODE_PRODUCTION', reason: 'set up with the guide', by }
-      await send('POST', '/v1/stations/mode', { line, station, ...change })
+      const change = {
+        mode: 'STATION_MODE_PRODUCTION',
+        reason: 'set up with the guide',
+        by,
+      } as const
+      await call('POST /v1/stations/mode', { body: { line, station, ...change } })
       props.onChanged()
     })
   const facts = [
@@ -86,11 +90,8 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
 function Live({ station, recipe }: { station: Station; recipe: Recipe }) {
   const { language } = useApp()
   const text = useTexts(texts)
-  const query = new URLSearchParams({
-    ...nameOf(station),
-    page_size: '6',
-  })
-  const results = useResource<ListResultsResponse>(`/v1/results?${query}`, 1000).value?.results
+  const query = { ...nameOf(station), page_size: 6 }
+  const results = useResource(apiURL('/v1/results', { query }), 1000).value?.results
   const links = [
     [text.openReview, '#queue'],
     [text.openLine, '#line'],

@@ -1,8 +1,8 @@
 import { Check } from 'lucide-react'
 import { Activity, useEffect, useState } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes, displayName } from '../../auth/api.ts'
-import type { ListRecipesResponse, ListStationsResponse } from '../../wire.gen.ts'
 import { nameOf } from '../stations/api.ts'
 import { NewProduct } from '../teach/NewProduct.tsx'
 import { Loaded, Note, Page } from '../ui/layout.tsx'
@@ -33,8 +33,8 @@ export default function StartPage(props: ViewProps) {
 }
 
 function Guide({ route: { params }, identity, operator }: ViewProps) {
-  const stations = useResource<ListStationsResponse>('/v1/stations', pollInterval)
-  const recipes = useResource<ListRecipesResponse>('/v1/recipes', pollInterval)
+  const stations = useResource(apiURL('/v1/stations'), pollInterval)
+  const recipes = useResource(apiURL('/v1/recipes'), pollInterval)
   const progress =
     stations.value &&
     recipes.value &&

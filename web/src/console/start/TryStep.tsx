@@ -1,12 +1,11 @@
 import { useMemo, useRef, useState, type FormEvent } from 'react'
-import { fetchJSON } from '../../api/http.ts'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { useRequest } from '../../ui/hooks.ts'
-import type { Judgement, Recipe, SaveThresholdsRequest } from '../../wire.gen.ts'
+import type { Judgement, Recipe } from '../../wire.gen.ts'
 import { TrialView, useTrial } from '../products/try/TryPanel.tsx'
 import { fetchRenderedPart, listFrames, type StationKey } from '../teach/api.ts'
 import { frameAsFile } from '../teach/samples.ts'
-import { path } from '../ui/http.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { proposeLimit, rejectLimit, type StepProps } from './progress.ts'
@@ -39,7 +38,7 @@ export function TryStep({ progress, onChanged }: StepProps) {
     </button>
   )
   const latestFrame = async ({ line, station }: StationKey) => {
-    const frames = await listFrames({ line, station, page_size: '10' })
+    const frames = await listFrames({ line, station, page_size: 10 })
     const frame = frames.find(({ image }) => image?.state === 'IMAGE_STATE_KEPT')
     if (!frame) throw new Error(text.noFrame)
     return frameAsFile(frame)
@@ -116,17 +115,17 @@ function LimitForm({
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
-    const body = JSON.stringify({
+    const body = {
       digest: recipe.ref.digest,
       modelDigest: recipe.model.digest,
       class: '*',
       thresholds: { reviewAt, rejectAt: Number(limit) },
       by: operator,
       reason: `a bad part scored ${score.toFixed(2)} in the guide`,
-    } satisfies SaveThresholdsRequest)
+    }
     request.run(async () => {
-      const url = path`/v1/recipes/${recipe.ref.name}/thresholds`
-      await fetchJSON(url, { method: 'POST', body }, releaseTimeout)
+      const path = { recipe: recipe.ref.name }
+      await call('POST /v1/recipes/{recipe}/thresholds', { path, body, timeout: releaseTimeout })
       onChanged()
     })
   }

@@ -1,24 +1,15 @@
 // A station's checks with master parts, the way out of a stop, and the suspect parts.
 import { useState } from 'react'
-import { fetchJSON } from '../../api/http.ts'
+import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type {
-  Challenge,
-  Containment,
-  FreeSuspectsRequest,
-  ListChallengesResponse,
-  ResumeStationRequest,
-  Station,
-  SuspectRange,
-} from '../../wire.gen.ts'
+import type { Challenge, FreeSuspectsRequest, Station, SuspectRange } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path, send } from '../ui/http.ts'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, nameOf, urlOf } from './api.ts'
+import { inSetup, nameOf, stationQuery } from './api.ts'
 import { texts } from './texts.ts'
 
 const tones: Record<string, Tone> = { good: 'good', due: 'warning', overdue: 'bad', failed: 'bad' }
@@ -26,11 +17,13 @@ const tones: Record<string, Tone> = { good: 'good', due: 'warning', overdue: 'ba
 /** Makes the dry run of a containment of a range, and applies it. */
 async function hold(station: Station, { from, to }: SuspectRange, by: string, reason: string) {
   const scope = { ...nameOf(station), from, to }
-  const { id } = await send<Containment>('POST', '/v1/containments', { scope, by })
-  const url = path`/v1/containments/${id}`
+  const { id } = await call('POST /v1/containments', { body: { scope, by } })
+  const path = { id }
   const applyWhenPlanned = async (): Promise<unknown> => {
-    const { state } = await fetchJSON<Containment>(url)
-    if (state !== 'CONTAINMENT_STATE_PLANNING') return send('POST', `${url}/apply`, { by, reason })
+    const { state } = await call('GET /v1/containments/{id}', { path })
+    if (state !== 'CONTAINMENT_STATE_PLANNING') {
+      return call('POST /v1/containments/{id}/apply', { path, body: { by, reason } })
+    }
     await new Promise((resolve) => setTimeout(resolve, 300))
     return applyWhenPlanned()
   }
@@ -49,7 +42,7 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
   const submit = async (reason: string) => {
     const request: FreeSuspectsRequest = { ...nameOf(station), id: range.id, reason, by }
     if (action === 'hold') await hold(station, range, by, reason)
-    else await send('POST', '/v1/challenges/free', request)
+    else await call('POST /v1/challenges/free', { body: request })
     onChanged()
   }
   return (
@@ -86,7 +79,7 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
 export function Checks({ station, onChanged }: { station: Station; onChanged(): void }) {
   const { isEngineer, language, operator } = useApp()
   const { checks: text, job } = useTexts(texts)
-  const list = useResource<ListChallengesResponse>(urlOf('/v1/challenges', station), 3000)
+  const list = useResource(apiURL('/v1/challenges', { query: stationQuery(station) }), 3000)
   // The checks when the dialog opened: one that fails behind it must not be waived too.
   const [resuming, setResuming] = useState<Challenge[]>()
   const checks = list.value?.challenges ?? []
@@ -98,8 +91,8 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
   const canResume = isEngineer && checks.some(({ phase }) => tones[phase] === 'bad')
   const resume = async (reason: string) => {
     const etags = resuming?.map(({ etag }) => etag)
-    const request: ResumeStationRequest = { ...nameOf(station), reason, etags, by: operator }
-    await send('POST', '/v1/challenges/resume', request)
+    const body = { ...nameOf(station), reason, etags, by: operator }
+    await call('POST /v1/challenges/resume', { body })
     list.reload()
     onChanged()
   }

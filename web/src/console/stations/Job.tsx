@@ -1,14 +1,14 @@
 // A station's job order: its product and lot.
 import { useState, type ChangeEvent } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type { ListRecipesResponse, SetJobRequest, Station } from '../../wire.gen.ts'
+import type { SetJobRequest, Station } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, productOf, urlOf } from './api.ts'
+import { inSetup, productOf, setJob } from './api.ts'
 import { texts } from './texts.ts'
 
 interface Props {
@@ -53,7 +53,7 @@ export function Job({ station, onChanged }: Props) {
 function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void }) {
   const { operator } = useApp()
   const text = useTexts(texts).job
-  const recipes = useResource<ListRecipesResponse>('/v1/recipes', 30_000)
+  const recipes = useResource(apiURL('/v1/recipes'), 30_000)
   const [job] = useState(station.job)
   const [form, setForm] = useState({
     recipe: job?.recipe ?? '',
@@ -80,7 +80,7 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
       product: sameProduct ? job?.product : '',
       expected: Number(form.expected),
     }
-    await send('PUT', urlOf('/v1/job', station), { ...(ends ? {} : order), by: operator })
+    await setJob(station, { ...(ends ? {} : order), by: operator })
     onChanged()
   }
   return (

@@ -2,17 +2,18 @@
 import { GraduationCap } from 'lucide-react'
 import { useState } from 'react'
 import { previewURL } from '../../api/images.ts'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { formatTime } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { Dialog } from '../../ui/Dialog.tsx'
-import type { ListSetupFramesResponse, Result, Station } from '../../wire.gen.ts'
+import type { Result, Station } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { nameOf, urlOf } from './api.ts'
+import { nameOf, stationQuery } from './api.ts'
 import { texts } from './texts.ts'
 
 const shownFrames = 12
@@ -22,10 +23,8 @@ const widths = { thumbnail: 300, large: 1600 }
 export function SetupFrames({ station, canTeach }: { station: Station; canTeach: boolean }) {
   const { t, language } = useApp()
   const text = useTexts(texts).frames
-  const list = useResource<ListSetupFramesResponse>(
-    urlOf('/v1/stations/frames', station, shownFrames),
-    2000,
-  )
+  const query = { ...stationQuery(station), limit: shownFrames }
+  const list = useResource(apiURL('/v1/stations/frames', { query }), 2000)
   // The frames hold still under the pointer or the focus, so that a click opens the one that was meant.
   const [held, setHeld] = useState<Result[]>()
   const [opened, setOpened] = useState<Result>()

@@ -1,14 +1,15 @@
 import { Play, Trash2, Wrench } from 'lucide-react'
 import { useState, type ReactNode } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type { ListStationsResponse, Station } from '../../wire.gen.ts'
+import type { Station } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
 import { Card, Loaded, Note, Page, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, nameOf, titleOf, urlOf, type StationName } from './api.ts'
+import { inSetup, nameOf, stationQuery, titleOf, type StationName } from './api.ts'
 import { Checks } from './Checks.tsx'
 import { RemoveStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
@@ -28,7 +29,7 @@ interface Props {
 export function StationPage({ name, side, canTeach, onChanged }: Props) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
-  const details = useResource<ListStationsResponse>(urlOf('/v1/stations', name), 1500)
+  const details = useResource(apiURL('/v1/stations', { query: stationQuery(name) }), 1500)
   // A dialog keeps the station as it was opened, so that another person's switch does not reverse its button.
   const [switching, setSwitching] = useState<Station>()
   const [removing, setRemoving] = useState(false)

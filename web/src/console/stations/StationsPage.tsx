@@ -1,9 +1,10 @@
 import { Plus } from 'lucide-react'
 import { useState } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
-import type { ListStationsResponse, Station } from '../../wire.gen.ts'
+import type { Station } from '../../wire.gen.ts'
 import { Card, Loaded, Page, SideList } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -19,7 +20,7 @@ import { texts } from './texts.ts'
 export default function StationsPage({ route, identity }: ViewProps) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
-  const list = useResource<ListStationsResponse>('/v1/stations', 3000)
+  const list = useResource(apiURL('/v1/stations'), 3000)
   const [creating, setCreating] = useState(false)
   const stations = list.value?.stations ?? []
 

@@ -1,7 +1,7 @@
 // The node's API for stations. Names and meaning: proto/assay/v1/station_modes.proto.
-import { toQuery } from '../../api/http.ts'
-import type { Station } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
+import { call, nonEmpty } from '../../api/routes.ts'
+import { path } from '../../app/route.ts'
+import type { SetJobRequest, Station } from '../../wire.gen.ts'
 
 export type StationName = Pick<Station, 'line' | 'station'>
 
@@ -11,9 +11,11 @@ export const titleOf = ({ line, station }: StationName) => `${line} / ${station}
 
 export const linkTo = ({ line, station }: StationName) => path`#stations/${line}/${station}`
 
-/** The URL of a route that takes a station. */
-export const urlOf = (route: string, { line, station }: StationName, limit?: number) =>
-  `${route}?${toQuery({ line, station, limit: limit?.toString() })}`
+export const stationQuery = (name: StationName) => nonEmpty(nameOf(name))
+
+export const setJob = (station: StationName, body: SetJobRequest) =>
+  // @ts-expect-error The node takes line and station in this query, but the description lacks them.
+  call('PUT /v1/job', { query: stationQuery(station), body })
 
 export const inSetup = (station: Station) => station.mode === 'STATION_MODE_SETUP'
 

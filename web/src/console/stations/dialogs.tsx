@@ -1,15 +1,9 @@
 // The dialogs that create, switch and remove a station.
 import { useId, useState } from 'react'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import type {
-  CreateStationRequest,
-  CreateStationResponse,
-  RemoveStationRequest,
-  SetStationModeRequest,
-  Station,
-} from '../../wire.gen.ts'
+import type { Station } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup, linkTo, nameOf, productOf, titleOf, type StationName } from './api.ts'
@@ -23,8 +17,8 @@ export function NewStation(props: { stations: Station[]; onCreated(): void; onCl
   const [line, setLine] = useState(lines.length === 1 ? lines[0] : '')
   const [station, setStation] = useState('')
   const create = async () => {
-    const request: CreateStationRequest = { line, station, by: operator }
-    const created = await send<CreateStationResponse>('POST', '/v1/stations', request)
+    const body = { line, station, by: operator }
+    const created = await call('POST /v1/stations', { body })
     props.onCreated()
     location.hash = linkTo(created.station!)
   }
@@ -64,8 +58,8 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
   const { title, verb, effect } = goesLive ? text.live : text.setup
   const change = async (reason: string) => {
     const mode = goesLive ? 'STATION_MODE_PRODUCTION' : 'STATION_MODE_SETUP'
-    const request: SetStationModeRequest = { ...nameOf(station), mode, reason, by: operator }
-    await send('POST', '/v1/stations/mode', request)
+    const body = { ...nameOf(station), mode, reason, by: operator } as const
+    await call('POST /v1/stations/mode', { body })
     onChanged()
   }
   const obstacle =
@@ -95,8 +89,8 @@ export function RemoveStation({ station, onChanged, onClose }: Props<StationName
   const { operator } = useApp()
   const { title, verb, effect } = useTexts(texts).remove
   const remove = async () => {
-    const request: RemoveStationRequest = { ...nameOf(station), by: operator }
-    await send('POST', '/v1/stations/remove', request)
+    const body = { ...nameOf(station), by: operator }
+    await call('POST /v1/stations/remove', { body })
     onChanged()
     location.hash = 'stations'
   }

@@ -1,10 +1,10 @@
 import { Plus } from 'lucide-react'
 import { useState } from 'react'
+import { apiURL, call } from '../../api/routes.ts'
 import { navigate } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
-import type { Account, Key, ListAccountsResponse, ListKeysResponse } from '../../wire.gen.ts'
+import type { Account, Key } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Card, Loaded, Status } from '../ui/layout.tsx'
 import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -73,7 +73,7 @@ const RowButton = (props: { label: string; name: string; onClick(): void }) => (
 
 function Users({ identity }: ViewProps) {
   const text = useTexts(texts).access
-  const list = useResource<ListAccountsResponse>('/v1/accounts')
+  const list = useResource(apiURL('/v1/accounts'))
   const columns = useColumns()
   const [adding, setAdding] = useState(false)
   const [removing, setRemoving] = useState('')
@@ -85,7 +85,7 @@ function Users({ identity }: ViewProps) {
       <RowButton label={text.remove} name={name} onClick={() => setRemoving(name)} />
     )
   const remove = (reason: string) =>
-    send('POST', '/v1/accounts/remove', { name: removing, reason }).then(list.reload)
+    call('POST /v1/accounts/remove', { body: { name: removing, reason } }).then(list.reload)
   return (
     <Card
       title={text.users}
@@ -126,7 +126,7 @@ function Users({ identity }: ViewProps) {
 function Keys({ route }: ViewProps) {
   const text = useTexts(texts).access
   const { time } = useFormats()
-  const list = useResource<ListKeysResponse>('/v1/keys')
+  const list = useResource(apiURL('/v1/keys'))
   const columns = useColumns()
   const [revoking, setRevoking] = useState('')
   const state = ({ revoked, expires, by }: Key) => {
@@ -142,7 +142,7 @@ function Keys({ route }: ViewProps) {
   const action = ({ name, revoked }: Key) =>
     !revoked && <RowButton label={text.revoke} name={name} onClick={() => setRevoking(name)} />
   const revoke = (reason: string) =>
-    send('POST', '/v1/keys/revoke', { name: revoking, reason }).then(list.reload)
+    call('POST /v1/keys/revoke', { body: { name: revoking, reason } }).then(list.reload)
   const add = () => navigate('system/access', { new: 'camera' }, true)
   return (
     <Card title={text.keys} actions={<AddButton label={text.addKey} onClick={add} />}>

@@ -1,5 +1,6 @@
 import { Plus } from 'lucide-react'
 import { useState } from 'react'
+import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import type {
@@ -7,10 +8,8 @@ import type {
   GetAlarmRulesResponse,
   Identity,
   SetAlarmRulesRequest,
-  SetAlarmRulesResponse,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Card, Field, Loaded, Status } from '../ui/layout.tsx'
 import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -40,7 +39,7 @@ function useRuleTexts() {
 export function AlarmRules({ identity }: { identity: Identity }) {
   const { operator } = useApp()
   const { text, kinds, nameOf } = useRuleTexts()
-  const resource = useResource<GetAlarmRulesResponse>('/v1/alarms/rules')
+  const resource = useResource(apiURL('/v1/alarms/rules'))
   const [editing, setEditing] = useState<Editing>()
   const [replaced, setReplaced] = useState<number>()
   const base = resource.value
@@ -103,9 +102,7 @@ export function AlarmRules({ identity }: { identity: Identity }) {
       by: operator,
       ...change,
     }
-    const saved = await send<SetAlarmRulesResponse>('POST', '/v1/alarms/rules', request).finally(
-      resource.reload,
-    )
+    const saved = await call('POST /v1/alarms/rules', { body: request }).finally(resource.reload)
     if (saved.revision !== revision) setReplaced(revision)
   }
   return (

@@ -2,12 +2,12 @@ import { useState } from 'react'
 import { NoticeList } from '../../alarms/NoticeList.tsx'
 import { alarmNotice, noticesOf, placeOf, type Notice } from '../../alarms/notices.ts'
 import { reloadAlarms, useAlarmClassLabel, useAlarms } from '../../alarms/useAlarms.ts'
+import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { displayName, hasEngineerRole } from '../../auth/api.ts'
-import type { Alarm, ForgetCameraRequest, ListAlarmEventsResponse } from '../../wire.gen.ts'
+import type { Alarm } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Card, Loaded, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -35,8 +35,8 @@ export function Alarms({ identity, operator }: ViewProps) {
     </>
   )
   const forget = async ({ line, station, subject }: Alarm, reason: string) => {
-    const request: ForgetCameraRequest = { line, station, camera: subject, reason, by: operator }
-    await send('POST', '/v1/alarms/forget-camera', request)
+    const body = { line, station, camera: subject, reason, by: operator }
+    await call('POST /v1/alarms/forget-camera', { body })
     reloadAlarms()
   }
   return (
@@ -73,7 +73,7 @@ function History({ active }: { active: Alarm[] }) {
   const { t } = useApp()
   const text = useTexts(texts).alarms
   const { time } = useFormats()
-  const { page, pager } = usePages<ListAlarmEventsResponse>('/v1/alarms/events?page_size=20')
+  const { page, pager } = usePages(apiURL('/v1/alarms/events', { query: { page_size: 20 } }))
   const classLabel = useAlarmClassLabel(page.value?.events)
   // The event that raised an alarm never has its acknowledgement.
   const acknowledgement = (event: Alarm) => {

@@ -1,18 +1,13 @@
 import { Download, ShieldCheck } from 'lucide-react'
 import { useId, useState, type FormEvent } from 'react'
-import { fetchJSON, toQuery } from '../../api/http.ts'
+import { apiURL, call, nonEmpty } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { navigate, type Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type {
-  AuditEntry,
-  GetAuditEntryResponse,
-  ListAuditEntriesResponse,
-  VerifyAuditResponse,
-} from '../../wire.gen.ts'
+import type { AuditEntry, VerifyAuditResponse } from '../../wire.gen.ts'
 import { Card, ErrorText, Field, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -33,10 +28,11 @@ export function Audit({ identity, route }: ViewProps) {
 function Log({ params }: { params: Params }) {
   const text = useTexts(texts).audit
   const { time } = useFormats()
-  const { action, actor, subject, overrides } = params
+  const { action, actor, subject } = params
+  const overrides = !!params.overrides
   const times = { from: fromLocalTime(params.from), to: fromLocalTime(params.to) }
-  const query = toQuery({ action, actor, subject, overrides, ...times, page_size: '25' })
-  const { page, pager } = usePages<ListAuditEntriesResponse>(`/v1/audit?${query}`)
+  const query = nonEmpty({ action, actor, subject, overrides, ...times, page_size: 25 })
+  const { page, pager } = usePages(apiURL('/v1/audit', { query }))
   const [shown, setShown] = useState<AuditEntry>()
   const [verifying, setVerifying] = useState(false)
   const actions = (
@@ -45,7 +41,11 @@ function Log({ params }: { params: Params }) {
         <ShieldCheck size={16} />
         {text.verify}
       </button>
-      <a className="button-secondary" href="/v1/audit/export" download="assay-audit.jsonl">
+      <a
+        className="button-secondary"
+        href={apiURL('/v1/audit/export')}
+        download="assay-audit.jsonl"
+      >
         <Download size={16} />
         {text.export}
       </a>
@@ -146,7 +146,8 @@ function EntryDialog({ entry, onClose }: { entry: AuditEntry; onClose(): void })
   const { t } = useApp()
   const text = useTexts(texts).audit
   const { time } = useFormats()
-  const full = useResource<GetAuditEntryResponse>(`/v1/audit/entries/${entry.seq}`, verifyTimeout)
+  const url = apiURL('/v1/audit/entries/{seq}', { path: { seq: entry.seq } })
+  const full = useResource(url, verifyTimeout)
   const facts = [
     [text.time, time(entry.time)],
     [text.actor, `${entry.actor} (${entry.role})`],
@@ -201,8 +202,8 @@ function VerifyDialog({ onClose }: { onClose(): void }) {
   const verify = (event: FormEvent) => {
     event.preventDefault()
     setReport(undefined)
-    const url = `/v1/audit/verify?${toQuery({ head: head.trim() })}`
-    run(() => fetchJSON<VerifyAuditResponse>(url, undefined, verifyTimeout).then(setReport))
+    const query = nonEmpty({ head: head.trim() })
+    run(() => call('GET /v1/audit/verify', { query, timeout: verifyTimeout }).then(setReport))
   }
   return (
     <Dialog title={text.verifyTitle} className="form-dialog" onClose={onClose}>

@@ -1,8 +1,8 @@
 import { useState } from 'react'
+import { apiURL, call } from '../../api/routes.ts'
 import type { ViewProps } from '../../app/views.ts'
-import type { Delivery, ListDeliveriesResponse, RedeliverRequest } from '../../wire.gen.ts'
+import type { Delivery, RedeliverRequest } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Card, Field, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -15,10 +15,7 @@ const pollInterval = 3000 // milliseconds
 export function Deliveries({ identity }: ViewProps) {
   const text = useTexts(texts).deliveries
   const mayRead = !identity.lines?.length
-  const list = useResource<ListDeliveriesResponse>(
-    mayRead ? '/v1/deliveries' : undefined,
-    pollInterval,
-  )
+  const list = useResource(mayRead ? apiURL('/v1/deliveries') : undefined, pollInterval)
   if (!mayRead) return <p className="muted">{text.forAllLines}</p>
 
   const mayResend = ['admin', 'local', 'mes'].includes(identity.role)
@@ -52,7 +49,7 @@ function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): v
   const [resentFrom, setResentFrom] = useState('')
   const resend = async () => {
     const request: RedeliverRequest = { name, from: fromLocalTime(from) }
-    await send('POST', '/v1/deliveries/redeliver', request)
+    await call('POST /v1/deliveries/redeliver', { body: request })
     setResentFrom(request.from!)
     props.onResent()
   }

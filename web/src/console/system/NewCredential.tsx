@@ -1,12 +1,12 @@
 // The dialogs that make a user and a key.
 import { Download } from 'lucide-react'
 import { useRef, useState, type ComponentProps } from 'react'
+import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import type { CreateKeyResponse } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { send } from '../ui/http.ts'
 import { Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { fromLocalTime } from './format.ts'
@@ -73,8 +73,10 @@ function useHolder(roles: Role[], initial: { role: Role } & Params) {
 export function NewUser({ onAdded, onClose }: Props) {
   const text = useTexts(texts).access
   const { holder, fields, input, value } = useHolder(userRoles, { role: 'reviewer' })
-  const add = () =>
-    send('POST', '/v1/accounts', { account: holder, password: value('password') }).then(onAdded)
+  const add = () => {
+    const body = { account: holder, password: value('password') }
+    return call('POST /v1/accounts', { body }).then(onAdded)
+  }
   return (
     <FormDialog title={text.addUser} submit={text.add} onSubmit={add} onClose={onClose}>
       {fields}
@@ -108,7 +110,7 @@ export function NewKey({ params, onAdded, onClose }: Props & { params: Params })
       station: isCamera ? value('station').trim() : '',
       expires: fromLocalTime(value('expires')) || null,
     }
-    setMade(await send<CreateKeyResponse>('POST', '/v1/keys', { key }))
+    setMade(await call('POST /v1/keys', { body: { key } }))
     isMade.current = true
     onAdded()
   }

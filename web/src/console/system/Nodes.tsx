@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatAge } from '../../i18n/index.ts'
 import type { GetStatusResponse, ListNodesResponse, NodeReport } from '../../wire.gen.ts'
@@ -12,7 +13,7 @@ import { texts } from './texts.ts'
 const pollInterval = 3000 // milliseconds
 
 export function Nodes() {
-  const cluster = useResource<ListNodesResponse>('/v1/nodes', pollInterval)
+  const cluster = useResource(apiURL('/v1/nodes'), pollInterval)
   return <Loaded from={cluster}>{(value) => <Cluster {...value} />}</Loaded>
 }
 

@@ -28,7 +28,7 @@ export function Capture({ camera, onSample, onProblem }: Props) {
     let cancelled = false
     const collect = async () => {
       // "Now" is the camera's latest frame: the browser's clock may differ from the node's.
-      const [last] = await listFrames({ ...camera, page_size: '1' })
+      const [last] = await listFrames({ ...camera, page_size: 1 })
       const seen = new Set([last?.id])
       let from = last?.received
       let left = stillMissing.current
@@ -36,7 +36,7 @@ export function Capture({ camera, onSample, onProblem }: Props) {
       setWaiting(true)
       while (!cancelled && left > 0) {
         await new Promise((done) => setTimeout(done, pollInterval))
-        const filter = { ...camera, ascending: 'true', page_size: '50', ...(from && { from }) }
+        const filter = { ...camera, ascending: true, page_size: 50, ...(from && { from }) }
         for (const result of await listFrames(filter)) {
           if (seen.has(result.id)) continue
           if (left === 0 || result.image?.state === 'IMAGE_STATE_PENDING') break

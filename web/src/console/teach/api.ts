@@ -1,9 +1,6 @@
 // The node's API for teaching a product. Names and meaning: proto/assay/v1/products.proto.
-import { fetchJSON } from '../../api/http.ts'
-import type { Box, CreateProductResponse, ListResultsResponse, Result } from '../../wire.gen.ts'
-
-/** Training has the lowest priority, so it may take long on a busy node. Milliseconds. */
-const trainingTimeout = 3600_000
+import { apiURL, call, longCall, type Query } from '../../api/routes.ts'
+import type { Box, Result } from '../../wire.gen.ts'
 
 export interface StationKey {
   line: string
@@ -39,14 +36,12 @@ export function createProduct(draft: Draft, mode: 'dry_run' | 'accept_warnings')
   for (const image of draft.images) {
     form.append(typeof image === 'string' ? 'result' : 'image', image)
   }
-  const request = { method: 'POST', body: form }
-  return fetchJSON<CreateProductResponse>('/v1/products', request, trainingTimeout)
+  return longCall('POST /v1/products', { body: form })
 }
 
 /** Lists results, setup frames among them. */
-export async function listFrames(filter: Record<string, string>): Promise<Result[]> {
-  const query = new URLSearchParams({ simulated: 'include', ...filter })
-  return (await fetchJSON<ListResultsResponse>(`/v1/results?${query}`)).results
+export async function listFrames(filter: Query<'GET /v1/results'>): Promise<Result[]> {
+  return (await call('GET /v1/results', { query: { simulated: 'include', ...filter } })).results
 }
 
 export async function fetchFile(url: string, name: string): Promise<File> {
@@ -61,4 +56,7 @@ export const sampleProduct = 'sample-cover'
 
 /** A pump cover that the node draws. */
 export const fetchRenderedPart = (kind: 'good' | 'bad', number: number) =>
-  fetchFile(`/v1/sample/${kind}/${number}`, `${kind}-${number}.jpg`)
+  fetchFile(
+    apiURL('/v1/sample/{kind}/{number}', { path: { kind, number } }),
+    `${kind}-${number}.jpg`,
+  )

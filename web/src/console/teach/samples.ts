@@ -1,6 +1,6 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
-import { resultURL } from '../../api/http.ts'
 import { previewURL } from '../../api/images.ts'
+import { apiURL } from '../../api/routes.ts'
 import type { Result } from '../../wire.gen.ts'
 import { fetchFile, type ImageSource } from './api.ts'
 
@@ -35,7 +35,8 @@ const nameOf = ({ frame, key }: Result) => frame?.serial || `${key.camera} #${ke
 /** A frame with every pixel as a model gets it. */
 export function frameAsFile(result: Result): Promise<File> {
   const isRaw = result.image?.format === 'IMAGE_FORMAT_RAW'
-  return fetchFile(`${resultURL(result.id)}/${isRaw ? 'png' : 'image'}`, nameOf(result))
+  const path = { id: result.id }
+  return fetchFile(apiURL(`/v1/results/{id}/${isRaw ? 'png' : 'image'}`, { path }), nameOf(result))
 }
 
 export async function sampleFromFrame(result: Result): Promise<Sample> {

@@ -5,10 +5,10 @@ import { listFrames, type Camera, type StationKey } from './api.ts'
 /** The cameras whose frames were seen while the form is open, by label. With a station, only its own. */
 export function useCameras(only?: StationKey): Map<string, Camera> {
   const [known] = useState(() => new Map<string, Camera>())
-  const place = { ...only, page_size: '30' }
+  const place = { ...only, page_size: 30 }
   const poll = async () => {
     // Unjudged frames are asked for apart, or a running line would crowd a new camera out of the list.
-    const filters = [place, { ...place, verdict: 'UNDETERMINED' }]
+    const filters = [place, { ...place, verdict: ['UNDETERMINED' as const] }]
     for (const frame of (await Promise.all(filters.map(listFrames))).flat()) {
       const { line, station, camera } = frame.key
       known.set(`${line} / ${station} / ${camera}`, { line, station, camera })

@@ -1,11 +1,10 @@
 import { useState } from 'react'
-import { fetchJSON } from '../../api/http.ts'
-import type { AddTestFilesResponse, TestSetAddition } from '../../wire.gen.ts'
+import { longCall } from '../../api/routes.ts'
+import type { TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { changeTimeout, post, type TabProps } from './api.ts'
+import type { TabProps } from './api.ts'
 import { FilePicker } from './FilePicker.tsx'
 import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
 import { texts } from './texts.ts'
@@ -33,14 +32,13 @@ export function AddImagesDialog({ product, user, set, onAdded, onClose }: Props)
   const send = () => {
     const name = label.trim() ? `${product.name}:${label.trim()}` : product.name
     if (source === 'results') {
-      const request = { filter: toFilter(frames), by: user.by }
-      return post<AddTestFilesResponse>(path`/v1/testsets/${name}/results`, request)
+      const body = { filter: toFilter(frames), by: user.by }
+      return longCall('POST /v1/testsets/{name}/results', { path: { name }, body })
     }
     const body = new FormData()
     for (const [field, value] of Object.entries({ ...shows, by: user.by })) body.set(field, value)
     for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
-    const url = path`/v1/testsets/${name}/files`
-    return fetchJSON<AddTestFilesResponse>(url, { method: 'POST', body }, changeTimeout)
+    return longCall('POST /v1/testsets/{name}/files', { path: { name }, body })
   }
   const picker = (truth: keyof typeof files) => (
     <FilePicker

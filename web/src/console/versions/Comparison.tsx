@@ -1,13 +1,8 @@
 // Compares any two revisions or drafts of a product: model versions, YAML and reference images.
 import { memo, useState } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import type {
-  GetDraftResponse,
-  GetRecipeResponse,
-  ListActivationsResponse,
-  TemplateFile,
-} from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
+import type { TemplateFile } from '../../wire.gen.ts'
 import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -33,18 +28,22 @@ const rarely = 60_000
 
 function useContent(product: Product, key: Key): { content?: Content; error?: string } {
   const isDraft = key !== 'none' && !isRevision(key)
-  const draft = useResource<GetDraftResponse>(isDraft ? path`/v1/drafts/${key}` : undefined)
+  const draft = useResource(isDraft ? apiURL('/v1/drafts/{id}', { path: { id: key } }) : undefined)
   const proposed = draft.value?.draft.recipes.find((it) => it.name === product.name)
   // A draft of model versions alone leaves the recipe as it is.
   let number = isRevision(key) ? Number(key) : undefined
   if (draft.value && !proposed) number = product.revisions.find((it) => !isRetirement(it))?.number
-  const revision = useResource<GetRecipeResponse>(
-    number ? path`/v1/recipes/${product.name}/revisions/${number}` : undefined,
+  const revision = useResource(
+    number
+      ? apiURL('/v1/recipes/{name}/revisions/{revision}', {
+          path: { name: product.name, revision: number },
+        })
+      : undefined,
     rarely,
   )
   const replacedBy = isDraft ? undefined : product.revisions.findLast((it) => it.number > number!)
-  const history = useResource<ListActivationsResponse>(
-    replacedBy && '/v1/activations?page_size=1000',
+  const history = useResource(
+    replacedBy && apiURL('/v1/activations', { query: { page_size: 1000 } }),
     rarely,
   )
 
@@ -95,7 +94,11 @@ function References({ changes }: { changes: ReferenceChange[] }) {
     <figure>
       <figcaption>{`${title}: ${name}`}</figcaption>
       {digest ? (
-        <img loading="lazy" alt="" src={path`/v1/templates/${digest}`} />
+        <img
+          loading="lazy"
+          alt=""
+          src={apiURL('/v1/templates/{sha256}', { path: { sha256: digest } })}
+        />
       ) : (
         <p className="muted">{text.noImage}</p>
       )}

@@ -1,25 +1,18 @@
 // Finds the parts that an earlier revision may have passed with a defect, and holds them.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { hasEngineerRole } from '../../auth/api.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type {
-  Containment,
-  ContainmentItem,
-  ContainmentStep,
-  ListContainmentItemsResponse,
-  ListContainmentsResponse,
-  StartReplayResponse,
-} from '../../wire.gen.ts'
+import type { Containment, ContainmentItem, ContainmentStep } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { go, linkTo, post, type TabProps, type User } from './api.ts'
+import { go, linkTo, type TabProps, type User } from './api.ts'
 import { Button, FramesFields, lastShift, Stamp, toFilter, usePage } from './parts.tsx'
 import { texts } from './texts.ts'
 
@@ -49,9 +42,10 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
   const submit = async () => {
     if (!frames.from && !frames.lot) throw new Error(text.needsRange)
     const request = { recipe: product.name, filter: toFilter(frames), by: user.by }
-    const { replays } = await post<StartReplayResponse>('/v1/replays', request)
+    const { replays } = await longCall('POST /v1/replays', { body: request })
     const replayIds = replays.map((it) => it.id)
-    props.onPlanned((await post<Containment>('/v1/containments', { replayIds, by: user.by })).id)
+    const { id } = await longCall('POST /v1/containments', { body: { replayIds, by: user.by } })
+    props.onPlanned(id)
   }
   return (
     <FormDialog title={text.plan} submit={text.search} onSubmit={submit} onClose={props.onClose}>
@@ -64,8 +58,8 @@ function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): 
 function Items({ of }: { of: Containment }) {
   const all = useTexts(texts)
   const text = all.containment
-  const page = usePage<ListContainmentItemsResponse>(
-    path`/v1/containments/${of.id}/items?page_size=20`,
+  const page = usePage(
+    apiURL('/v1/containments/{id}/items', { path: { id: of.id }, query: { page_size: 20 } }),
   )
   const serial = ({ serial }: ContainmentItem) =>
     serial ? (
@@ -133,7 +127,8 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
     const request = { by: user.by, reason }
     const holdsUnjudged = unjudgedOptional ? withUnjudged : applied || unjudged > 0
     const body = action === 'apply' ? { ...request, unjudged: holdsUnjudged } : request
-    return post(path`/v1/containments/${of.id}/${action!}`, body).then(reload)
+    const path = { id: of.id }
+    return longCall(`POST /v1/containments/{id}/${action!}`, { path, body }).then(reload)
   }
   const step = (title: string, it: ContainmentStep | null) =>
     it && (
@@ -219,8 +214,11 @@ export function Containments(props: TabProps) {
   const all = useTexts(texts)
   const text = all.containment
   const [planning, setPlanning] = useState(false)
-  const list = useResource<ListContainmentsResponse>('/v1/containments?page_size=200')
-  const shown = useResource<Containment>(params.id && path`/v1/containments/${params.id}`, 1500)
+  const list = useResource(apiURL('/v1/containments', { query: { page_size: 200 } }))
+  const shown = useResource(
+    params.id && apiURL('/v1/containments/{id}', { path: { id: params.id } }),
+    1500,
+  )
   const linkOf = (id: string) => linkTo(product.name, 'containment', { id })
   // One without recipes covers every product.
   const concerns = ({ scope }: Containment) =>

@@ -1,15 +1,16 @@
 // One draft on its way to the line: what it changes, how it does in a replay, and whether it may be released.
 import { useEffect, useState } from 'react'
+import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { path } from '../../app/route.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
-import type { Draft, GetDraftResponse, ListReplaysResponse } from '../../wire.gen.ts'
+import type { Draft, GetDraftResponse } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, linkTo, post, saveDraft, type TabProps } from './api.ts'
+import { isOpen, linkTo, saveDraft, type TabProps } from './api.ts'
 import { Comparison } from './Comparison.tsx'
 import { Button } from './parts.tsx'
 import { Release } from './Release.tsx'
@@ -49,11 +50,8 @@ function DraftDetails({ details, ...props }: Props) {
   const [dialog, setDialog] = useState<'discard' | 'replay'>()
   const [warnings, setWarnings] = useState<string[]>([])
   const saving = useRequest()
-  const query = new URLSearchParams({ draft: draft.id, recipe: product.name })
-  const list = useResource<ListReplaysResponse>(
-    user.seesReports ? `/v1/replays?${query}` : undefined,
-    2000,
-  )
+  const query = { draft: draft.id, recipe: product.name }
+  const list = useResource(user.seesReports ? apiURL('/v1/replays', { query }) : undefined, 2000)
   const replays = list.value?.replays ?? []
   const shown = params.replay ?? replays[0]?.id
   // Without a replay, the link shows the latest.
@@ -65,8 +63,11 @@ function DraftDetails({ details, ...props }: Props) {
   const when = (at: string | null) => (at ? formatDateTime(at, language) : '')
   const close = () => setDialog(undefined)
   const save = () => saving.run(() => saveAgain(draft, user.by).then(() => reload()))
-  const discard = (reason: string) =>
-    post(path`/v1/drafts/${draft.id}/discard`, { by: user.by, reason }).then(reload)
+  const discard = async (reason: string) => {
+    const body = { by: user.by, reason }
+    await longCall('POST /v1/drafts/{id}/discard', { path: { id: draft.id }, body })
+    reload()
+  }
   const actions = user.canChange && (
     <>
       {open && proposed && !proposed.stale && (
@@ -167,7 +168,7 @@ function DraftDetails({ details, ...props }: Props) {
 }
 
 export function DraftView({ id, ...props }: TabProps & { id: string }) {
-  const draft = useResource<GetDraftResponse>(path`/v1/drafts/${id}`)
+  const draft = useResource(apiURL('/v1/drafts/{id}', { path: { id } }))
   useEffect(props.reload, []) // another page may have saved the draft a moment ago
   const reload = () => {
     draft.reload()

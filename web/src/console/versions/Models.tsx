@@ -1,24 +1,17 @@
 // The versions of a product's models, or of all models.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
-import type {
-  Activation,
-  GetModelResponse,
-  ListActivationsResponse,
-  ListModelsResponse,
-  Model,
-  ModelRef,
-} from '../../wire.gen.ts'
+import type { Activation, ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { go, linkTo, modelLabels, post, saveDraft, selectorsOf } from './api.ts'
+import { go, linkTo, modelLabels, saveDraft, selectorsOf } from './api.ts'
 import type { Product, TabProps } from './api.ts'
 import { Button, Stamp, throughGate } from './parts.tsx'
 import { texts } from './texts.ts'
@@ -33,11 +26,13 @@ interface Props extends Omit<TabProps, 'product'> {
 
 const labelOf = ({ name, version }: ModelRef) => `${name}@${version}`
 const modelOf = (selector: string) => selector.split('@')[0]
-const versionURL = ({ name, version }: ModelRef) => path`/v1/models/${name}/versions/${version}`
 
 function ManifestDialog({ model, onClose }: { model: ModelRef; onClose(): void }) {
   const { t } = useApp()
-  const details = useResource<GetModelResponse>(versionURL(model), 60_000)
+  const details = useResource(
+    apiURL('/v1/models/{name}/versions/{version}', { path: model }),
+    60_000,
+  )
   return (
     <Dialog title={`${labelOf(model)}: model.yaml`} onClose={onClose}>
       <Loaded from={details}>
@@ -68,12 +63,15 @@ function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
   const { models: text } = useTexts(texts)
   const submit = async (reason: string) => {
     if (action === 'remove') {
-      await post(`${versionURL(model)}/remove`, { by: user.by, reason })
+      await longCall('POST /v1/models/{name}/versions/{version}/remove', {
+        path: model,
+        body: { by: user.by, reason },
+      })
       reload()
     } else {
       const version = action === 'activate' ? model.version : undefined
-      const request = { version, base, by: user.by, reason }
-      const change = post(path`/v1/models/${model.name}/${action}`, request)
+      const body = { version, base, by: user.by, reason }
+      const change = longCall(`POST /v1/models/{name}/${action}`, { path: model, body })
       reload(await throughGate(change, product?.name))
     }
   }
@@ -111,8 +109,8 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const [change, setChange] = useState<Change>()
   const [manifest, setManifest] = useState<ModelRef>()
   const saving = useRequest()
-  const history = useResource<ListActivationsResponse>(
-    path`/v1/activations?name=${name}&with_versions=true&page_size=1000`,
+  const history = useResource(
+    apiURL('/v1/activations', { query: { name, with_versions: true, page_size: 1000 } }),
   )
   const entries = history.value?.activations ?? []
   const is = (it: Activation, ...actions: string[]) =>
@@ -212,7 +210,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
 export function Models(props: Props) {
   const { product, user, params } = props
   const { models: text, upload } = useTexts(texts)
-  const list = useResource<ListModelsResponse>('/v1/models')
+  const list = useResource(apiURL('/v1/models'))
   const [uploaded, setUploaded] = useState<ModelRef>()
   const used = product && selectorsOf(product.recipe).map(modelOf)
   const link = (open?: string) =>

@@ -2,20 +2,18 @@
 import { useEffect, useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { heldOf } from '../../api/http.ts'
+import { apiURL, longCall } from '../../api/routes.ts'
 import type {
   CheckDraftResponse,
   DraftEffect,
   GetDraftResponse,
   Objection,
-  ReleaseDraftRequest,
-  ReleaseDraftResponse,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { linkTo, post, type TabProps } from './api.ts'
+import { linkTo, type TabProps } from './api.ts'
 import { Button } from './parts.tsx'
 import { texts } from './texts.ts'
 
@@ -65,11 +63,11 @@ function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(held:
   const [waiting, setWaiting] = useState(false)
   const override = objections.length > 0
   const submit = async (reason: string) => {
-    const request: ReleaseDraftRequest = { by: user.by, reason, override }
+    const body = { by: user.by, reason, override }
     setWaiting(true)
     try {
-      const url = path`/v1/drafts/${details.draft.id}/release`
-      props.onReleased((await post<ReleaseDraftResponse>(url, request)).warnings)
+      const path = { id: details.draft.id }
+      props.onReleased((await longCall('POST /v1/drafts/{id}/release', { path, body })).warnings)
     } catch (error) {
       if (!heldOf(error)) throw error
       props.onClose(true)
@@ -163,8 +161,10 @@ export function Release(props: Props) {
   const text = useTexts(texts)
   const [releasing, setReleasing] = useState(false)
   const [refused, setRefused] = useState(false)
-  const url = user.seesReports ? path`/v1/drafts/${draft.id}/check` : undefined
-  const { value: check, error, reload } = useResource<CheckDraftResponse>(url, 15_000)
+  const url = user.seesReports
+    ? apiURL('/v1/drafts/{id}/check', { path: { id: draft.id } })
+    : undefined
+  const { value: check, error, reload } = useResource(url, 15_000)
   useEffect(reload, [evidence, draft.authenticated, draft.held])
 
   const objections = check?.objections ?? []

@@ -1,6 +1,7 @@
 // The images of a replay, each with its verdicts before and after.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
@@ -11,13 +12,11 @@ import type {
   Box,
   Defect,
   Judgement,
-  ListReplayImagesResponse,
   Recipe,
   Replay,
   ReplayImage,
   ReplayReport,
 } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
 import { Loaded, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -143,8 +142,8 @@ export function ReplayImages({ replay, recipe, report }: Props & { report: Repla
   const counts = { changed, missing, unjudged, same: report.images - changed - missing - unjudged }
   const offered = states.filter((it) => counts[it] > 0)
   const state = chosen ?? offered[0]
-  const page = usePage<ListReplayImagesResponse>(
-    path`/v1/replays/${replay.id}/images?state=${state}&page_size=24`,
+  const page = usePage(
+    apiURL('/v1/replays/{id}/images', { path: { id: replay.id }, query: { state, page_size: 24 } }),
     replay.endedAt ? 60_000 : 10_000,
   )
   // A live replay keeps the images of changed verdicts only.

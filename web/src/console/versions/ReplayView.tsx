@@ -1,11 +1,11 @@
 // One replay: its progress, and then its report.
 import { useEffect, useRef, useState } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type {
-  GetReplayResponse,
   Rate,
   Recipe,
   Replay,
@@ -14,12 +14,11 @@ import type {
   ReplayReport,
   ReplayScore,
 } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
 import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { post, type User } from './api.ts'
+import type { User } from './api.ts'
 import { Button } from './parts.tsx'
 import { ReplayImages } from './ReplayImages.tsx'
 import { texts } from './texts.ts'
@@ -171,7 +170,7 @@ export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
   const text = useTexts(texts)
   const sourceOf = useSourceOf()
   const [interval, setPollInterval] = useState(1000)
-  const resource = useResource<GetReplayResponse>(path`/v1/replays/${id}`, interval)
+  const resource = useResource(apiURL('/v1/replays/{id}', { path: { id } }), interval)
   const stopping = useRequest()
   const replay = resource.value?.replay
   const running = replay?.state === 'REPLAY_STATE_RUNNING'
@@ -188,7 +187,10 @@ export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
   }, [reveal, Boolean(replay)])
 
   const stop = () =>
-    stopping.run(() => post(path`/v1/replays/${id}/cancel`, { by: user.by }).then(resource.reload))
+    stopping.run(async () => {
+      await longCall('POST /v1/replays/{id}/cancel', { path: { id }, body: { by: user.by } })
+      resource.reload()
+    })
   const actions = replay && (
     <>
       <ReplayStatus replay={replay} />

@@ -1,7 +1,7 @@
 // The replays of a product.
 import { useState } from 'react'
-import type { ListReplaysResponse, Replay } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
+import { apiURL } from '../../api/routes.ts'
+import type { Replay } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
@@ -51,7 +51,7 @@ function ProductReplays(props: TabProps) {
   const { product, user, params } = props
   const text = useTexts(texts)
   const [starting, setStarting] = useState(false)
-  const page = usePage<ListReplaysResponse>(path`/v1/replays?recipe=${product.name}&page_size=10`)
+  const page = usePage(apiURL('/v1/replays', { query: { recipe: product.name, page_size: 10 } }))
   const linkOf = (replay: string) => linkTo(product.name, 'replays', { replay })
   const canStart = user.canChange && (product.recipe || product.drafts.some(isOpen))
   const start = canStart && (

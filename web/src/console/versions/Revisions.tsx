@@ -1,12 +1,13 @@
 // A product's drafts and revisions, and the changes that need no draft.
 import { useState } from 'react'
-import type { Draft, RetireRecipeRequest, Revision, RollbackRecipeRequest } from '../../wire.gen.ts'
+import { longCall } from '../../api/routes.ts'
+import { path } from '../../app/route.ts'
+import type { Draft, Revision } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Card, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, isRetirement, linkTo, post, type Product, type TabProps } from './api.ts'
+import { isOpen, isRetirement, linkTo, type Product, type TabProps } from './api.ts'
 import { Comparison } from './Comparison.tsx'
 import { DraftStatus, DraftView } from './DraftView.tsx'
 import { Button, Stamp, throughGate } from './parts.tsx'
@@ -30,8 +31,8 @@ function RollbackDialog({ product, user, to, reload, onClose }: DialogProps & { 
     isPrevious: to.number === previousOf(product)?.number,
   })
   const submit = async (reason: string) => {
-    const request: RollbackRecipeRequest = { base: base.number, to: to.number, by: user.by, reason }
-    const change = post(path`/v1/recipes/${product.name}/rollback`, request)
+    const body = { base: base.number, to: to.number, by: user.by, reason }
+    const change = longCall('POST /v1/recipes/{name}/rollback', { path: product, body })
     reload(await throughGate(change, product.name))
   }
   const retired = isRetirement(base)
@@ -54,8 +55,8 @@ function RetireDialog({ product, user, reload, onClose }: DialogProps) {
   const [base] = useState(product.revisions[0].number)
   const [force, setForce] = useState(false)
   const submit = (reason: string) => {
-    const request: RetireRecipeRequest = { base, by: user.by, reason, force }
-    return post(path`/v1/recipes/${product.name}/retire`, request).then(reload)
+    const body = { base, by: user.by, reason, force }
+    return longCall('POST /v1/recipes/{name}/retire', { path: product, body }).then(reload)
   }
   return (
     <FormDialog

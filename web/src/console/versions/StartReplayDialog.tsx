@@ -1,16 +1,11 @@
 import { useState } from 'react'
-import type {
-  ListTestSetsResponse,
-  StartReplayRequest,
-  StartReplayResponse,
-  TestCounts,
-} from '../../wire.gen.ts'
+import { apiURL, longCall } from '../../api/routes.ts'
+import type { StartReplayRequest, TestCounts } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, post, type TabProps } from './api.ts'
+import { isOpen, type TabProps } from './api.ts'
 import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
 import { texts } from './texts.ts'
 
@@ -34,7 +29,7 @@ export function StartReplayDialog({ product, user, onStarted, onClose, ...props 
   const [frames, setFrames] = useState(lastShift)
   const [percent, setPercent] = useState('100')
   const [hours, setHours] = useState('8')
-  const sets = useResource<ListTestSetsResponse>(path`/v1/testsets?recipe=${product.name}`).value
+  const sets = useResource(apiURL('/v1/testsets', { query: { recipe: product.name } })).value
   const testSet = chosenSet ?? sets?.sets[0]?.name ?? product.name
 
   const submit = async () => {
@@ -46,7 +41,7 @@ export function StartReplayDialog({ product, user, onStarted, onClose, ...props 
       const length = `${Math.round(Number(hours) * 3600)}s`
       request.live = { share: Number(percent) / 100, length }
     }
-    onStarted((await post<StartReplayResponse>('/v1/replays', request)).replays[0].id)
+    onStarted((await longCall('POST /v1/replays', { body: request })).replays[0].id)
   }
   const sizeOf = (n: TestCounts | null) =>
     n ? text.setSize(n.escapes + n.defects, n.falseCalls + n.good) : ''

@@ -1,22 +1,16 @@
 // A product's test sets: images with their truth, on which drafts are replayed.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { apiURL, longCall, nonEmpty } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
-import type {
-  GetTestSetResponse,
-  ListTestSetsResponse,
-  TestCounts,
-  TestItem,
-  TestSetAddition,
-} from '../../wire.gen.ts'
+import type { TestCounts, TestItem, TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { path } from '../ui/http.ts'
 import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { AddImagesDialog } from './AddImagesDialog.tsx'
-import { baseName, go, linkTo, post, type TabProps } from './api.ts'
+import { baseName, go, linkTo, type TabProps } from './api.ts'
 import { MarkedImage } from './MarkedImage.tsx'
 import { Button, Choices, Stamp, usePage } from './parts.tsx'
 import { texts } from './texts.ts'
@@ -33,7 +27,8 @@ type Kind = keyof typeof kinds
 const nameOf = (item: TestItem) => item.serial || baseName(item.file) || item.id
 const kindOf = (item: TestItem): Kind => shortName(item.kind, 'TEST_KIND_')
 const hasImage = (item: TestItem) => item.image?.state === 'IMAGE_STATE_KEPT'
-const itemURL = (set: string, item: TestItem) => path`/v1/testsets/${set}/items/${item.id}/view`
+const itemURL = (set: string, { id }: TestItem, width?: number) =>
+  apiURL('/v1/testsets/{name}/items/{id}/view', { path: { name: set, id }, query: { width } })
 const total = (counts?: TestCounts | null) =>
   Object.values(counts ?? {}).reduce((sum, n) => sum + n, 0)
 
@@ -101,9 +96,9 @@ export function TestSets(props: TabProps) {
   const [addition, setAddition] = useState<TestSetAddition>()
   const name = params.set ?? product.name
   const kind = filter.name === name ? filter.kind : ''
-  const list = useResource<ListTestSetsResponse>(path`/v1/testsets?recipe=${product.name}`)
-  const page = usePage<GetTestSetResponse>(
-    path`/v1/testsets/${name}?page_size=30` + (kind && `&kind=${kind}`),
+  const list = useResource(apiURL('/v1/testsets', { query: { recipe: product.name } }))
+  const page = usePage(
+    apiURL('/v1/testsets/{name}', { path: { name }, query: nonEmpty({ page_size: 30, kind }) }),
   )
 
   const names = [...new Set([product.name, ...(list.value?.sets.map((it) => it.name) ?? [])])]
@@ -120,8 +115,10 @@ export function TestSets(props: TabProps) {
   }
   const remove = async (reason: string) => {
     const items = dialog === 'remove' ? [item!.id] : undefined
-    const url = items ? path`/v1/testsets/${name}/items/remove` : path`/v1/testsets/${name}/remove`
-    await post(url, { items, by: user.by, reason })
+    const path = { name }
+    const body = { by: user.by, reason }
+    if (!items) await longCall('POST /v1/testsets/{name}/remove', { path, body })
+    else await longCall('POST /v1/testsets/{name}/items/remove', { path, body: { items, ...body } })
     setAddition(undefined)
     // A set exists for as long as it has an image.
     show(items && total(set?.counts) > 1 ? name : product.name)
@@ -170,7 +167,7 @@ export function TestSets(props: TabProps) {
                 {items.map((it) => (
                   <button key={it.id} className="versions-tile" onClick={() => setItem(it)}>
                     {hasImage(it) ? (
-                      <img loading="lazy" alt="" src={`${itemURL(name, it)}?width=240`} />
+                      <img loading="lazy" alt="" src={itemURL(name, it, 240)} />
                     ) : (
                       <span className="gone muted">{all.imageGone}</span>
                     )}

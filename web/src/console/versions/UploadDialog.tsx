@@ -1,16 +1,14 @@
 // Uploads an ONNX model in two steps: the files, and then the manifest.
 import { useEffect, useState, type FormEvent } from 'react'
-import { fetchJSON } from '../../api/http.ts'
+import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import { maxCommentLength } from '../../ui/TextPrompt.tsx'
-import type { ImportModelResponse, ModelRef, PushModelResponse } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
+import type { ImportModelResponse, ModelRef } from '../../wire.gen.ts'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { YamlEditor } from '../ui/YamlEditor.tsx'
-import { changeTimeout } from './api.ts'
 import { FilePicker } from './FilePicker.tsx'
 import { graphFile, manifestFile, parseProblem, sortModelFiles, weightsFile } from './modelFiles.ts'
 import { Button } from './parts.tsx'
@@ -29,8 +27,7 @@ function formOf(files: Files, names: string[], fields: Record<string, string> = 
 }
 
 function importModel(name: string, body: FormData, signal?: AbortSignal) {
-  const url = path`/v1/models/${name}/import`
-  return fetchJSON<ImportModelResponse>(url, { method: 'POST', body, signal }, changeTimeout)
+  return longCall('POST /v1/models/{name}/import', { path: { name }, body, signal })
 }
 
 /** What the first step hands to the second. */
@@ -141,8 +138,8 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
       const latest = await check()
       if (latest.problems.length > 0) return setChecked(latest)
       const body = formOf(files, [...latest.files, weightsFile], { by, reason })
-      const url = path`/v1/models/${name}/versions/${latest.nextVersion}`
-      const added = await fetchJSON<PushModelResponse>(url, { method: 'PUT', body }, changeTimeout)
+      const path = { name, version: latest.nextVersion }
+      const added = await longCall('PUT /v1/models/{name}/versions/{version}', { path, body })
       onUploaded(added.model!)
       onClose()
     })

@@ -1,12 +1,8 @@
 import { useState, type ComponentType } from 'react'
+import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
-import type {
-  ListDraftsResponse,
-  ListRecipeRevisionsResponse,
-  ListRecipesResponse,
-} from '../../wire.gen.ts'
 import { ErrorText, Note, Page, SideList, Status, Tabs } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -40,9 +36,9 @@ const contents: Record<Tab, ComponentType<TabProps>> = {
 }
 
 function useProducts() {
-  const recipes = useResource<ListRecipesResponse>('/v1/recipes')
-  const revisions = useResource<ListRecipeRevisionsResponse>('/v1/recipes/revisions')
-  const drafts = useResource<ListDraftsResponse>('/v1/drafts?all=true&page_size=1000')
+  const recipes = useResource(apiURL('/v1/recipes'))
+  const revisions = useResource(apiURL('/v1/recipes/revisions'))
+  const drafts = useResource(apiURL('/v1/drafts', { query: { all: true, page_size: 1000 } }))
   const [warning, setWarning] = useState<string>()
   const all = [recipes, revisions, drafts]
   return {

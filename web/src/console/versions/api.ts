@@ -1,5 +1,5 @@
 // What the parts of the Versions page share: the product, its links, and requests that change it.
-import { fetchJSON } from '../../api/http.ts'
+import { longCall } from '../../api/routes.ts'
 import { href, type Params } from '../../app/route.ts'
 import type {
   Draft,
@@ -8,7 +8,6 @@ import type {
   Recipe,
   Revision,
   SaveDraftRequest,
-  SaveDraftResponse,
 } from '../../wire.gen.ts'
 
 /** Who uses the page. */
@@ -42,7 +41,7 @@ export interface TabProps {
 }
 
 /** The response to a change. Its warning names the nodes that have not got it. */
-export type Change = Partial<Record<'revision' | 'activation', { warning: string }>>
+export type Change = Partial<Record<'revision' | 'activation', { warning: string } | null>>
 
 export const tabs = ['revisions', 'replays', 'tests', 'models', 'containment'] as const
 export type Tab = (typeof tabs)[number]
@@ -54,15 +53,8 @@ export function go(link: string): void {
   location.hash = link
 }
 
-/** The node waits this long for models to load and for the gate's replays. Milliseconds. */
-export const changeTimeout = 3_600_000
-
-/** Posts a change that may take long. */
-export const post = <T = Change>(url: string, body: object) =>
-  fetchJSON<T>(url, { method: 'POST', body: JSON.stringify(body) }, changeTimeout)
-
-export const saveDraft = async (request: SaveDraftRequest) =>
-  (await post<SaveDraftResponse>('/v1/drafts', request)).draft
+export const saveDraft = async (body: SaveDraftRequest) =>
+  (await longCall('POST /v1/drafts', { body })).draft
 
 export const isRetirement = (revision?: Revision) => revision?.digest === 'retired'
 

@@ -1,10 +1,9 @@
 // Small components that several tabs use.
 import { useState } from 'react'
-import { fetchJSON, heldOf } from '../../api/http.ts'
+import { heldOf } from '../../api/http.ts'
+import { call, pageURL, type ApiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type { GetDraftResponse } from '../../wire.gen.ts'
-import { path } from '../ui/http.ts'
 import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -75,12 +74,12 @@ export function Choices<T extends string>(props: {
 }
 
 /** One page of a list, and the buttons that turn it. The URL must have a query. */
-export function usePage<T extends { nextPageToken: string }>(url: string, interval?: number) {
+export function usePage<T extends { nextPageToken: string }>(url: ApiURL<T>, interval?: number) {
   const text = useTexts(texts)
   const [turned, setTurned] = useState({ url, tokens: [] as string[] })
   const tokens = turned.url === url ? turned.tokens : []
-  const token = encodeURIComponent(tokens.at(-1) ?? '')
-  const page = useResource<T>(token ? `${url}&page_token=${token}` : url, interval)
+  const token = tokens.at(-1)
+  const page = useResource(pageURL(url, token), interval)
   const next = page.value?.nextPageToken
   const pager = (next || token) && (
     <div className="button-row end">
@@ -102,7 +101,7 @@ export async function throughGate<T>(change: Promise<T>, product?: string): Prom
   } catch (error) {
     const draft = heldOf(error)?.draft
     if (!draft) throw error
-    const { effects } = await fetchJSON<GetDraftResponse>(path`/v1/drafts/${draft}`)
+    const { effects } = await call('GET /v1/drafts/{id}', { path: { id: draft } })
     const name = product ?? effects[0]?.recipe
     if (!name) throw error
     go(linkTo(name, 'revisions', { draft, held: '1' }))

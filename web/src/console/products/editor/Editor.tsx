@@ -2,19 +2,17 @@
 import { applyPatch, createPatch } from 'diff'
 import { Undo2 } from 'lucide-react'
 import { lazy, Suspense, useMemo, useState } from 'react'
-import { recipeRevisionURL } from '../../../api/http.ts'
+import { apiURL, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
-import { navigate } from '../../../app/route.ts'
+import { navigate, path } from '../../../app/route.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
-import type { CheckRecipeResponse, ListModelsResponse } from '../../../wire.gen.ts'
-import type { GetRecipeResponse, SaveDraftResponse } from '../../../wire.gen.ts'
+import type { GetRecipeResponse } from '../../../wire.gen.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
-import { path } from '../../ui/http.ts'
 import { Card, ErrorText, Field, Note, Status } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
-import { postForm, toEdited, type Unsaved } from '../try/api.ts'
+import { toEdited, toForm, type Unsaved } from '../try/api.ts'
 import { TrialView, useTrial } from '../try/TryPanel.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
@@ -62,16 +60,13 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
     () => ({ ...edit, models: edit.models.filter((label) => label.split('@')[0] in crops) }),
     [edit, crops],
   )
-  const models = useResource<ListModelsResponse>('/v1/models', 15_000).value?.models ?? []
+  const models = useResource(apiURL('/v1/models'), 15_000).value?.models ?? []
 
   const ask = (signal: AbortSignal) =>
-    postForm<CheckRecipeResponse>(
-      '/v1/recipes/check',
-      { edited: toEdited(unsaved) },
-      edit.templates,
-      [],
+    longCall('POST /v1/recipes/check', {
+      body: toForm({ edited: toEdited(unsaved) }, edit.templates),
       signal,
-    )
+    })
   const check = useAnswer(
     useMemo(() => (readOnly ? undefined : ask), [unsaved, readOnly]),
     typingPause,
@@ -185,7 +180,10 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
 function Overtaken({ active }: { active: NonNullable<Props['active']> }) {
   const text = useTexts(texts)
   const { name, edit, change } = useEditing()
-  const base = useResource<GetRecipeResponse>(recipeRevisionURL(name, edit.base), 3600_000)
+  const url = apiURL('/v1/recipes/{name}/revisions/{revision}', {
+    path: { name, revision: edit.base },
+  })
+  const base = useResource(url, 3600_000)
   const patch = base.value && createPatch(name, base.value.yaml, edit.yaml, '', '', { context: 1 })
   // Only texts are merged, so the other revision must have kept the reference images.
   const sameImages = JSON.stringify(base.value?.templates) === JSON.stringify(active.templates)
@@ -226,7 +224,7 @@ function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, verdict }: Sa
   const save = async (reason: string) => {
     const { models, ...change } = toEdited(edit)
     const request = { recipes: [{ ...change, base: edit.base }], models, by: operator, reason }
-    const { draft } = await postForm<SaveDraftResponse>('/v1/drafts', request, edit.templates)
+    const { draft } = await longCall('POST /v1/drafts', { body: toForm(request, edit.templates) })
     forget(editKey)
     navigate(path`versions/${name}`, { draft: draft.id })
   }

@@ -1,4 +1,4 @@
-import { resultURL } from '../../../api/http.ts'
+import { apiURL } from '../../../api/routes.ts'
 import { useRequest } from '../../../ui/hooks.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -19,7 +19,10 @@ export function ReferenceChooser(props: { templateKey: string; onDone?(): void }
   const { name, change } = useEditing()
   const { error, run } = useRequest()
   const take = async (image: TestImage) => {
-    const blob = 'file' in image ? image.file : await fetchImage(`${resultURL(image.result)}/png`)
+    const blob =
+      'file' in image
+        ? image.file
+        : await fetchImage(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
     const [first, second] = new Uint8Array(await blob.slice(0, 2).arrayBuffer())
     const extension = extensions[(first << 8) | second]
     const size = extension && (await createImageBitmap(blob).catch(() => undefined))

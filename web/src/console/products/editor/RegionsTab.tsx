@@ -1,5 +1,6 @@
 import { Crosshair, ImageUp, MousePointer2, Pentagon, SquareDashed } from 'lucide-react'
 import { useState, type ReactNode } from 'react'
+import { apiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
@@ -46,7 +47,10 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
   const [selectedID, setSelectedID] = useState<string>()
   const [replacing, setReplacing] = useState(false)
   const template = edit.templates.find((candidate) => keyOf(candidate) === shownKey)
-  const image = useBitmap(template && (template.file ?? `/v1/templates/${template.sha256}`))
+  const image = useBitmap(
+    template &&
+      (template.file ?? apiURL('/v1/templates/{sha256}', { path: { sha256: template.sha256! } })),
+  )
   const bitmap = image.value
 
   const verdictOf = (name: string) => judgement?.regions.find((g) => g.name === name)?.verdict

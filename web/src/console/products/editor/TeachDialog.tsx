@@ -1,11 +1,12 @@
 import { useEffect, useRef, useState } from 'react'
+import { longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { Dialog } from '../../../ui/Dialog.tsx'
 import { useRequest } from '../../../ui/hooks.ts'
 import type { ModelRef, TeachToolRequest, TeachToolResponse } from '../../../wire.gen.ts'
 import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { postForm, toEdited, type TestImage } from '../try/api.ts'
+import { toEdited, toForm, type TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
@@ -49,13 +50,10 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
       by: operator,
     } satisfies TeachToolRequest
     const { signal } = abort.current
-    const response = await postForm<TeachToolResponse>(
-      '/v1/recipes/teach',
-      request,
-      edit.templates,
-      images,
+    const response = await longCall('POST /v1/recipes/teach', {
+      body: toForm(request, edit.templates, images),
       signal,
-    )
+    })
     change((now) => withVersion(now, response.model, cropsOf(edit)[model]))
     setTaught(response)
   }

@@ -80,7 +80,7 @@ function TaughtModel({ product, onChanged }: { product: Product; onChanged(): vo
 /** The model's verdicts on the latest frames, whatever operators decided afterwards. */
 function LatestVerdicts({ recipe }: { recipe: string }) {
   const text = useTexts(texts)
-  const { value: results } = usePolled(() => api.results({ recipe, page_size: '6' }), 1000, recipe)
+  const { value: results } = usePolled(() => api.results({ recipe, page_size: 6 }), 1000, recipe)
   return (
     <section className="card verdicts">
       <h2>{text.latestVerdicts}</h2>

@@ -1,11 +1,12 @@
 import { useRef, useState, type DragEvent } from 'react'
 import { previewURL } from '../../../api/images.ts'
+import { apiURL, type ApiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { formatTime } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
-import type { ListStationsResponse, Result } from '../../../wire.gen.ts'
+import type { Result } from '../../../wire.gen.ts'
 import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -15,7 +16,7 @@ import { texts } from './texts.ts'
 
 /** The frames must not move away under the pointer. Milliseconds. */
 const rarely = 3600_000
-const pageSize = '60'
+const pageSize = 60
 
 interface Props {
   /** Names the file input. */
@@ -74,22 +75,22 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
   const { recipe, multiple, onChosen, onClose } = props
   const { t, language } = useApp()
   const text = useTexts(texts)
-  const stations = useResource<ListStationsResponse>('/v1/stations', rarely)
-  const urlOf = (path: string, params: object) =>
-    `${path}?${new URLSearchParams({ ...params, page_size: pageSize })}`
-  const sources = [
+  const stations = useResource(apiURL('/v1/stations'), rarely)
+  const resultsURL = (verdict?: ['PASS']) =>
+    apiURL('/v1/results', { query: { recipe, verdict, page_size: pageSize } })
+  const sources: { title: string; url: ApiURL<Frames> }[] = [
     ...(stations.value?.stations ?? [])
       .filter(({ mode }) => mode === 'STATION_MODE_SETUP')
       .map(({ line, station }) => ({
         title: text.setupFrames(`${line} / ${station}`),
-        url: urlOf('/v1/stations/frames', { line, station }),
+        url: apiURL('/v1/stations/frames', { query: { line, station, limit: pageSize } }),
       })),
     multiple
-      ? { title: text.passedParts, url: urlOf('/v1/results', { recipe, verdict: 'PASS' }) }
-      : { title: text.latestParts, url: urlOf('/v1/results', { recipe }) },
+      ? { title: text.passedParts, url: resultsURL(['PASS']) }
+      : { title: text.latestParts, url: resultsURL() },
   ]
-  const [url = sources[0].url, setURL] = useState<string>()
-  const frames = useResource<Frames>(stations.value || stations.error ? url : undefined, rarely)
+  const [url = sources[0].url, setURL] = useState<ApiURL<Frames>>()
+  const frames = useResource(stations.value || stations.error ? url : undefined, rarely)
   const kept = (frames.value?.results ?? frames.value?.frames ?? []).filter(
     ({ image }) => image?.state === 'IMAGE_STATE_KEPT',
   )
@@ -109,7 +110,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
     <Dialog title={text.fromCamera} className="frame-picker" onClose={onClose}>
       <div className="source">
         <Field label={text.source}>
-          <select value={url} onChange={(event) => setURL(event.target.value)}>
+          <select value={url} onChange={(event) => setURL(sources[event.target.selectedIndex].url)}>
             {sources.map((source) => (
               <option key={source.url} value={source.url}>
                 {source.title}

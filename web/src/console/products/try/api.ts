@@ -1,9 +1,6 @@
 // The node's API for a recipe that is being edited. Names and meaning: proto/assay/v1/trials.proto.
-import { fetchJSON } from '../../../api/http.ts'
+import { longCall, type Form } from '../../../api/routes.ts'
 import type { EditedRecipe, TryImageRequest, TryImageResponse } from '../../../wire.gen.ts'
-
-/** These calls yield to the line, so they may take long on a busy node. Milliseconds. */
-const timeout = 3600_000
 
 /** A dropped file, or a recorded frame. A setup frame is a result too. */
 export type TestImage = { file: File } | { result: string; name?: string }
@@ -34,19 +31,17 @@ export const toEdited = ({ yaml, templates, models }: Unsaved) =>
     models,
   }) satisfies EditedRecipe
 
-/** Sends a request with the new reference images, and with the files among some images. */
-export function postForm<T>(
-  url: string,
-  request: object,
+/** A form of a request with the new reference images, and with the files among some images. */
+export function toForm<T>(
+  request: NoInfer<T>,
   templates: Template[],
   images: TestImage[] = [],
-  signal?: AbortSignal,
-): Promise<T> {
+): Form<T> {
   const body = new FormData()
   body.append('request', JSON.stringify(request))
   for (const { name, file } of templates) if (file) body.append('template', file, name)
   for (const image of images) if ('file' in image) body.append('image', image.file)
-  return fetchJSON<T>(url, { method: 'POST', body, signal }, timeout)
+  return body
 }
 
 /** What the frame of a file would state. A recorded frame has its own. */
@@ -63,5 +58,6 @@ export function tryImage(
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
     result: 'result' in image ? image.result : '',
   } satisfies TryImageRequest
-  return postForm('/v1/try', request, 'recipe' in subject ? [] : subject.templates, [image], signal)
+  const templates = 'recipe' in subject ? [] : subject.templates
+  return longCall('POST /v1/try', { body: toForm(request, templates, [image]), signal })
 }
