@@ -277,7 +277,7 @@ func (s *countingStore) WithCodesOrDispositions(
 
 func TestDetailsOfAPassReadNoFrame(t *testing.T) {
 	s := &countingStore{SQLStore: open(t, t.TempDir())}
-	r := partdetails.Reader{SQLStore: s}
+	r := partdetails.Reader{Store: s}
 	r.Recipe = func(string) *inspection.Recipe { return &inspection.Recipe{Revision: 7} }
 	pass := func(serial, view string) inspection.Entry {
 		e := entry(inspection.Frame{Serial: serial, View: view, RunID: serial}, inspection.Pass)

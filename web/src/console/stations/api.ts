@@ -14,7 +14,6 @@ export const linkTo = ({ line, station }: StationName) => path`#stations/${line}
 export const stationQuery = (name: StationName) => nonEmpty(nameOf(name))
 
 export const setJob = (station: StationName, body: SetJobRequest) =>
-  // @ts-expect-error The node takes line and station in this query, but the description lacks them.
   call('PUT /v1/job', { query: stationQuery(station), body })
 
 export const inSetup = (station: Station) => station.mode === 'STATION_MODE_SETUP'
