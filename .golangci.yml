@@ -226,7 +226,7 @@ linters:
       - linters: [govet]
         text: 'store\.\w*(Column|Statement) struct literal uses unkeyed fields'
       # These names are cgo's own.
-      - path: ^internal/opcua/open62541/
+      - path: ^internal/line/opcua/open62541/
         linters: [staticcheck]
         text: 'ST1003.* _+cgo'
       # A plant carries its context, as a test does.

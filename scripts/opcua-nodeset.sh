@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Compiles the nodeset of OPC 40100-1 into the library $ASSAY_OPEN62541/vision/libvision.a, unless that is up to date.
-# The library has one function; see internal/opcua/vision/load.go.
+# The library has one function; see internal/line/opcua/vision/load.go.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh

@@ -12,9 +12,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # Packages with goroutines that share state. Their unit tests run under the race detector.
 concurrent=(
-  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/access/... ./internal/alarm
-  ./internal/capture/agent ./internal/capture/files ./internal/catalog ./internal/delivery/... ./internal/line/arming/...
-  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./internal/settings
+  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/access/... ./internal/report/alarm
+  ./internal/capture/agent ./internal/capture/files ./internal/plant/catalog ./internal/report/delivery/... ./internal/line/arming/...
+  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./internal/plant/settings
   ./proto/shm
 )
 # These compute too much for that. They run in full without the race detector, and with -short under it.

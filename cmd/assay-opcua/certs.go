@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assay-vision/assay/internal/opcua/pki"
+	"github.com/assay-vision/assay/internal/line/opcua/pki"
 )
 
 func newCerts(folder *pki.Folder) *cobra.Command {

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/opcua/pki"
+	"github.com/assay-vision/assay/internal/line/opcua/pki"
 )
 
 // version is set by the linker.

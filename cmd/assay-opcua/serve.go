@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/assay-vision/assay/internal/opcua"
-	"github.com/assay-vision/assay/internal/opcua/pki"
-	"github.com/assay-vision/assay/internal/opcua/ua"
+	"github.com/assay-vision/assay/internal/line/opcua"
+	"github.com/assay-vision/assay/internal/line/opcua/pki"
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
 	"github.com/assay-vision/assay/proto"
 )
 

@@ -6,10 +6,10 @@ import (
 	"context"
 	"unsafe"
 
-	"github.com/assay-vision/assay/internal/opcua"
-	"github.com/assay-vision/assay/internal/opcua/open62541"
-	"github.com/assay-vision/assay/internal/opcua/pki"
-	"github.com/assay-vision/assay/internal/opcua/vision"
+	"github.com/assay-vision/assay/internal/line/opcua"
+	"github.com/assay-vision/assay/internal/line/opcua/open62541"
+	"github.com/assay-vision/assay/internal/line/opcua/pki"
+	"github.com/assay-vision/assay/internal/line/opcua/vision"
 )
 
 func runServer(ctx context.Context, o options, cfg opcua.Config) error {

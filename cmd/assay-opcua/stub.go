@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/assay-vision/assay/internal/opcua"
+	"github.com/assay-vision/assay/internal/line/opcua"
 )
 
 func runServer(context.Context, options, opcua.Config) error {

@@ -22,7 +22,7 @@ import (
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/cudainstall"
+	"github.com/assay-vision/assay/internal/node/cudainstall"
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 

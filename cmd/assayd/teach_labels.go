@@ -15,8 +15,8 @@ import (
 
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/models"
 )
 

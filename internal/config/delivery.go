@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/proto"
 )
 

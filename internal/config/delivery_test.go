@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery"
 )
 
 func TestWebhookCAFile(t *testing.T) {

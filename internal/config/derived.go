@@ -12,9 +12,9 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
-	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store/bucket"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )

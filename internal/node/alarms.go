@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/store"
 )
 

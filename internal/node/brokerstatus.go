@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery"
 )
 
 // brokerReadiness lists the stations that this node knows, for the retained MQTT status.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/delivery"
-	"github.com/assay-vision/assay/internal/partdetails"
+	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
 func (n *Node) openDelivery(ctx context.Context) (err error) {

@@ -1,9 +1,9 @@
 package node
 
 import (
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
-	"github.com/assay-vision/assay/internal/testset"
 )
 
 func (n *Node) newLearner(images testset.Images) *learn.Service {
@@ -11,7 +11,7 @@ func (n *Node) newLearner(images testset.Images) *learn.Service {
 		Node:      n.cfg.Name(),
 		ModelsDir: n.cfg.Models.Dir,
 		NoRead:    n.noReadTexts,
-		Results: learn.SQLStore{Store: n.store},
+		Results:   learn.SQLStore{Store: n.store},
 		Images:    images,
 		TestSets:  n.testSets,
 		Replays:   n.replays,

@@ -19,30 +19,30 @@ import (
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/access/certs"
-	"github.com/assay-vision/assay/internal/alarm"
-	"github.com/assay-vision/assay/internal/audit"
-	"github.com/assay-vision/assay/internal/catalog"
-	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/containment"
-	"github.com/assay-vision/assay/internal/delivery"
-	"github.com/assay-vision/assay/internal/export"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
-	"github.com/assay-vision/assay/internal/release"
-	"github.com/assay-vision/assay/internal/replay"
-	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/plant/catalog"
+	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/plant/settings"
+	"github.com/assay-vision/assay/internal/quality/containment"
+	"github.com/assay-vision/assay/internal/quality/release"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/quality/thresholds"
+	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/export"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/ingest"
-	"github.com/assay-vision/assay/internal/settings"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
-	"github.com/assay-vision/assay/internal/testset"
-	"github.com/assay-vision/assay/internal/thresholds"
 	"github.com/assay-vision/assay/web"
 )
 
@@ -87,8 +87,8 @@ type Node struct {
 	certs        *certs.Manager     // nil: only local clients can connect
 
 	testSetKeeper testset.Keeper
-	liveFrames replay.Tap
-	cutOff     cutOff
+	liveFrames    replay.Tap
+	cutOff        cutOff
 
 	stations *arming.Stations
 	plc      *plc.Server

@@ -7,8 +7,8 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/server/api"
-	"github.com/assay-vision/assay/internal/settings"
 )
 
 // armingConfig lists the plant's armed stations, and those that have a PLC at this node.

@@ -6,14 +6,14 @@ import (
 	"runtime"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/replay"
-	"github.com/assay-vision/assay/internal/testset"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
 func (n *Node) newReplays(images testset.Images) *replay.Service {
 	return replay.New(replay.Deps{
 		Node:     n.cfg.Name(),
-		Store: replay.SQLStore{Store: n.store},
+		Store:    replay.SQLStore{Store: n.store},
 		Catalog:  n.catalog,
 		TestSets: n.testSets,
 		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/settings"
+	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 )

@@ -17,7 +17,7 @@ func (n *Node) waitForStore(ctx context.Context) (*store.Store, error) {
 		Dir:            n.cfg.Node.DataDir,
 		Shared:         n.cfg.Record.Database(),
 		Node:           n.cfg.Name(),
-		OnDecisions: n.testSetKeeper.Follow,
+		OnDecisions:    n.testSetKeeper.Follow,
 		ParsePartRules: parsePartRules,
 	}
 	for try := 0; ; try++ {

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store/images"
-	"github.com/assay-vision/assay/internal/testset"
 )
 
-func (n *Node) testSetStore() testset.SQLStore { return testset.SQLStore{Store: n.store, Keeper: &n.testSetKeeper} }
+func (n *Node) testSetStore() testset.SQLStore {
+	return testset.SQLStore{Store: n.store, Keeper: &n.testSetKeeper}
+}
 
 func (n *Node) startTestSetTasks(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {

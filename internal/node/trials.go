@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/testset"
-	"github.com/assay-vision/assay/internal/trial"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/quality/trial"
 )
 
 func (n *Node) newTrials(images testset.Images) *trial.Service {

@@ -27,7 +27,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
-	realcatalog "github.com/assay-vision/assay/internal/catalog"
+	realcatalog "github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/testutil/pythontest"

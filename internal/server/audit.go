@@ -55,4 +55,3 @@ func withHandshakeDenials(config *tls.Config, errs *apierror.Reporter) *tls.Conf
 	}
 	return config
 }
-

@@ -17,7 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/server"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -16,7 +16,6 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-
 // limiter charges each call to the quota of its credential.
 type limiter struct {
 	quotas         *quota.Registry
@@ -79,8 +78,6 @@ func (l *limiter) wrapHTTP(pattern string, next http.Handler) http.Handler {
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }
-
-
 
 // chargeUnary charges a call before its request is read, which an interceptor cannot do.
 func (l *limiter) chargeUnary(call string, handle grpc.MethodHandler) grpc.MethodHandler {

@@ -22,7 +22,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	realcatalog "github.com/assay-vision/assay/internal/catalog"
+	realcatalog "github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/testutil/poll"

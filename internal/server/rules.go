@@ -33,10 +33,10 @@ var listedRules = map[rule][]string{
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
 	},
-	{right: access.Inspect, scope: scopeLine}: {"/assay.v1.InspectionService/Inspect"},
-	{right: access.Observe, scope: scopeShared}: {"/grpc.health.v1.Health/List"},
-	{right: access.Observe, scope: scopeNode}: {"GET /metrics"},
-	{right: access.Authenticated, scope: scopeShared}: {"GET /v1/me"},
+	{right: access.Inspect, scope: scopeLine}:                  {"/assay.v1.InspectionService/Inspect"},
+	{right: access.Observe, scope: scopeShared}:                {"/grpc.health.v1.Health/List"},
+	{right: access.Observe, scope: scopeNode}:                  {"GET /metrics"},
+	{right: access.Authenticated, scope: scopeShared}:          {"GET /v1/me"},
 	{right: access.Read, scope: scopeLine, lineCritical: true}: {"GET /v1/interlock"},
 	{right: access.Read, scope: scopeLine}: {
 		"GET /v1/export/{table}",
@@ -112,27 +112,27 @@ const (
 )
 
 var declaredRights = map[assayv1.Right]access.Right{
-	assayv1.Right_RIGHT_ADMINISTER: access.Administer,
-	assayv1.Right_RIGHT_INSPECT: access.Inspect,
-	assayv1.Right_RIGHT_OBSERVE: access.Observe,
-	assayv1.Right_RIGHT_READ: access.Read,
-	assayv1.Right_RIGHT_DECIDE: access.Decide,
-	assayv1.Right_RIGHT_REPAIR: access.Repair,
-	assayv1.Right_RIGHT_ASSIGN: access.Assign,
-	assayv1.Right_RIGHT_DISPATCH: access.Dispatch,
-	assayv1.Right_RIGHT_MANAGE: access.Manage,
-	assayv1.Right_RIGHT_AUDIT: access.Audit,
-	assayv1.Right_RIGHT_PEER: access.Peer,
-	assayv1.Right_RIGHT_JOIN: access.Join,
+	assayv1.Right_RIGHT_ADMINISTER:    access.Administer,
+	assayv1.Right_RIGHT_INSPECT:       access.Inspect,
+	assayv1.Right_RIGHT_OBSERVE:       access.Observe,
+	assayv1.Right_RIGHT_READ:          access.Read,
+	assayv1.Right_RIGHT_DECIDE:        access.Decide,
+	assayv1.Right_RIGHT_REPAIR:        access.Repair,
+	assayv1.Right_RIGHT_ASSIGN:        access.Assign,
+	assayv1.Right_RIGHT_DISPATCH:      access.Dispatch,
+	assayv1.Right_RIGHT_MANAGE:        access.Manage,
+	assayv1.Right_RIGHT_AUDIT:         access.Audit,
+	assayv1.Right_RIGHT_PEER:          access.Peer,
+	assayv1.Right_RIGHT_JOIN:          access.Join,
 	assayv1.Right_RIGHT_AUTHENTICATED: access.Authenticated,
-	assayv1.Right_RIGHT_PUBLIC: access.Public,
+	assayv1.Right_RIGHT_PUBLIC:        access.Public,
 }
 
 type rule struct {
-	right access.Right
-	scope assayv1.Scope
-	lineCritical bool // a line waits for the call
-	grpcMethod string // of an HTTP pattern that a call declares
+	right        access.Right
+	scope        assayv1.Scope
+	lineCritical bool   // a line waits for the call
+	grpcMethod   string // of an HTTP pattern that a call declares
 }
 
 // check returns ErrUnauthenticated or ErrForbidden if the rule does not admit the caller.

@@ -21,7 +21,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/pgtest"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"

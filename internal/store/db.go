@@ -8,12 +8,12 @@ import (
 // DB is what a feature needs to keep tables of its own in the store's database. See DESIGN.md.
 type DB struct {
 	Dialect  Dialect
-	Shared   bool   // the database is a PostgreSQL that other nodes use too
-	NodeName string // of this node
-	Now func() time.Time // Config.Now
+	Shared   bool             // the database is a PostgreSQL that other nodes use too
+	NodeName string           // of this node
+	Now      func() time.Time // Config.Now
 
-	Queries *ReadPool // for the queries of clients, which may be slow and numerous
-	Node    *ReadPool // for the node's own short, indexed reads
+	Queries *ReadPool       // for the queries of clients, which may be slow and numerous
+	Node    *ReadPool       // for the node's own short, indexed reads
 	Closing <-chan struct{} // closed when the store begins to close
 
 	store *Store
@@ -22,20 +22,22 @@ type DB struct {
 // DB returns the store's transactions and pools.
 func (s *Store) DB() DB {
 	return DB{
-		Dialect: s.dialect(),
-		Shared: s.cfg.shared(),
+		Dialect:  s.dialect(),
+		Shared:   s.cfg.shared(),
 		NodeName: s.cfg.Node,
-		Now: s.cfg.Now,
-		Queries: s.queryPool,
-		Node: s.nodePool,
-		Closing: s.closing,
-		store: s,
+		Now:      s.cfg.Now,
+		Queries:  s.queryPool,
+		Node:     s.nodePool,
+		Closing:  s.closing,
+		store:    s,
 	}
 }
 
 // Transact runs fn in a write transaction, for which the frames of all nodes wait. It commits unless fn fails. ctx ends
 // the wait for the writer, never the transaction. The errors are those of fn, and of Store.Commit.
-func (db DB) Transact(ctx context.Context, fn func(t *Tx) error) error { return db.store.w.transact(ctx, fn) }
+func (db DB) Transact(ctx context.Context, fn func(t *Tx) error) error {
+	return db.store.w.transact(ctx, fn)
+}
 
 // TransactUnordered is Transact for which no other node waits. fn must assign no revision and audit nothing. It may write
 // only rows that no other node writes, or that it guards by compare-and-swap.

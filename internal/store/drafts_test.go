@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"

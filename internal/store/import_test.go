@@ -14,16 +14,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/alarm"
-	"github.com/assay-vision/assay/internal/delivery"
-	"github.com/assay-vision/assay/internal/replay"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
-	"github.com/assay-vision/assay/internal/testset"
 )
 
 // importInto imports a directory as node a, and opens that node's store.

@@ -14,7 +14,7 @@ const nodeReaders = 3
 
 // ReadPool is a pool of connections that read.
 type ReadPool struct {
-	store *Store
+	store  *Store
 	db     *sql.DB
 	exists *sql.Stmt // is there a result with this id, or a gap that holds it
 	// prepared has, by text, the queries that SQLite takes much longer to parse than to run. They are closed with db.

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )

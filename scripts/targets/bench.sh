@@ -36,7 +36,7 @@ choice_record() { # The shared PostgreSQL beside SQLite: answer time, four write
 
 choice_containment() { # The interlock's time with ten open containments and with none; 1 minute
   scripts/setup.sh postgres
-  run_once ./internal/containment '^BenchmarkInterlock$'
+  run_once ./internal/quality/containment '^BenchmarkInterlock$'
 }
 
 choice_scale() { # Query times at 2,000,000 results and at 10,000 (CASES=postgres); keeps 2 GB in build/scale; 5 minutes

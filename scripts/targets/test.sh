@@ -74,7 +74,7 @@ choice_callers() { # Each route at its maximum beside a line with a budget of 1 
 
 choice_brokers() { # MQTT through 20 restarts of mosquitto, and IPC-CFX through RabbitMQ; 2 minutes
   scripts/setup.sh brokers
-  go_acceptance -run '^TestBrokers' ./internal/delivery ./test/acceptance
+  go_acceptance -run '^TestBrokers' ./internal/report/delivery ./test/acceptance
 }
 
 choice_package() { # Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root

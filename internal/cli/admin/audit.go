@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"

@@ -171,7 +171,6 @@ func undoCommand(a *cli.App) *cobra.Command {
 // call is a request that answers with a containment.
 type call func(context.Context, client) (*assayv1.Containment, error)
 
-
 func decide(a *cli.App, cmd *cobra.Command, reason string, first call) error {
 	if reason == "" {
 		return fmt.Errorf("%w: --reason is missing: say why", usage.Err)

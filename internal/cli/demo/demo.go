@@ -21,8 +21,8 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/teach/eval"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/eval"
-	"github.com/assay-vision/assay/internal/eval/chart"
+	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/eval/chart"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

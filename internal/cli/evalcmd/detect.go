@@ -7,8 +7,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
-	"github.com/assay-vision/assay/internal/eval"
-	"github.com/assay-vision/assay/internal/eval/chart"
+	"github.com/assay-vision/assay/internal/teach/eval"
+	"github.com/assay-vision/assay/internal/teach/eval/chart"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

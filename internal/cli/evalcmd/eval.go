@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/clitest"
-	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/teach/eval"
 )
 
 // renderBudget is that of the rendered sets' recipes: enough for any machine.

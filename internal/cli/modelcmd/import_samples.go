@@ -27,7 +27,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/evalcmd"
 	"github.com/assay-vision/assay/internal/cli/usage"
-	"github.com/assay-vision/assay/internal/eval"
+	"github.com/assay-vision/assay/internal/teach/eval"
 	"github.com/assay-vision/assay/models"
 )
 

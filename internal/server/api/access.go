@@ -74,7 +74,6 @@ func (s *AccessService) Register(server grpc.ServiceRegistrar, _ transport.Route
 	assayv1.RegisterAccessServiceServer(server, s)
 }
 
-
 // CreateKey implements assayv1.AccessServiceServer.
 func (s *AccessService) CreateKey(
 	ctx context.Context,
@@ -122,7 +121,6 @@ func appendNew(list, more []string) []string {
 	return list
 }
 
-
 // ListKeys implements assayv1.AccessServiceServer.
 func (s *AccessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
 	resp := &assayv1.ListKeysResponse{}
@@ -142,7 +140,6 @@ func (s *AccessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*as
 	}
 	return resp, nil
 }
-
 
 // RevokeKey implements assayv1.AccessServiceServer.
 func (s *AccessService) RevokeKey(
@@ -199,7 +196,6 @@ func (e Endpoints) advertisedAddresses(address string) []string {
 	return hosts
 }
 
-
 // CreateAccount implements assayv1.AccessServiceServer.
 func (s *AccessService) CreateAccount(
 	ctx context.Context,
@@ -216,7 +212,6 @@ func (s *AccessService) CreateAccount(
 	}
 	return &assayv1.CreateAccountResponse{}, nil
 }
-
 
 // ListAccounts implements assayv1.AccessServiceServer.
 func (s *AccessService) ListAccounts(
@@ -235,7 +230,6 @@ func (s *AccessService) ListAccounts(
 	}
 	return resp, nil
 }
-
 
 // RemoveAccount implements assayv1.AccessServiceServer.
 func (s *AccessService) RemoveAccount(

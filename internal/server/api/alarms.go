@@ -51,7 +51,6 @@ func (s *AlarmService) ListAlarms(
 	return &assayv1.ListAlarmsResponse{Alarms: activeAlarms(ctx, s.Alarms, r.GetLine(), r.GetStation())}, nil
 }
 
-
 // alarmQuery confines a request to the caller's lines.
 func alarmQuery(ctx context.Context, line, station string) inspection.AlarmQuery {
 	return inspection.AlarmQuery{
@@ -93,4 +92,3 @@ func (s *AlarmService) ListAlarmEvents(
 	}
 	return resp, nil
 }
-

@@ -17,10 +17,6 @@ import (
 // maxAcknowledged bounds the alarms of one call, which are written in one transaction.
 const maxAcknowledged = 200
 
-
-
-
-
 // AcknowledgeAlarms implements assayv1.AlarmServiceServer.
 func (s *AlarmService) AcknowledgeAlarms(
 	ctx context.Context,

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -41,8 +41,6 @@ func (s *AuditService) Register(server grpc.ServiceRegistrar, mux transport.Rout
 	assayv1.RegisterAuditServiceServer(server, s)
 	mux.Handle("GET /v1/audit/export", httpjson.LongRunning(s.Errors, http.HandlerFunc(s.handleExport)))
 }
-
-
 
 // ListAuditEntries implements assayv1.AuditServiceServer.
 func (s *AuditService) ListAuditEntries(
@@ -77,8 +75,6 @@ func (s *AuditService) ListAuditEntries(
 	return resp, nil
 }
 
-
-
 // GetAuditEntry implements assayv1.AuditServiceServer.
 func (s *AuditService) GetAuditEntry(
 	ctx context.Context,
@@ -100,8 +96,6 @@ func (s *AuditService) GetAuditEntry(
 		Diff:   udiff.Unified("before", "after", e.Before, e.After),
 	}, nil
 }
-
-
 
 // VerifyAudit implements assayv1.AuditServiceServer.
 func (s *AuditService) VerifyAudit(
@@ -160,7 +154,6 @@ func (s *AuditService) export(ctx context.Context, after uint64, w chunkWriter) 
 	})
 	return err
 }
-
 
 func fromAuditEntry(e inspection.AuditEntry) *assayv1.AuditEntry {
 	return &assayv1.AuditEntry{

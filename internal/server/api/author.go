@@ -39,4 +39,3 @@ func validateAuthor(by, reason string) error {
 	}
 	return nil
 }
-

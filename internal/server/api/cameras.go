@@ -22,7 +22,6 @@ const (
 	agentChangeTimeout = 100 * time.Second
 )
 
-
 func (s *AgentService) inSetup(line, station string) bool {
 	return s.InSetup != nil && s.InSetup(line, station)
 }

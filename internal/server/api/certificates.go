@@ -81,7 +81,6 @@ func (s *CertificateService) ListCertificates(
 	return resp, nil
 }
 
-
 // IssueCertificate implements assayv1.CertificateServiceServer.
 func (s *CertificateService) IssueCertificate(
 	ctx context.Context,

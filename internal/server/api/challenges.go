@@ -32,12 +32,6 @@ func (s *ChallengeService) Register(server grpc.ServiceRegistrar, _ transport.Ro
 	assayv1.RegisterChallengeServiceServer(server, s)
 }
 
-
-
-
-
-
-
 // challengeQuery confines a request to the caller's lines.
 func challengeQuery(ctx context.Context, line, station string) inspection.ChallengeQuery {
 	return inspection.ChallengeQuery{

@@ -41,15 +41,6 @@ func (s *ContainmentService) Register(server grpc.ServiceRegistrar, _ transport.
 	assayv1.RegisterContainmentServiceServer(server, s)
 }
 
-
-
-
-
-
-
-
-
-
 func containmentAnswer(c inspection.Containment, err error) (*assayv1.Containment, error) {
 	if err != nil {
 		return nil, err

@@ -17,7 +17,6 @@ type Deliveries interface {
 	Redeliver(ctx context.Context, name string, from time.Time) error
 }
 
-
 // ListDeliveries implements assayv1.PartServiceServer.
 func (s *PartService) ListDeliveries(
 	ctx context.Context,
@@ -52,7 +51,6 @@ func (s *PartService) ListDeliveries(
 	}
 	return resp, nil
 }
-
 
 // Redeliver implements assayv1.PartServiceServer.
 func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {

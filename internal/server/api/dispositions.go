@@ -9,7 +9,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-
 // RecordDispositions implements assayv1.ResultServiceServer.
 func (s *ResultService) RecordDispositions(
 	ctx context.Context,
@@ -67,4 +66,3 @@ func resolveOperator(ctx context.Context, operator string) (string, error) {
 	}
 	return by, nil
 }
-

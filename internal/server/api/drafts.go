@@ -132,7 +132,6 @@ func (s *DraftService) save(ctx context.Context, u draftUpload) (*assayv1.SaveDr
 	return &assayv1.SaveDraftResponse{Draft: s.message(d, false)}, err
 }
 
-
 // ListDrafts implements assayv1.DraftServiceServer.
 func (s *DraftService) ListDrafts(ctx context.Context, r *assayv1.ListDraftsRequest) (*assayv1.ListDraftsResponse, error) {
 	size, before, err := parsePage(r)
@@ -151,7 +150,6 @@ func (s *DraftService) ListDrafts(ctx context.Context, r *assayv1.ListDraftsRequ
 	return resp, err
 }
 
-
 func validateDraftID(id string) error {
 	if inspection.IsDraftID(id) {
 		return nil
@@ -165,7 +163,6 @@ func (s *DraftService) find(ctx context.Context, id string) (inspection.Draft, e
 	}
 	return s.Drafts.Draft(ctx, id)
 }
-
 
 // CheckDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) CheckDraft(
@@ -252,7 +249,6 @@ func comparableText(r inspection.Revision) string {
 	return string(text)
 }
 
-
 // DiscardDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) DiscardDraft(
 	ctx context.Context,
@@ -265,7 +261,6 @@ func (s *DraftService) DiscardDraft(
 	d, err := s.Drafts.DiscardDraft(ctx, r.GetId(), by, r.GetReason())
 	return &assayv1.DiscardDraftResponse{Draft: s.message(d, false)}, err
 }
-
 
 // ReleaseDraft implements assayv1.DraftServiceServer.
 func (s *DraftService) ReleaseDraft(

@@ -8,16 +8,8 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-
 // MaxBodyMemory is the most that a handler holds of a request body, in bytes.
 const MaxBodyMemory = max(httpjson.MaxBodyBytes, productFormMemory)
-
-
-
-
-
-
-
 
 func orEmpty(list []string) []string {
 	if list == nil {
@@ -25,7 +17,6 @@ func orEmpty(list []string) []string {
 	}
 	return list
 }
-
 
 // abortOnDrain runs work that takes too long for a shutdown to wait for it.
 func abortOnDrain[T any](

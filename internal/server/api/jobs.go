@@ -50,8 +50,6 @@ func (s *JobService) Register(server grpc.ServiceRegistrar, _ transport.Router) 
 	assayv1.RegisterJobServiceServer(server, s)
 }
 
-
-
 // GetJob implements assayv1.JobServiceServer.
 func (s *JobService) GetJob(ctx context.Context, r *assayv1.GetJobRequest) (*assayv1.GetJobResponse, error) {
 	at := inspection.JobOrder{Line: r.GetLine(), Station: r.GetStation()}
@@ -135,4 +133,3 @@ func (s *JobService) checkCameras(o inspection.JobOrder) error {
 	}
 	return nil
 }
-

@@ -78,7 +78,6 @@ func (s *ModelService) ListModels(context.Context, *assayv1.ListModelsRequest) (
 	return resp, nil
 }
 
-
 // GetModel implements assayv1.ModelServiceServer.
 func (s *ModelService) GetModel(
 	_ context.Context,

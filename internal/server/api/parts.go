@@ -87,8 +87,6 @@ func (s *PartService) Register(server grpc.ServiceRegistrar, mux transport.Route
 	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
 }
 
-
-
 // WatchParts sends changes until the watcher disconnects or the node shuts down.
 func (s *PartService) WatchParts(
 	r *assayv1.WatchPartsRequest,
@@ -112,7 +110,6 @@ func (s *PartService) WatchParts(
 		after = resp.GetCursor()
 	}
 }
-
 
 // GetPart implements assayv1.PartServiceServer.
 func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
@@ -284,10 +281,6 @@ func fromInterlockResult(p inspection.InterlockResult) *assayv1.CheckInterlockRe
 		CheckedAt: timestamppb.Now(),
 	}
 }
-
-
-
-
 
 // ListPartChanges is the long-polling form of WatchParts.
 func (s *PartService) ListPartChanges(

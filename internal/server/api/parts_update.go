@@ -10,8 +10,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-
-
 // SetSerial implements assayv1.PartServiceServer.
 func (s *PartService) SetSerial(
 	ctx context.Context,

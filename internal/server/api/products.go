@@ -43,12 +43,10 @@ func (s *ProductService) Register(server grpc.ServiceRegistrar, mux transport.Ro
 	mux.Handle("POST /v1/products", httpjson.LongRunning(s.Errors, http.HandlerFunc(s.handleCreateProduct)))
 }
 
-
 // Learn implements assayv1.ProductServiceServer.
 func (s *ProductService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
 	return s.learn(ctx, r, nil)
 }
-
 
 // ListProducts implements assayv1.ProductServiceServer.
 func (s *ProductService) ListProducts(
@@ -127,4 +125,3 @@ func (s *ProductService) ActivateProposal(
 	}
 	return &assayv1.ActivateProposalResponse{Activation: s.Behind.activation(ctx, a)}, nil
 }
-

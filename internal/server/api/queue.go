@@ -67,7 +67,6 @@ func (s *QueueService) Register(server grpc.ServiceRegistrar, mux transport.Rout
 	mux.HandleFunc("GET /v1/results/watch", s.handleWatch)
 }
 
-
 // parseClaim validates a request, and checks that the caller may see its result.
 func (s *QueueService) parseClaim(ctx context.Context, r *assayv1.ClaimRequest) (c inspection.Claim, err error) {
 	c.Result = inspection.ResultID(r.GetId())

@@ -50,7 +50,6 @@ type RecipeChanges interface {
 	) (active inspection.Revision, changed bool, err error)
 }
 
-
 // ListRecipeRevisions implements assayv1.RecipeServiceServer.
 func (s *RecipeService) ListRecipeRevisions(
 	_ context.Context,
@@ -226,7 +225,6 @@ func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeReq
 	return r, errors.Join(validateName(r.Name, ""), validateChange(r.By, r.Reason))
 }
 
-
 // RollbackRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) RollbackRecipe(
 	ctx context.Context,
@@ -243,7 +241,6 @@ func (s *RecipeService) RollbackRecipe(
 	})
 }
 
-
 // RetireRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) RetireRecipe(
 	ctx context.Context,
@@ -256,4 +253,3 @@ func (s *RecipeService) RetireRecipe(
 	active, changed, err := s.Catalog.RetireRecipe(ctx, r, m.GetForce())
 	return &assayv1.RetireRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 }
-

@@ -65,7 +65,6 @@ func (s *RecipeService) ListRecipes(
 	return resp, nil
 }
 
-
 // GetRecipe implements assayv1.RecipeServiceServer.
 func (s *RecipeService) GetRecipe(
 	ctx context.Context,
@@ -174,7 +173,6 @@ func fromClasses(rules map[string]inspection.ClassRule) map[string]*assayv1.Clas
 	}
 	return out
 }
-
 
 func parseRevision(r *http.Request) (int32, error) {
 	text := r.PathValue("revision")

@@ -14,7 +14,6 @@ type Releases interface {
 	ReleaseParts(ctx context.Context, r inspection.Release) error
 }
 
-
 // ReleaseParts implements assayv1.PartServiceServer.
 func (s *PartService) ReleaseParts(
 	ctx context.Context,

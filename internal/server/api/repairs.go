@@ -9,8 +9,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-
-
 // RecordRepair keeps both names: an MES reports, under its own key, the repairs that many people make.
 func (s *PartService) RecordRepair(
 	ctx context.Context,

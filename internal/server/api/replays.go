@@ -66,11 +66,6 @@ func (s *ReplayService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/replays/{id}/images/{result}/view", s.Viewer.handleView(s.imageSource, parseBoxCrop))
 }
 
-
-
-
-
-
 // StartReplay implements assayv1.ReplayServiceServer.
 func (s *ReplayService) StartReplay(
 	ctx context.Context,
@@ -224,6 +219,3 @@ func replayImagePath(r inspection.Replay, im inspection.ReplayImage) string {
 	}
 	return ""
 }
-
-
-

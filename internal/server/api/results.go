@@ -71,16 +71,12 @@ func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/results/{id}/taught/{key}/view", s.Viewer.handleView(s.taughtSource, parseBoxCrop))
 }
 
-
-
 const (
 	maxPageSize    = 1000
 	maxCursorBytes = 1 << 10
 	maxVerdicts    = 16 // in one filter
 	resultIDLength = 32 // hexadecimal digits
 )
-
-
 
 // GetResult implements assayv1.ResultServiceServer.
 func (s *ResultService) GetResult(

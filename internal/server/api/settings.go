@@ -43,10 +43,6 @@ func (s *SettingsService) Register(server grpc.ServiceRegistrar, _ transport.Rou
 	assayv1.RegisterSettingsServiceServer(server, s)
 }
 
-
-
-
-
 // GetSettings implements assayv1.SettingsServiceServer.
 func (s *SettingsService) GetSettings(
 	_ context.Context,

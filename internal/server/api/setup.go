@@ -42,13 +42,6 @@ func (s *SetupService) Register(server grpc.ServiceRegistrar, _ transport.Router
 	assayv1.RegisterSetupServiceServer(server, s)
 }
 
-
-
-
-
-
-
-
 type stationRequest interface {
 	GetLine() string
 	GetStation() string

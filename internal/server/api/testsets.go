@@ -60,12 +60,6 @@ func (s *TestSetService) Register(server grpc.ServiceRegistrar, mux transport.Ro
 	mux.Handle("POST /v1/testsets/{name}/files", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleAddFiles)))
 }
 
-
-
-
-
-
-
 // ListTestSets implements assayv1.TestSetServiceServer.
 func (s *TestSetService) ListTestSets(
 	ctx context.Context,
@@ -78,7 +72,6 @@ func (s *TestSetService) ListTestSets(
 	}
 	return resp, err
 }
-
 
 // GetTestSet implements assayv1.TestSetServiceServer.
 func (s *TestSetService) GetTestSet(ctx context.Context, r *assayv1.GetTestSetRequest) (*assayv1.GetTestSetResponse, error) {

@@ -33,8 +33,6 @@ func (s *ThresholdService) Register(server grpc.ServiceRegistrar, _ transport.Ro
 	assayv1.RegisterThresholdServiceServer(server, s)
 }
 
-
-
 // GetScores implements assayv1.ThresholdServiceServer.
 func (s *ThresholdService) GetScores(
 	ctx context.Context,
@@ -77,5 +75,3 @@ func (s *ThresholdService) SaveThresholds(
 		return resp, err
 	})
 }
-
-

@@ -126,7 +126,6 @@ func receiveFiles(
 	}
 }
 
-
 // ActivateModel implements assayv1.ModelServiceServer.
 func (s *ModelService) ActivateModel(
 	ctx context.Context,
@@ -150,7 +149,6 @@ func (s *ModelService) ActivateModel(
 	}
 	return &assayv1.ActivateModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
-
 
 // RollbackModel implements assayv1.ModelServiceServer.
 func (s *ModelService) RollbackModel(
@@ -178,7 +176,6 @@ func (s *ModelService) RollbackModel(
 	return &assayv1.RollbackModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
 }
 
-
 // RemoveModel implements assayv1.ModelServiceServer.
 func (s *ModelService) RemoveModel(
 	ctx context.Context,
@@ -193,7 +190,6 @@ func (s *ModelService) RemoveModel(
 	}
 	return &assayv1.RemoveModelResponse{}, nil
 }
-
 
 // ListActivations pages by position, counted from the oldest entry, so that new entries do not shift a page.
 func (s *ModelService) ListActivations(
@@ -244,8 +240,3 @@ func validateVersion(name, version string) error {
 	}
 	return validateName(name, version)
 }
-
-
-
-
-

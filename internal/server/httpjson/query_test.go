@@ -42,10 +42,10 @@ func formatQuery(req *assayv1.ListResultsRequest) string {
 		"search":        req.Search,
 		"ascending":     strconv.FormatBool(req.Ascending),
 		"open":          strconv.FormatBool(f.Open),
-		"held": strconv.FormatBool(f.Held),
-		"decided": strconv.FormatBool(f.Decided),
-		"flagged": strconv.FormatBool(f.Flagged),
-		"products": strconv.FormatBool(f.Products),
+		"held":          strconv.FormatBool(f.Held),
+		"decided":       strconv.FormatBool(f.Decided),
+		"flagged":       strconv.FormatBool(f.Flagged),
+		"products":      strconv.FormatBool(f.Products),
 		"simulated":     []string{"exclude", "only", "include"}[f.Simulated],
 	} {
 		v.Set(name, value)

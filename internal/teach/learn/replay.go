@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
-	"github.com/assay-vision/assay/internal/testset"
 )
 
 // call is what a version makes of a frame or a region.

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
-	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 

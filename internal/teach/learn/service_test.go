@@ -18,8 +18,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/catalog/registry"
-	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"

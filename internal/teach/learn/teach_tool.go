@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
-	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 

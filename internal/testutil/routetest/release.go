@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/testset"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

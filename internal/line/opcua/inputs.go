@@ -1,0 +1,345 @@
+package opcua
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// askEvery is how often a standing question is put again, so that its answer follows the part.
+	askEvery = 250 * time.Millisecond
+	// maxInputBytes bounds a written string. A node has lower limits.
+	maxInputBytes = 1024
+)
+
+// inputs is what one session has written to a station. Sessions share none of it, so one client's number never takes
+// another's serial.
+type inputs struct {
+	values    map[string]any           // by path
+	sent      map[string]proto.Message // the last command of each path, unless it has failed
+	request   *assayv1.PartRequest     // the last that was written, also if it has failed
+	question  *question                // nil: none
+	lastError string
+}
+
+// question is a serial that a session asks the interlock about.
+type question struct {
+	number uint16
+	stop   context.CancelFunc
+
+	asked  time.Time // when the call that gave answer began; zero: none has ended
+	answer *assayv1.HandshakeSlot
+	status ua.Status
+}
+
+func (s *Station) inputsOf(session ua.Session) *inputs {
+	if s.inputs[session] == nil {
+		s.inputs[session] = &inputs{values: map[string]any{}, sent: map[string]proto.Message{}}
+	}
+	return s.inputs[session]
+}
+
+// noteError tells a session why something has failed: a status code has no text.
+func (s *Station) noteError(session ua.Session, what string, err error) {
+	if s.gateway.users[session] == nil {
+		return
+	}
+	in := s.inputsOf(session)
+	text := what + ": " + status.Convert(err).Message()
+	if text != in.lastError {
+		s.log.Warn("a client's command has failed", "user", s.gateway.users[session].Name, "err", text)
+	}
+	in.lastError = text
+}
+
+// write is a client's write of one variable.
+type write struct {
+	*inputs
+	session ua.Session
+	user    *user
+	path    string
+	value   any
+}
+
+// input is a writable variable. act, if not nil, runs before the value is kept.
+type input struct {
+	variable
+	right access.Right
+	act   func(write) error
+}
+
+// inputVariables has the order in which the values of one Write are applied. As on Modbus, the data precede the numbers,
+// and a request beside a selection is for the new product.
+func (s *Station) inputVariables() []input {
+	zero := uint16(0)
+	return []input{
+		{variable{"Selection/Recipe", "", "The name of the recipe to select"}, access.Dispatch, nil},
+		{variable{"Selection/RecipeNumber", zero, "Or its number"}, access.Dispatch, nil},
+		{variable{"Selection/Lot", "", "The lot to select. Write it also if it is empty"}, access.Dispatch, nil},
+		{variable{"Part/Serial", "", "Of the next request"}, access.Assign, nil},
+		{variable{"Part/Trigger", false, "The next request fires the software trigger"}, access.Assign, nil},
+		{variable{"Query/Serial", "", "Of the part at the gate"}, access.Read, writeQuerySerial},
+		{variable{"Selection/Number", zero, "A new number selects the product"}, access.Dispatch, s.writeSelection},
+		{variable{"Part/Number", zero, "A new number makes a request. 0 cancels all"}, access.Assign, s.writeRequest},
+		{variable{"Part/Withdraw", zero, "A new number withdraws that request"}, access.Assign, s.writeWithdraw},
+		{variable{"Query/Number", zero, "A new number asks the interlock. 0 stops asking"}, access.Read, s.writeQuery},
+	}
+}
+
+func addInputs(space ua.Space, s *Station) (View, error) {
+	var errs []error
+	order := 0
+	add := func(v variable, read func(*inputs) (any, ua.Status), write func(ua.Session, any) ua.Status) {
+		node := s.declare(v)
+		node.Write = write
+		node.Order = order
+		order++
+		node.Read = func(session ua.Session) (any, ua.Status) {
+			if s.shown == nil {
+				return nil, ua.BadNoCommunication
+			}
+			return read(s.inputsOf(session))
+		}
+		errs = append(errs, space.AddVariable(node))
+	}
+	for _, v := range s.inputVariables() {
+		read := func(in *inputs) (any, ua.Status) {
+			if value, ok := in.values[v.path]; ok {
+				return value, ua.Good
+			}
+			return v.value, ua.Good
+		}
+		add(v.variable, read, func(session ua.Session, value any) ua.Status {
+			err := s.writeInput(session, v, value)
+			if err != nil {
+				s.noteError(session, v.path, err)
+			}
+			return statusOf(err)
+		})
+	}
+	add(variable{"Query/Result", resultOf(nil), resultLayout}, func(in *inputs) (any, ua.Status) {
+		answer, status := s.answerTo(in.question)
+		return resultOf(answer), status
+	}, nil)
+	add(variable{"Query/Text", textOf(nil), textLayout}, func(in *inputs) (any, ua.Status) {
+		answer, status := s.answerTo(in.question)
+		return textOf(answer), status
+	}, nil)
+	add(
+		variable{"LastError", "", "Why this session's last write or call has failed"},
+		func(in *inputs) (any, ua.Status) {
+			return in.lastError, ua.Good
+		},
+		nil,
+	)
+	return nil, errors.Join(errs...)
+}
+
+func (s *Station) writeInput(session ua.Session, v input, value any) error {
+	u, err := s.authorize(session, v.right)
+	if err != nil {
+		return err
+	}
+	in := s.inputsOf(session)
+	if text := as[string](value); value == nil || len(text) > maxInputBytes || !utf8.ValidString(text) {
+		if v.path != "Query/Number" { // which would look new when it is written again
+			delete(in.values, v.path) // the next number must not take the value before
+		}
+		if v.path == "Query/Serial" {
+			in.stopAsking()
+		}
+		return fmt.Errorf("the value is not valid: write one value of the variable's type, "+
+			"and a text in at most %d bytes of UTF-8 (%w)", maxInputBytes, ua.BadInvalidArgument)
+	}
+	if v.act != nil {
+		if err := v.act(write{in, session, u, v.path, value}); err != nil {
+			return err
+		}
+	}
+	in.values[v.path] = value
+	return nil
+}
+
+// written returns a string that the session must have written. After a reconnect it has not.
+func (w write) written(path string) (string, error) {
+	text, ok := w.values[path].(string)
+	if !ok {
+		return "", fmt.Errorf(
+			"this session has not written %s: write it, even if it is empty, and then the number again (%w)",
+			path,
+			ua.BadInvalidState,
+		)
+	}
+	return text, nil
+}
+
+func (s *Station) writeRequest(w write) error {
+	command := &assayv1.WriteHandshakeRequest{Command: &assayv1.WriteHandshakeRequest_ResetSlots{ResetSlots: true}}
+	if number := as[uint16](w.value); number != 0 {
+		serial, err := w.written("Part/Serial")
+		if err != nil {
+			return err
+		}
+		if w.request.GetNumber() == uint32(number) && w.request.GetSerial() != serial {
+			return fmt.Errorf(
+				"number %d has failed with another serial: write a new one (%w)",
+				number,
+				ua.BadInvalidState,
+			)
+		}
+		command = requestCommand(number, serial, as[bool](w.values["Part/Trigger"]))
+	}
+	w.request = command.GetRequest()
+	return s.enqueueWrite(w, command)
+}
+
+func (s *Station) writeWithdraw(w write) error {
+	number := uint32(as[uint16](w.value))
+	if number == 0 {
+		delete(w.sent, w.path)
+		return nil
+	}
+	command := &assayv1.WriteHandshakeRequest_Withdraw{Withdraw: number}
+	return s.enqueueWrite(w, &assayv1.WriteHandshakeRequest{Command: command})
+}
+
+func (s *Station) enqueueWrite(w write, command *assayv1.WriteHandshakeRequest) error {
+	return s.enqueue(w, command, func(ctx context.Context, who access.Principal) error {
+		_, err := s.Write(ctx, who, proto.CloneOf(command))
+		return err
+	})
+}
+
+func (s *Station) writeSelection(w write) error {
+	choice := &assayv1.SelectProductRequest{
+		Number:       uint32(as[uint16](w.value)),
+		Recipe:       as[string](w.values["Selection/Recipe"]),
+		RecipeNumber: uint32(as[uint16](w.values["Selection/RecipeNumber"])),
+	}
+	if choice.GetNumber() == 0 {
+		return nil
+	}
+	lot, err := w.written("Selection/Lot")
+	if err != nil {
+		return err
+	}
+	choice.Lot = lot
+	return s.enqueue(w, choice, func(ctx context.Context, who access.Principal) error {
+		_, err := s.Select(ctx, who, proto.CloneOf(choice))
+		return err
+	})
+}
+
+// enqueue sends a command after those written before, unless it repeats the last of its variable.
+func (s *Station) enqueue(w write, command proto.Message, send func(context.Context, access.Principal) error) error {
+	if s.shown == nil {
+		return errVoid
+	}
+	if proto.Equal(w.sent[w.path], command) {
+		return nil
+	}
+	g := s.gateway
+	who := w.user.Principal
+	deadline := time.Now().Add(callTimeout)
+	task := func() {
+		ctx, cancel := context.WithDeadline(g.ctx, deadline) // a write that was accepted outlives its session
+		defer cancel()
+		if err := send(ctx, who); err != nil {
+			g.server.Do(func() {
+				s.noteError(w.session, fmt.Sprintf("%s %v", w.path, w.value), err)
+				// A withdrawal that found nothing is not repeated: it would hit the next part with its number.
+				if w.sent[w.path] == command && statusOf(err) != ua.BadNotFound {
+					delete(w.sent, w.path)
+				}
+			})
+		}
+	}
+	select {
+	case s.commands <- task:
+		w.sent[w.path] = command
+		return nil
+	default:
+		return fmt.Errorf("%d commands wait for the node (%w)", maxCommands, ua.BadResourceUnavailable)
+	}
+}
+
+func (s *Station) sendCommands() {
+	for {
+		select {
+		case send := <-s.commands:
+			send()
+		case <-s.gateway.ctx.Done():
+			return
+		}
+	}
+}
+
+func (in *inputs) stopAsking() {
+	if in.question != nil {
+		in.question.stop()
+		in.question = nil
+	}
+}
+
+func writeQuerySerial(w write) error {
+	if w.values[w.path] != w.value {
+		w.stopAsking()
+	}
+	return nil
+}
+
+// writeQuery asks only for a new number, so one number never has the answers for two serials in a row.
+func (s *Station) writeQuery(w write) error {
+	number := as[uint16](w.value)
+	if w.values[w.path] == w.value {
+		return nil
+	}
+	w.stopAsking()
+	if number == 0 {
+		return nil
+	}
+	serial, err := w.written("Query/Serial")
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(w.user.ctx)
+	q := &question{number: number, stop: stop}
+	w.question = q
+	s.gateway.tasks.Go(func() {
+		for ok := true; ok; ok = syncutil.Sleep(ctx, askEvery) {
+			asked := time.Now()
+			answer, err := s.lookUp(ctx, q.number, serial)
+			s.gateway.server.Do(func() {
+				if err != nil && w.question == q {
+					s.noteError(w.session, fmt.Sprintf("%s %v", w.path, w.value), err)
+				}
+				q.asked = asked
+				q.answer = answer
+				q.status = statusOf(err)
+			})
+		}
+	})
+	return nil
+}
+
+// answerTo returns the answer to a question while it is fresh. It is nil and Good before the first.
+func (s *Station) answerTo(q *question) (*assayv1.HandshakeSlot, ua.Status) {
+	switch {
+	case q == nil || q.asked.IsZero() || q.answer.GetOk() && s.shown.GetSetup():
+		return nil, ua.Good
+	case time.Since(q.asked) > askEvery+s.gateway.cfg.NodeTimeout:
+		return nil, ua.BadNoCommunication
+	}
+	return q.answer, q.status
+}

@@ -1,0 +1,195 @@
+//go:build opcua
+
+package open62541
+
+// #cgo LDFLAGS: -lopen62541
+// #include "bridge.h"
+import "C"
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"runtime/cgo"
+	"sync"
+	"time"
+	"unsafe"
+
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+)
+
+// pollEvery is how often the sockets are read: the library cannot wait for them and for Go at once.
+const pollEvery = 2 * time.Millisecond
+
+// Config says how a server presents itself.
+type Config struct {
+	// Listen is host:port.
+	Listen string
+	// Certificate and Key are DER. ApplicationURI is the one in the certificate.
+	Certificate, Key []byte
+	ApplicationURI   string
+	Version          string
+	// Namespace is the URI of namespace 2.
+	Namespace string
+	// Insecure adds SecurityPolicy None and anonymous users. Listen must then be a loopback address.
+	Insecure bool
+	// Models load information models into the *UA_Server before it starts.
+	Models []func(server unsafe.Pointer) error
+	Log    *slog.Logger
+}
+
+// Server is an OPC UA server. A process can have one at a time.
+type Server struct {
+	log    *slog.Logger
+	handle cgo.Handle
+	wake   chan struct{}
+
+	mu    sync.Mutex
+	tasks []func()
+
+	// Only the server's goroutine uses the rest.
+	guard     ua.Guard
+	sessions  map[string]*session // by encoded id
+	last      ua.Session
+	loggingIn *login                    // whose response is about to be sent
+	held      map[C.uintptr_t]*login    // by connection
+	calls     map[unsafe.Pointer]uint64 // the newest unanswered call at each address of an operation
+	lastCall  uint64
+	variables map[ua.NodeID]ua.Variable
+	handlers  map[[2]ua.NodeID]ua.Handler // by object and method
+	optional  []string                    // of the object that is being added
+	emitting  ua.NodeID                   // the source of the event that is being sent
+	found     ua.NodeID
+	logSince  time.Time
+	logged    int
+
+	conns      map[C.uintptr_t]*conn
+	receiving  *conn       // whose request the library is working on
+	operations []operation // of that request
+}
+
+var _ ua.Server = (*Server)(nil)
+
+// Open makes a server that listens. It answers once Run is called. Close it after Run has returned.
+func Open(cfg Config) (*Server, error) {
+	url, err := listenURL(cfg.Listen, cfg.Insecure)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{
+		log:       cfg.Log,
+		wake:      make(chan struct{}, 1),
+		sessions:  map[string]*session{},
+		conns:     map[C.uintptr_t]*conn{},
+		held:      map[C.uintptr_t]*login{},
+		calls:     map[unsafe.Pointer]uint64{},
+		variables: map[ua.NodeID]ua.Variable{},
+		handlers:  map[[2]ua.NodeID]ua.Handler{},
+	}
+	s.handle = cgo.NewHandle(s)
+	var settings ua.Encoder
+	settings.Variant([][]byte{
+		[]byte(url), cfg.Certificate, cfg.Key, []byte(cfg.ApplicationURI), []byte(cfg.Version),
+		[]byte(cfg.Namespace + "\x00"),
+	})
+	if err := check(C.serverOpen(C.uintptr_t(s.handle), lend(settings.Bytes), C.bool(cfg.Insecure))); err != nil {
+		s.handle.Delete()
+		return nil, fmt.Errorf("open62541 refuses the server's certificate or key: %w", err)
+	}
+	for _, load := range cfg.Models {
+		if err := load(C.serverPointer()); err != nil {
+			s.Close()
+			return nil, fmt.Errorf("load an information model: %w", err)
+		}
+	}
+	if err := check(C.serverStart()); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("listen on %s: %w", cfg.Listen, err)
+	}
+	return s, nil
+}
+
+// listenURL tries the address, because the library only logs that it cannot listen.
+func listenURL(address string, insecure bool) (string, error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return "", fmt.Errorf("%w: stop the program that has the port, or choose another with --listen", err)
+	}
+	defer listener.Close()
+	bound, _ := listener.Addr().(*net.TCPAddr)
+	if insecure && !bound.IP.IsLoopback() {
+		return "", fmt.Errorf("SecurityPolicy None is allowed on loopback only, and %s is not: "+
+			"listen on 127.0.0.1, or leave out --insecure-loopback", address)
+	}
+	if _, port, _ := net.SplitHostPort(address); port == "0" {
+		return "", fmt.Errorf("%s has no port that clients could know: give one, such as 4840", address)
+	}
+	if bound.IP.IsUnspecified() {
+		return fmt.Sprintf("opc.tcp://:%d", bound.Port), nil
+	}
+	return "opc.tcp://" + bound.String(), nil
+}
+
+// Run serves clients until ctx ends. Its goroutine is the server's. It calls before ahead of each turn in which clients
+// may read.
+func (s *Server) Run(ctx context.Context, guard ua.Guard, before func()) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	s.guard = guard
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		s.mu.Lock()
+		tasks := s.tasks
+		s.tasks = nil
+		s.mu.Unlock()
+		for _, task := range tasks {
+			task()
+		}
+		before()
+		C.serverIterate()
+		select {
+		case <-s.wake:
+		case <-tick.C:
+		}
+	}
+}
+
+// Do implements ua.Server.
+func (s *Server) Do(f func()) {
+	s.mu.Lock()
+	s.tasks = append(s.tasks, f)
+	s.mu.Unlock()
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Close ends all sessions, and frees the server.
+func (s *Server) Close() {
+	C.serverClose()
+	s.handle.Delete()
+}
+
+// lend passes bytes to C for one call.
+func lend(b []byte) C.Bytes {
+	return C.Bytes{data: unsafe.Pointer(unsafe.SliceData(b)), length: C.size_t(len(b))}
+}
+
+// own copies bytes of C.
+func own(b C.Bytes) []byte {
+	if b.length == 0 {
+		return nil
+	}
+	return append([]byte(nil), unsafe.Slice((*byte)(b.data), b.length)...)
+}
+
+func check(status C.uint32_t) error {
+	if status == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s (%w)", C.GoString(C.statusName(status)), ua.Status(status))
+}

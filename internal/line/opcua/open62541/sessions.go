@@ -1,0 +1,113 @@
+//go:build opcua
+
+package open62541
+
+// #include "bridge.h"
+import "C"
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/internal/line/eviction"
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+)
+
+type session struct {
+	id       ua.Session
+	conn     *conn // on which it was created, or has last logged in
+	lastUsed time.Time
+	calls    int
+	logins   int
+	expelled bool
+}
+
+type conn struct {
+	id     C.uintptr_t // used again once it is closed
+	host   string
+	newest *session // its traffic counts as this session's, or those that a client leaks would never look idle
+	closed bool
+}
+
+// goReceiving precedes each event of a connection. Only the first has the host.
+//
+//export goReceiving
+func goReceiving(handle, connection C.uintptr_t, host C.Bytes) {
+	s := serverOf(handle)
+	if s.conns[connection] == nil {
+		s.conns[connection] = &conn{id: connection, host: string(own(host))}
+	}
+	s.receiving = s.conns[connection]
+	if open := s.receiving.newest; open != nil {
+		open.lastUsed = time.Now()
+	}
+}
+
+//export goReceived
+func goReceived(handle, connection C.uintptr_t, closed C.bool) {
+	s := serverOf(handle)
+	s.receiving = nil
+	s.operations = nil
+	if closed {
+		s.conns[connection].closed = true
+		delete(s.conns, connection)
+		delete(s.held, connection)
+	}
+	for range len(s.sessions) - C.MAX_SESSIONS {
+		s.evict()
+	}
+}
+
+// goAttach notes that a session, which may be new, belongs to the connection of the current request.
+//
+//export goAttach
+func goAttach(handle C.uintptr_t, encodedID C.Bytes) {
+	s := serverOf(handle)
+	key := string(own(encodedID))
+	if s.sessions[key] == nil {
+		s.last++
+		s.sessions[key] = &session{id: s.last}
+	}
+	open := s.sessions[key]
+	open.conn = s.receiving
+	open.lastUsed = time.Now()
+	if s.receiving != nil {
+		s.receiving.newest = open
+	}
+}
+
+// evict closes a session other than the newest, and its connection unless another session uses that.
+func (s *Server) evict() {
+	type candidate = eviction.Candidate[*session]
+	var candidates []candidate
+	for _, open := range s.sessions {
+		user, controls := s.guard.Describe(open.id)
+		c := candidate{Session: open, Caller: user + " at " + open.conn.host, LastUsed: open.lastUsed}
+		switch {
+		case open.id == s.last:
+			continue
+		case controls:
+			c.State = eviction.Controlling
+		case open.conn.closed:
+			c.State = eviction.Disconnected
+		case open.calls > 0 || s.held[open.conn.id] != nil:
+			c.State = eviction.Busy
+		default:
+			c.State = eviction.Idle
+		}
+		candidates = append(candidates, c)
+	}
+	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.Session.id, b.Session.id) })
+	victim, held := eviction.Pick(candidates)
+	s.CloseSession(victim.Session.id)
+	s.guard.Evicted(victim.Caller, held)
+	for _, open := range s.sessions {
+		if open.conn == victim.Session.conn {
+			return
+		}
+	}
+	if !victim.Session.conn.closed {
+		C.networkClose(victim.Session.conn.id)
+	}
+}

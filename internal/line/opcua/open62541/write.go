@@ -1,0 +1,106 @@
+//go:build opcua
+
+package open62541
+
+// The library hands over the values of a Write one by one, wants each status at once, and does not say which is the
+// last. So each value gets a placeholder. When the response is about to be sent, the values are applied, and their
+// statuses replace the placeholders.
+
+// #include "bridge.h"
+import "C"
+
+import (
+	"bytes"
+	"encoding/binary"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+)
+
+const (
+	// placeholder is BadWouldBlock. It is bad, because a value whose placeholder stays was not applied.
+	placeholder = 0x80B50000
+	// Offsets in the chunk of a WriteResponse, OPC 10000-6, 6.7.2.
+	typeAt    = 24
+	resultsAt = 52
+)
+
+var writeResponseType = []byte{0x01, 0x00, 0xA4, 0x02}
+
+// operation is the access of the current request to a writable variable.
+type operation struct {
+	ua.Variable
+	session ua.Session
+	value   any    // nil: it is read, or its value is refused
+	status  []byte // its place in the response
+}
+
+// noteAccess runs when the library checks the rights. That is all that is seen of a value which the library refuses.
+func (s *Server) noteAccess(session ua.Session, node ua.NodeID) {
+	if v := s.variables[node]; v.Write != nil && s.receiving != nil {
+		s.operations = append(s.operations, operation{Variable: v, session: session})
+	}
+}
+
+//export goWrite
+func goWrite(handle C.uintptr_t, node, variant C.Bytes) C.uint32_t {
+	s := serverOf(handle)
+	last := len(s.operations) - 1
+	if last < 0 || s.operations[last].ID != nodeID(node) {
+		return C.uint32_t(ua.BadUserAccessDenied)
+	}
+	d := ua.Decoder{Bytes: own(variant)}
+	value := d.Variant()
+	if d.Err != nil || reflect.TypeOf(value) != reflect.TypeOf(s.operations[last].Like) {
+		return C.uint32_t(ua.BadTypeMismatch)
+	}
+	s.operations[last].value = value
+	return placeholder
+}
+
+// goRespond sees each chunk before it is encrypted and before it is sent. It reports whether it has changed the chunk.
+//
+//export goRespond
+func goRespond(handle C.uintptr_t, borrowed C.Bytes) C.bool {
+	s := serverOf(handle)
+	operations := s.operations
+	s.operations = nil
+	chunk := unsafe.Slice((*byte)(borrowed.data), borrowed.length)
+	if len(operations) == 0 || len(chunk) < resultsAt || !bytes.HasPrefix(chunk[typeAt:], writeResponseType) {
+		return false
+	}
+	results := ua.Decoder{Bytes: chunk[resultsAt:]}
+	results.Length()
+	for i := range operations {
+		for o := &operations[i]; o.value != nil && o.status == nil && results.Err == nil; {
+			if at := results.Bytes; results.Uint32() == placeholder {
+				o.status = at
+			}
+		}
+	}
+	if results.Err != nil {
+		return false
+	}
+	applyWrite(operations)
+	return true
+}
+
+// applyWrite keeps the promises of ua.Variable.
+func applyWrite(operations []operation) {
+	values := map[ua.NodeID]any{}
+	for _, o := range operations {
+		if other, twice := values[o.ID]; twice && !reflect.DeepEqual(other, o.value) {
+			o.value = nil
+		}
+		values[o.ID] = o.value
+	}
+	slices.SortStableFunc(operations, func(a, b operation) int { return a.Order - b.Order })
+	for _, o := range operations {
+		status := o.Write(o.session, values[o.ID])
+		if o.status != nil {
+			binary.LittleEndian.PutUint32(o.status, uint32(status))
+		}
+	}
+}

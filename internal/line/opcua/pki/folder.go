@@ -1,0 +1,222 @@
+// Package pki keeps the certificates of an OPC UA server in a folder: own, trusted and rejected. The folder is read for
+// each client, so a change needs no restart.
+package pki
+
+import (
+	"crypto/rsa"
+	"crypto/sha1"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+)
+
+// The folders of clients' certificates.
+const (
+	Trusted  = "trusted"
+	Rejected = "rejected"
+)
+
+const (
+	// maxRejected bounds what strangers can store. The oldest make room.
+	maxRejected = 100
+	// minPrefix is the shortest beginning of a thumbprint that names a certificate.
+	minPrefix = 8
+)
+
+// Folder is the path of the folder.
+type Folder string
+
+// Entry is a certificate in the folder.
+type Entry struct {
+	*x509.Certificate
+	Path  string
+	Added time.Time
+}
+
+// Thumbprint returns the SHA-1 of a certificate in hexadecimal, as OPC UA clients show it.
+func Thumbprint(c *x509.Certificate) string { return fmt.Sprintf("%x", sha1.Sum(c.Raw)) }
+
+func (f Folder) path(names ...string) string {
+	return filepath.Join(string(f), filepath.Join(names...))
+}
+
+// Create makes the folders that are missing.
+func (f Folder) Create() error {
+	if err := errors.Join(os.MkdirAll(f.path(Trusted), 0o755), os.MkdirAll(f.path(Rejected), 0o755)); err != nil {
+		return fmt.Errorf("%w: give a writable folder with --pki", err)
+	}
+	return nil
+}
+
+func derOf(text []byte) []byte {
+	if block, _ := pem.Decode(text); block != nil {
+		return block.Bytes
+	}
+	return text
+}
+
+func readCertificate(path string) (*x509.Certificate, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	certificate, err := x509.ParseCertificate(derOf(text))
+	if err != nil {
+		return nil, fmt.Errorf("%s is no certificate in DER or PEM: %w", path, err)
+	}
+	return certificate, nil
+}
+
+// List returns the certificates of Trusted or Rejected, the oldest first. The error names the files that are left out.
+func (f Folder) List(which string) ([]Entry, error) {
+	files, err := os.ReadDir(f.path(which))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: name the server's folder with --pki", err)
+	}
+	errs := []error{err}
+	var entries []Entry
+	for _, file := range files {
+		path := f.path(which, file.Name())
+		certificate, err := readCertificate(path)
+		info, errInfo := file.Info()
+		if err = errors.Join(err, errInfo); err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		entries = append(entries, Entry{certificate, path, info.ModTime()})
+	}
+	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Added.Compare(b.Added) })
+	return entries, errors.Join(errs...)
+}
+
+// find returns the files of the one certificate whose thumbprint begins with prefix.
+func (f Folder) find(which, prefix string) ([]Entry, error) {
+	prefix = strings.ToLower(strings.ReplaceAll(prefix, ":", ""))
+	if len(prefix) < minPrefix {
+		return nil, fmt.Errorf("%q is too short: give at least %d digits of the thumbprint", prefix, minPrefix)
+	}
+	entries, err := f.List(which)
+	entries = slices.DeleteFunc(
+		entries,
+		func(e Entry) bool { return !strings.HasPrefix(Thumbprint(e.Certificate), prefix) },
+	)
+	switch {
+	case len(entries) == 0:
+		return nil, errors.Join(
+			fmt.Errorf("%s has no certificate %s: 'assay-opcua certs' lists them", f.path(which), prefix), err)
+	case slices.ContainsFunc(entries, func(e Entry) bool { return !e.Equal(entries[0].Certificate) }):
+		return nil, fmt.Errorf("several thumbprints begin with %s: give more digits", prefix)
+	}
+	return entries, nil
+}
+
+// Trust trusts the certificate in a file, or the rejected one whose thumbprint begins so.
+func (f Folder) Trust(fileOrThumbprint string) (*x509.Certificate, error) {
+	path := fileOrThumbprint
+	if _, err := os.Stat(path); err != nil {
+		found, err := f.find(Rejected, fileOrThumbprint)
+		if err != nil {
+			return nil, err
+		}
+		path = found[0].Path
+	}
+	certificate, err := readCertificate(path)
+	if err != nil {
+		return nil, err
+	}
+	name := Thumbprint(certificate) + ".der"
+	if err := os.WriteFile(f.path(Trusted, name), certificate.Raw, 0o644); err != nil {
+		return nil, fmt.Errorf("%w: name the server's folder with --pki, and run this as its owner", err)
+	}
+	_ = os.Remove(f.path(Rejected, name)) // a file's certificate need not be there
+	return certificate, nil
+}
+
+// Distrust removes the trusted certificate whose thumbprint begins so.
+func (f Folder) Distrust(thumbprint string) (*x509.Certificate, error) {
+	found, err := f.find(Trusted, thumbprint)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range found {
+		err = errors.Join(err, os.Remove(e.Path))
+	}
+	return found[0].Certificate, err
+}
+
+// Check judges a client's chain in DER. It is good if its first certificate is trusted, or issued by one that is. An
+// unknown one is kept in Rejected.
+func (f Folder) Check(chain []byte, log *slog.Logger) ua.Status {
+	certificates, err := x509.ParseCertificates(chain)
+	if err != nil || len(certificates) == 0 {
+		log.Warn("a client's certificate cannot be read: make a new one at the client", "err", err)
+		return ua.BadCertificateInvalid
+	}
+	client := certificates[0]
+	log = log.With("subject", client.Subject.String())
+	if key, ok := client.PublicKey.(*rsa.PublicKey); !ok || key.N.BitLen() < keyBits {
+		log.Warn("a client's key is refused: make a certificate with an RSA key of 2048 bits or more")
+		return ua.BadCertificatePolicyMismatch
+	}
+	if now := time.Now(); now.Before(client.NotBefore) || now.After(client.NotAfter) {
+		log.Warn("a client's certificate is not valid now: check the clocks, or make a new one",
+			"from", client.NotBefore, "until", client.NotAfter)
+		return ua.BadCertificateTimeInvalid
+	}
+	trusted, err := f.List(Trusted)
+	if err != nil {
+		log.Warn("a trusted certificate cannot be read", "err", err)
+	}
+	if isTrusted(certificates, trusted) {
+		return ua.Good
+	}
+	log.Warn("a client's certificate is not trusted: compare its thumbprint at the client, then trust it",
+		"command", fmt.Sprintf("assay-opcua trust --pki %s %s", f, Thumbprint(client)))
+	if err := f.reject(client); err != nil {
+		log.Warn("a rejected certificate cannot be kept", "err", err)
+	}
+	return ua.BadCertificateUntrusted
+}
+
+func isTrusted(chain []*x509.Certificate, trusted []Entry) bool {
+	options := x509.VerifyOptions{
+		Roots:         x509.NewCertPool(),
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	}
+	for _, e := range trusted {
+		if e.Equal(chain[0]) {
+			return true
+		}
+		// Many clients mark their own certificate as a CA. Trusting such a client must not trust what it signs.
+		if len(e.URIs) == 0 {
+			options.Roots.AddCert(e.Certificate)
+		}
+	}
+	for _, issuer := range chain[1:] {
+		options.Intermediates.AddCert(issuer)
+	}
+	_, err := chain[0].Verify(options)
+	return err == nil
+}
+
+func (f Folder) reject(client *x509.Certificate) error {
+	if err := os.WriteFile(f.path(Rejected, Thumbprint(client)+".der"), client.Raw, 0o644); err != nil {
+		return err
+	}
+	kept, err := f.List(Rejected)
+	for _, e := range kept[:max(len(kept)-maxRejected, 0)] {
+		err = errors.Join(err, os.Remove(e.Path))
+	}
+	return err
+}

@@ -1,0 +1,187 @@
+package opcua
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/eviction"
+	"github.com/assay-vision/assay/internal/line/opcua/ua"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const anonymous = "anonymous"
+
+// user is who has logged in to a session.
+type user struct {
+	access.Principal // without a role until a node has checked it
+
+	proof [sha256.Size]byte // of name and password
+	ctx   context.Context   // ends with the session
+	end   context.CancelFunc
+}
+
+// CheckCertificate implements ua.Guard.
+func (g *Gateway) CheckCertificate(chain []byte) ua.Status { return g.cfg.CheckCertificate(chain) }
+
+// LogIn implements ua.Guard. A session keeps its user for life, so it can move to a new connection without a node.
+func (g *Gateway) LogIn(session ua.Session, name, password string, done func(ua.Status)) {
+	proof := sha256.Sum256(fmt.Appendf(nil, "%q %q", name, password))
+	if u := g.users[session]; u != nil {
+		if u.Role != "" && u.proof == proof {
+			done(ua.Good)
+		} else {
+			done(ua.BadUserAccessDenied)
+		}
+		return
+	}
+	u := &user{proof: proof}
+	u.ctx, u.end = context.WithCancel(g.ctx)
+	g.users[session] = u
+	if g.cfg.Anonymous && name == "" && password == "" {
+		u.Principal = access.Principal{Name: anonymous, Role: access.Local}
+		done(ua.Good)
+		return
+	}
+	g.tasks.Go(func() {
+		who, ticket, result := g.checkPassword(u.ctx, name, password)
+		g.server.Do(func() {
+			u.Principal = who
+			done(result)
+		})
+		if result == ua.Good && g.awaitRemoval(u.ctx, who.Name, ticket) {
+			g.cfg.Log.Warn("a session is closed: its account or key, or the gateway's, has ended", "user", who.Name)
+			g.server.Do(func() {
+				u.Principal = access.Principal{}
+				g.server.CloseSession(session)
+			})
+		}
+	})
+}
+
+func (g *Gateway) checkPassword(
+	ctx context.Context,
+	name, password string,
+) (who access.Principal, ticket string, result ua.Status) {
+	checked, err := assayv1.NewAccessServiceClient(g.nodes).CheckUser(ctx, &assayv1.CheckUserRequest{
+		Name:  strings.ToValidUTF8(name, "?"),
+		Proof: &assayv1.CheckUserRequest_Password{Password: strings.ToValidUTF8(password, "?")},
+	})
+	if err != nil {
+		// Not the name: it may be a password that was typed in the wrong field.
+		g.cfg.Log.Warn(
+			"a login is refused: give an account with its password, or a key's name with the key",
+			"err",
+			err,
+		)
+		if statusOf(err) == ua.BadUserAccessDenied {
+			return who, "", ua.BadUserAccessDenied
+		}
+		return who, "", ua.BadServerNotConnected
+	}
+	who = access.Principal{Name: checked.GetName(), Role: access.Role(checked.GetRole()), Lines: checked.GetLines()}
+	if err := who.Check(access.Read); err != nil {
+		g.cfg.Log.Warn("a login is refused", "err", err)
+		return access.Principal{}, "", ua.BadUserAccessDenied
+	}
+	g.cfg.Log.Info("a user has logged in", "user", who.Name, "role", who.Role)
+	return who, checked.GetTicket(), ua.Good
+}
+
+// awaitRemoval reports whether a node has disowned the user before ctx ended. Without a node the session stays: it can
+// do nothing meanwhile.
+func (g *Gateway) awaitRemoval(ctx context.Context, name, ticket string) bool {
+	request := &assayv1.CheckUserRequest{Name: name, Proof: &assayv1.CheckUserRequest_Ticket{Ticket: ticket}}
+	for syncutil.Sleep(ctx, pollEvery) {
+		ctx, cancel := context.WithTimeout(ctx, g.cfg.NodeTimeout)
+		_, err := assayv1.NewAccessServiceClient(g.nodes).CheckUser(ctx, request)
+		cancel()
+		if status.Code(err) == codes.Unauthenticated {
+			return true
+		}
+	}
+	return false
+}
+
+// LogOut implements ua.Guard.
+func (g *Gateway) LogOut(session ua.Session) {
+	if u := g.users[session]; u != nil {
+		u.end()
+	}
+	delete(g.users, session)
+	for _, s := range g.stations {
+		delete(s.inputs, session)
+	}
+}
+
+// MaySee implements ua.Guard. A node belongs to the line with which its id begins.
+func (g *Gateway) MaySee(session ua.Session, node ua.NodeID) bool {
+	u := g.users[session]
+	if u == nil || !u.Role.Grants(access.Read) {
+		return false
+	}
+	line, _, ofLine := strings.Cut(node.Name, "/")
+	line = unescape.Replace(line)
+	return !ofLine || !g.lines[line] || u.CanAccessLine(line)
+}
+
+// authorize returns a session's user if that has a right at the station.
+func (s *Station) authorize(session ua.Session, right access.Right) (*user, error) {
+	u := s.gateway.users[session]
+	if u == nil {
+		return nil, ua.BadUserAccessDenied
+	}
+	if !u.CanAccessLine(s.Line) {
+		return nil, fmt.Errorf("%w: %s has no access to line %s", inspection.ErrForbidden, u.Name, s.Line)
+	}
+	err := u.Check(right)
+	if err == nil && right == access.Assign {
+		s.controller = u
+	}
+	return u, err
+}
+
+// Describe implements ua.Guard. A session is anonymous until a node has checked its user.
+func (g *Gateway) Describe(session ua.Session) (name string, controls bool) {
+	u := g.users[session]
+	if u == nil || u.Name == "" {
+		return anonymous, false
+	}
+	for _, s := range g.stations {
+		controls = controls || s.controller == u
+	}
+	return u.Name, controls
+}
+
+// Evicted implements ua.Guard.
+func (g *Gateway) Evicted(caller string, held int) {
+	g.evicted.Store(&assayv1.ReportEvictionRequest{Caller: caller, Sessions: uint32(held)})
+	if time.Since(g.evictionLogged) > time.Minute {
+		g.evictionLogged = time.Now()
+		g.cfg.Log.Warn("a session is evicted", "problem", eviction.Warning(caller, held))
+	}
+}
+
+// reportEvictions tells one node of the latest eviction, for its status.
+func (g *Gateway) reportEvictions(ctx context.Context, node assayv1.HandshakeServiceClient) {
+	var reported *assayv1.ReportEvictionRequest
+	for syncutil.Sleep(ctx, pollEvery) {
+		latest := g.evicted.Load()
+		if latest == reported {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		if _, err := node.ReportEviction(ctx, latest); statusOf(err) != ua.BadNoCommunication {
+			reported = latest
+		}
+		cancel()
+	}
+}

@@ -1,0 +1,412 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+)
+
+// lockSwitch acquires the lock that serializes activations of revisions and versions. It returns ctx's error, or
+// inspection.ErrClosed after Run has ended.
+func (c *Catalog) lockSwitch(ctx context.Context) (done func(), err error) {
+	select {
+	case c.switchLock <- struct{}{}:
+		return func() { <-c.switchLock }, nil
+	case <-c.done:
+		return nil, fmt.Errorf("recipes: %w", inspection.ErrClosed)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// shutdown blocks new activations and waits for the one in progress.
+func (c *Catalog) shutdown() {
+	close(c.done)
+	c.switchLock <- struct{}{}
+	c.wg.Wait()
+}
+
+// untilShutdown returns a context that ends when ctx does or when Run ends, or inspection.ErrClosed after that.
+func (c *Catalog) untilShutdown(ctx context.Context) (context.Context, context.CancelFunc, error) {
+	select {
+	case <-c.done:
+		return nil, nil, fmt.Errorf("recipes: %w", inspection.ErrClosed)
+	default:
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-c.done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel, nil
+}
+
+// How long a change waits for the other nodes. A rollback is urgent, and must not wait for long.
+const (
+	activationWait = 2 * time.Minute
+	recipeWait     = 30 * time.Second
+	rollbackWait   = 10 * time.Second
+)
+
+// Peers are the other nodes of a cluster. cluster.Peers implements it, and documents the method.
+type Peers interface {
+	WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error
+}
+
+// Versions changes the plant's model versions, and keeps a catalog's recipes on the active ones. It implements
+// api.Versions and ingest.Models, and is safe for concurrent use.
+type Versions struct {
+	catalog  *Catalog
+	registry *registry.Registry
+	peers    Peers
+
+	activating chan struct{} // semaphore: this node makes one activation at a time
+
+	mu        sync.Mutex // guards the next two, and is held while bindings are switched
+	warm      map[inspection.ModelRef]*warmVersion
+	preloaded []*warmVersion // for revisions of recipes; they have no bindings
+}
+
+// NewVersions connects a catalog with the registry whose repository it uses. Call it before the catalog's Run.
+func NewVersions(c *Catalog, r *registry.Registry, peers Peers) *Versions {
+	c.versions = &Versions{
+		catalog:    c,
+		registry:   r,
+		peers:      peers,
+		activating: make(chan struct{}, 1),
+		warm:       map[inspection.ModelRef]*warmVersion{},
+	}
+	return c.versions
+}
+
+// BeginUpload implements api.Versions.
+func (v *Versions) BeginUpload(by inspection.Activation) (inspection.ModelUpload, error) {
+	return v.registry.BeginUpload(by)
+}
+
+// Activations implements api.Versions.
+func (v *Versions) Activations(name string, withVersions bool) []inspection.Activation {
+	return v.registry.Activations(name, withVersions)
+}
+
+// NextVersion returns a number above all that a model's versions have ever had.
+func (v *Versions) NextVersion(name string) string {
+	return v.registry.NextVersion(name)
+}
+
+// SendFile implements ingest.Models.
+func (v *Versions) SendFile(digest, name string, w io.Writer) error {
+	return v.registry.SendFile(digest, name, w)
+}
+
+// Activate implements api.Versions.
+func (v *Versions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
+	by.Act = inspection.ActivationSet
+	return v.change(ctx, by)
+}
+
+// Rollback implements api.Versions.
+func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
+	by.Act = inspection.ActivationRollback
+	return v.change(ctx, by)
+}
+
+// change makes an activation or a rollback, and logs the outcome. On any error the previous version stays active.
+func (v *Versions) change(
+	ctx context.Context,
+	by inspection.Activation,
+) (_ inspection.Activation, changed bool, _ error) {
+	c := v.catalog
+	start := time.Now()
+	added, err := v.activate(ctx, by)
+	a := v.registry.Active(by.Model)
+	if err != nil {
+		c.log.Warn("model version is not activated",
+			"model", by.Model, "version", by.To, "by", by.By, "peer", by.Peer, "error", err)
+		if a.To != "" {
+			return by, false, fmt.Errorf("%w; version %s stays active", err, a.To)
+		}
+		return by, false, fmt.Errorf("%w; no version is active", err)
+	}
+	changed = len(added) > 0
+	c.log.Info("model version is activated", "model", a.Model, "act", a.Act, "from", a.From, "to", a.To,
+		"digest", a.Digest, "changed", changed, "by", a.By, "peer", a.Peer, "reason", a.Reason, "warning", a.Warning,
+		"took", time.Since(start).Round(time.Millisecond))
+	return a, changed, nil
+}
+
+// turn is a release's hold on Versions.activating. The zero value holds nothing.
+type turn struct{ held chan struct{} }
+
+// take waits for the turn, unless it is held already.
+func (t *turn) take(ctx context.Context, v *Versions) error {
+	if t.held != nil {
+		return nil
+	}
+	select {
+	case v.activating <- struct{}{}:
+		t.held = v.activating
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t *turn) end() {
+	if t.held != nil {
+		<-t.held
+		t.held = nil
+	}
+}
+
+// activate releases the version that by asks for.
+func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.Revision, err error) {
+	c := v.catalog
+	turn := &turn{}
+	if err := turn.take(ctx, v); err != nil { // before the base is read, so that requests to one node do not collide
+		return nil, err
+	}
+	defer turn.end()
+	if err := c.sync(ctx); err != nil {
+		return nil, err
+	}
+	base := v.registry.Active(by.Model)
+	rollback := by.Act == inspection.ActivationRollback
+	if rollback && base.Act == inspection.ActivationRollback { // as in RollBackRecipe
+		return nil, nil
+	}
+	if by.Base != 0 && by.Base != base.Revision {
+		return nil, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
+			"see 'assay models history %s'", inspection.ErrStale, by.Base, base.Revision, base.By, base.Reason, by.Model)
+	}
+	if rollback {
+		if by.To, err = v.registry.Previous(by.Model, base); err != nil {
+			return nil, err
+		}
+	}
+	ref, err := c.version(inspection.ModelSelector{Name: by.Model, Version: by.To})
+	if err != nil {
+		return nil, err
+	}
+	r := release{
+		draft:    inspection.NewDraft(nil, []inspection.ModelRef{ref}),
+		Approval: inspection.Approval{By: by.By, Reason: by.Reason, Override: by.Override},
+		peer:     by.Peer,
+		turn:     turn,
+		rollback: rollback,
+		bases:    map[string]inspection.Activation{by.Model: base},
+	}
+	if rollback {
+		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))
+	} else {
+		r.draft, err = c.withThresholds(ctx, r.draft)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.release(ctx, r)
+}
+
+// warmAll makes the versions of a release ready here and on the other nodes, and notes who was not ready. It returns
+// those that the recipes of now can follow. The caller must discard them.
+func (v *Versions) warmAll(ctx context.Context, r *release) (warm []inspection.ModelRef, err error) {
+	for _, ref := range r.draft.Models {
+		switch err := v.warmUp(ctx, ref); {
+		case err != nil && len(r.draft.Recipes) > 0 && ctx.Err() == nil:
+			continue // it needs the recipes that come with it, and those are prepared
+		case err != nil:
+			return warm, err
+		}
+		warm = append(warm, ref)
+		if !r.activates(ref) {
+			continue
+		}
+		if r.warnings[ref.Name], err = v.warmPeers(ctx, ref, r.act()); err != nil {
+			return warm, err
+		}
+	}
+	return warm, nil
+}
+
+// warmPeers has the other running nodes warm a version. The warning names those that were not ready in time. The error
+// names those that have tried and failed, because their lines would stop. Nothing prevents a rollback.
+func (v *Versions) warmPeers(
+	ctx context.Context,
+	ref inspection.ModelRef,
+	act inspection.ActivationKind,
+) (warning string, _ error) {
+	wait := activationWait
+	if act == inspection.ActivationRollback {
+		wait = rollbackWait
+	}
+	waiting, cancel := context.WithTimeoutCause(ctx, wait, fmt.Errorf("it took more than %v", wait))
+	defer cancel()
+	failed := v.peers.WarmModel(waiting, ref, false)
+	var warnings []string
+	for _, node := range slices.Sorted(maps.Keys(failed)) {
+		err := failed[node]
+		if errors.Is(err, inspection.ErrRefused) && act != inspection.ActivationRollback {
+			return "", fmt.Errorf("node %s: %w: mend that, or stop that node", node, err)
+		}
+		warnings = append(warnings,
+			fmt.Sprintf("node %s was not ready for the version, and gives no PASS until it is (%v)", node, err))
+	}
+	return strings.Join(warnings, "; "), ctx.Err()
+}
+
+// prepareOn prepares a version for the recipes that do not pin one, and returns their new bindings. A recipe that was
+// already failing does not block the others. The caller must release the returned bindings on error too.
+func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*binding, error) {
+	var next []*binding
+	for _, r := range c.outdatedBindings(ref) {
+		got, err := c.engine.PrepareOn(ctx, r.recipe, versionsWith(r.recipe, ref))
+		switch {
+		case err == nil:
+			next = append(next, &binding{
+				candidate: r.candidate,
+				model:     got,
+			})
+		case r.err == nil || errors.Is(r.err, errLoading) || ctx.Err() != nil:
+			return next, err
+		}
+	}
+	return next, nil
+}
+
+// versionsWith returns the argument of Engine.PrepareOn by which a recipe follows ref, and keeps its other models.
+func versionsWith(r *inspection.Recipe, ref inspection.ModelRef) string {
+	var versions []string
+	for _, s := range r.Models() {
+		if s == (inspection.ModelSelector{Name: ref.Name}) {
+			s.Version = ref.Version
+		}
+		versions = append(versions, s.Version)
+	}
+	return strings.Join(versions, inspection.ModelSeparator)
+}
+
+// outdatedBindings returns the bindings that follow the model's active version but do not use ref yet.
+func (c *Catalog) outdatedBindings(ref inspection.ModelRef) []*binding {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	var out []*binding
+	for _, r := range c.active {
+		at := slices.Index(r.recipe.Models(), inspection.ModelSelector{Name: ref.Name})
+		if at >= 0 && (r.err != nil || r.model.Members()[at] != ref) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func (c *Catalog) releaseAll(all []*binding) {
+	for _, r := range all {
+		if r.err == nil {
+			c.engine.Release(r.recipe, r.model)
+		}
+	}
+}
+
+// installAll activates bindings atomically and retires those that they replace. It skips recipes that were removed
+// meanwhile.
+func (c *Catalog) installAll(next []*binding) {
+	var replaced, withdrawn []*binding
+	c.mu.Lock()
+	for _, n := range next {
+		old := c.active[n.recipe.Name]
+		if old == nil || old.recipe != n.recipe {
+			withdrawn = append(withdrawn, n)
+			if old != nil && old.err == nil { // a new revision took over the previous version meanwhile
+				c.setBinding(old.recipe.Name, &binding{candidate: old.candidate, err: errLoading})
+			}
+			continue
+		}
+		c.active[n.recipe.Name] = n
+		if old.err == nil {
+			replaced = append(replaced, old)
+		}
+	}
+	c.notifyChanged()
+	c.mu.Unlock()
+	c.releaseAll(withdrawn)
+	for _, old := range replaced {
+		c.wg.Go(func() { c.retire(old) })
+	}
+}
+
+// RemoveModel implements api.Versions.
+func (v *Versions) RemoveModel(ctx context.Context, by inspection.Activation) error {
+	c := v.catalog
+	if err := v.registry.Sync(ctx); err != nil {
+		return err
+	}
+	done, err := c.lockSwitch(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	v.discard(v.registry.Resolve(inspection.ModelSelector{Name: by.Model, Version: by.To}))
+	if err := c.checkUnused(by.Model, by.To, v.registry.Active(by.Model).To == by.To); err != nil {
+		return err
+	}
+	if err := v.registry.Remove(ctx, by); err != nil {
+		return err
+	}
+	c.log.Info("model version is removed", "model", by.Model, "version", by.To, "by", by.By, "reason", by.Reason)
+	return nil
+}
+
+// checkUnused fails if a recipe or the engine uses a version. The registry itself protects an active version that
+// has siblings.
+func (c *Catalog) checkUnused(name, version string, isActive bool) error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, r := range c.active {
+		named := r.recipe.Models()
+		switch {
+		case slices.Contains(named, inspection.ModelSelector{Name: name, Version: version}):
+			return fmt.Errorf(
+				"%w: recipe %q names %s@%s: change it first",
+				inspection.ErrRefused,
+				r.recipe.Name,
+				name,
+				version,
+			)
+		case isActive && slices.Contains(named, inspection.ModelSelector{Name: name}):
+			return fmt.Errorf(
+				"%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe",
+				inspection.ErrRefused,
+				name,
+				version,
+				r.recipe.Name,
+				name,
+			)
+		}
+	}
+	for _, s := range c.engine.Models() {
+		if s.Model.Name == name && s.Model.Version == version && s.State != inference.StateFailed &&
+			len(s.Recipes) > 0 {
+			return fmt.Errorf(
+				"%w: %s@%s is judging, or was until a moment ago: frames may be in flight: try again in %v",
+				inspection.ErrRefused,
+				name,
+				version,
+				c.retireDelay,
+			)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package settings
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+)
+
+// scanEvery is how often the node's file is read. An edit counts when two scans find the same text, because half of a
+// file can be valid too: "days: 365" begins with "days: 3".
+const scanEvery = time.Second
+
+// errUnstated keeps the defaults of a section that the node does not state from being submitted.
+var errUnstated = errors.New("the section is not stated")
+
+// nodeFile is the node's configuration: its file, the environment and --set. Only Open and then Run change it.
+type nodeFile struct {
+	node    string
+	started config.Source
+
+	cfg     config.Config // as it last was valid
+	text    []byte        // of the file, at the last scan
+	loaded  bool          // cfg, fault and restart are those of text
+	fault   error         // why the file is not used
+	restart []string      // the node's own keys that differ from those that it runs with
+
+	settled bool            // cfg was submitted without an error
+	seen    <-chan struct{} // closed when the log has changed since
+
+	report atomic.Pointer[fileReport]
+}
+
+// fileReport says where the node's configuration is not in effect.
+type fileReport struct {
+	warnings []string
+	notes    []string // of sections that were in effect, until somebody else changed them
+}
+
+func (f *nodeFile) author() string { return "node " + f.node }
+
+func (f *nodeFile) name() string {
+	return cmp.Or(f.started.Path, "the node's configuration")
+}
+
+// Run submits edits of the node's file, and keeps Warnings up to date, until ctx ends. It is called once.
+func (s *Service) Run(ctx context.Context) {
+	tick := time.NewTicker(scanEvery)
+	defer tick.Stop()
+	info, err := os.Stat(s.file.started.Path)
+	watch := s.file.started.Path != "" && (err != nil || info.Mode().IsRegular()) // a pipe can be read only once
+	for {
+		if !s.file.settled {
+			s.submitFile(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.file.seen:
+			s.file.settled = false
+		case <-tick.C:
+			if watch {
+				s.file.scan()
+			}
+		}
+	}
+}
+
+// scan loads the file if it has changed, and then stayed the same since the last scan.
+func (f *nodeFile) scan() {
+	if !f.unchanged() || f.loaded {
+		return
+	}
+	cfg, restart, err := f.started.Reload()
+	if !f.unchanged() {
+		return
+	}
+	f.loaded = true
+	f.settled = false
+	if f.fault = err; err == nil {
+		f.cfg = cfg
+		f.restart = restart
+	}
+}
+
+func (f *nodeFile) unchanged() bool {
+	text, err := os.ReadFile(f.started.Path)
+	if err != nil {
+		text = []byte(err.Error()) // Reload then reports it
+	}
+	if bytes.Equal(text, f.text) {
+		return true
+	}
+	f.text = text
+	f.loaded = false
+	return false
+}
+
+// submitFile offers each section to the log. It needs the database only for an edit. It logs each new warning.
+func (s *Service) submitFile(ctx context.Context) {
+	f := &s.file
+	f.settled = true
+	f.seen = s.plant.Changed()
+	var warnings []string
+	if f.fault != nil {
+		warnings = append(
+			warnings,
+			fmt.Sprintf("the edit of %s changes nothing, and the node could not start with it: %v",
+				f.name(), f.fault),
+		)
+	}
+	if len(f.restart) > 0 {
+		warnings = append(warnings, fmt.Sprintf("%s has new values of the node's own settings (%s): "+
+			"restart the node to use them", f.name(), strings.Join(f.restart, ", ")))
+	}
+	var notes []string
+	for _, section := range config.Sections() {
+		where := fmt.Sprintf("section %s in %s", section, f.name())
+		switch status, err := s.submitSection(ctx, section); {
+		case !f.cfg.Source.States(section):
+		case err != nil:
+			f.settled = false
+			warnings = append(warnings, fmt.Sprintf("the edit of %s is not in effect yet, and is tried again: %v",
+				where, err))
+		case status.State == revisions.FileOutdated:
+			notes = append(notes, explain(status, where))
+		case status.State != revisions.FileActive:
+			warnings = append(warnings, explain(status, where))
+		}
+	}
+	old := f.report.Swap(&fileReport{warnings, notes})
+	for _, warning := range warnings {
+		if ctx.Err() == nil && (old == nil || !slices.Contains(old.warnings, warning)) {
+			s.log.Warn("a part of the node's configuration is not in effect", "why", warning)
+		}
+	}
+}
+
+// submitSection submits nothing for a section that the node does not state. But such a one matches a revision that has
+// the defaults, so stating it later is an edit of that revision.
+func (s *Service) submitSection(ctx context.Context, section string) (revisions.FileStatus, error) {
+	f := &s.file
+	c, err := change(f.cfg.Plant, section, f.author(), "edit of "+inspection.TruncateDetail(f.name()))
+	if err != nil {
+		return revisions.FileStatus{}, err
+	}
+	return s.plant.SubmitFile(ctx, c, func() error {
+		if !f.cfg.Source.States(section) {
+			return errUnstated
+		}
+		_, _, err := Parse(c.Body, s.shared) // the file may name another database than the node runs with
+		return err
+	})
+}
+
+// explain is FileStatus.Explain for one section of a file, which an export cannot simply overwrite.
+func explain(s revisions.FileStatus, where string) string {
+	active := fmt.Sprintf("revision %d (%s: %s)", s.Active.Number, s.Active.Author, s.Active.Reason)
+	remedy := fmt.Sprintf("run 'assay settings export %s', and either change that and apply it with "+
+		"'assay settings apply', or copy it into the node's configuration; a node need not state the section",
+		s.Active.Name)
+	switch s.State {
+	case revisions.FileOutdated:
+		return fmt.Sprintf("%s holds revision %d, and %s is active: remove the section, "+
+			"or replace it by the output of 'assay settings export %s'", where, s.Base, active, s.Active.Name)
+	case revisions.FileIgnored:
+		return fmt.Sprintf("%s is not used, because the plant already had other settings, now %s: %s",
+			where, active, remedy)
+	default:
+		return fmt.Sprintf("the edit of %s is refused, because it is not based on %s: %s", where, active, remedy)
+	}
+}

@@ -1,0 +1,206 @@
+package settings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+)
+
+// Values are the settings that are in effect. They never change: a new revision makes new Values.
+type Values struct {
+	config.Plant
+	Calendar  stats.Calendar // of Stats
+	Revisions map[string]int // by section, the revision that the values are from
+	// Unreadable says by section why this node cannot use the active revision, such as one of a later version. The
+	// values are then those of the latest revision that it can use.
+	Unreadable map[string]error
+
+	digests  map[string]string // by section, of the revision that the values are from
+	replaced <-chan struct{}   // closed when the log has another revision of any kind
+}
+
+// Service reads and changes the plant's settings. It is safe for concurrent use.
+type Service struct {
+	plant  *revisions.Log
+	shared bool // the database is PostgreSQL
+	log    *slog.Logger
+	file   nodeFile
+
+	reading sync.Mutex // held while values is replaced
+	values  atomic.Pointer[Values]
+}
+
+// Open returns the plant's settings, after the node's configuration has had its say. The first node of a database
+// stores all sections, with defaults for what it does not state. For later starts, see revisions.Log.SubmitFile.
+func Open(ctx context.Context, plant *revisions.Log, cfg config.Config, log *slog.Logger) (*Service, error) {
+	s := &Service{
+		plant:  plant,
+		shared: cfg.Record.URL != "",
+		log:    log,
+		file:   nodeFile{node: cfg.Name(), started: cfg.Source, cfg: cfg},
+	}
+	if err := s.seed(ctx, cfg); err != nil {
+		return nil, fmt.Errorf("store the plant's first settings: %w", err)
+	}
+	s.submitFile(ctx)
+	s.read()
+	return s, nil
+}
+
+// seed stores the sections that the database lacks, in one transaction. So of two first nodes one supplies all.
+func (s *Service) seed(ctx context.Context, cfg config.Config) error {
+	var changes []inspection.ConfigChange
+	for _, section := range config.Sections() {
+		if s.plant.Active(inspection.RevisionSettings, section).Number != 0 {
+			continue
+		}
+		c, err := change(cfg.Plant, section, s.file.author(), "the settings of the first node")
+		if err != nil {
+			return err
+		}
+		changes = append(changes, c)
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	_, err := s.plant.Submit(ctx, changes...)
+	if errors.Is(err, inspection.ErrStale) {
+		return s.plant.Sync(ctx) // another node was first
+	}
+	return err
+}
+
+// change returns the change, without a base, that gives a section the values of plant.
+func change(plant config.Plant, section, author, reason string) (inspection.ConfigChange, error) {
+	body, digest, err := plant.EncodeSection(section)
+	return inspection.ConfigChange{
+		Kind:   inspection.RevisionSettings,
+		Name:   section,
+		Digest: digest,
+		Body:   body,
+		Author: author,
+		Reason: reason,
+	}, err
+}
+
+// Parse returns the defaults, with the one section that text holds. The error wraps ErrInvalid.
+func Parse(text []byte, shared bool) (plant config.Plant, section string, err error) {
+	plant = config.DefaultPlant()
+	if section, err = plant.SetSection(text); err == nil {
+		err = plant.Validate(shared)
+	}
+	if err != nil {
+		//nolint:errorlint // only the message is wanted
+		return plant, "", fmt.Errorf("%w: %v", inspection.ErrInvalid, err)
+	}
+	return plant, section, nil
+}
+
+// Current returns the values of the revisions that the log has now. It needs no database, and is cheap enough for each
+// frame.
+func (s *Service) Current() *Values {
+	v := s.values.Load()
+	select {
+	case <-v.replaced:
+		return s.read()
+	default:
+		return v
+	}
+}
+
+func (s *Service) read() *Values {
+	s.reading.Lock()
+	defer s.reading.Unlock()
+	old := s.values.Load()
+	replaced := s.plant.Changed()
+	if old != nil && s.isActive(old) { // a recipe or model has changed, and frames must not wait for the parser
+		same := *old
+		same.replaced = replaced
+		s.values.Store(&same)
+		return &same
+	}
+	v := &Values{
+		Plant:      config.DefaultPlant(),
+		Revisions:  map[string]int{},
+		Unreadable: map[string]error{},
+		digests:    map[string]string{},
+		replaced:   replaced,
+	}
+	for _, section := range config.Sections() {
+		r := s.readSection(v, section)
+		if old != nil && old.Revisions[section] != r.Number {
+			s.log.Info("the plant's settings have changed",
+				"section", section, "revision", r.Number, "author", r.Author, "reason", r.Reason)
+		}
+	}
+	v.Calendar, _ = v.Stats.Calendar() // Parse has checked it
+	s.values.Store(v)
+	return v
+}
+
+// isActive reports whether v is from the active revision of each section.
+func (s *Service) isActive(v *Values) bool {
+	return !slices.ContainsFunc(s.Active(), func(r inspection.Revision) bool {
+		return r.Number != v.Revisions[r.Name] || r.Digest != v.digests[r.Name]
+	})
+}
+
+// readSection puts the latest usable revision of a section into v, and returns it.
+func (s *Service) readSection(v *Values, section string) inspection.Revision {
+	for _, r := range slices.Backward(s.plant.History(inspection.RevisionSettings, section)) {
+		parsed, name, err := Parse(r.Body, s.shared)
+		if err == nil && name == section {
+			v.CopySection(section, parsed)
+			v.Revisions[section] = r.Number
+			v.digests[section] = r.Digest
+			return r
+		}
+		if v.Unreadable[section] == nil {
+			v.Unreadable[section] = fmt.Errorf("this node cannot use %s (%v): upgrade the node, "+
+				"or run 'assay settings rollback %s'", r.Key(), err, section)
+		}
+	}
+	return inspection.Revision{}
+}
+
+// Active returns the active revision of each section.
+func (s *Service) Active() (all []inspection.Revision) {
+	for _, section := range config.Sections() {
+		all = append(all, s.plant.Active(inspection.RevisionSettings, section))
+	}
+	return all
+}
+
+// History returns the revisions of a section, the oldest first, or ErrNotFound. The caller must not change the slice.
+func (s *Service) History(section string) ([]inspection.Revision, error) {
+	history := s.plant.History(inspection.RevisionSettings, section)
+	if len(history) == 0 {
+		return nil, fmt.Errorf("section %q: %w: name one of %s",
+			section, inspection.ErrNotFound, strings.Join(config.Sections(), ", "))
+	}
+	return history, nil
+}
+
+// Warnings says where the node's file or the active revisions are not in effect, each with the remedy.
+func (s *Service) Warnings() (warnings []string) {
+	v := s.Current()
+	for _, section := range config.Sections() {
+		if err := v.Unreadable[section]; err != nil {
+			warnings = append(warnings, err.Error())
+		}
+	}
+	return append(warnings, s.file.report.Load().warnings...)
+}
+
+// Notes names the sections of the node's file that hold an earlier revision.
+func (s *Service) Notes() []string { return slices.Clone(s.file.report.Load().notes) }

@@ -1,0 +1,171 @@
+package containment
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// pending lists a frame that is still to be judged.
+func pending(r *inspection.Result) store.Listing {
+	l := store.Listing{Result: r, Pending: true, Why: "it is about to be judged"}
+	if r.Image.Node != "" {
+		l.Why = "it waits for its image on node " + r.Image.Node
+	}
+	return l
+}
+
+// judgePending takes one step with the pending frames of each node, and reports whether it has changed anything.
+func (s *Service) judgePending(ctx context.Context, c inspection.Containment) (worked bool, _ error) {
+	live := c.State == inspection.ContainmentPlanned || c.State == inspection.ContainmentApplied
+	if !live || len(c.Replays) == 0 {
+		return false, nil
+	}
+	groups, err := s.store.PendingGroups(ctx, c.ID)
+	if len(groups) == 0 {
+		return false, err
+	}
+	away, err := s.awayNodes(ctx)
+	if err != nil {
+		return false, err
+	}
+	overdue := time.Since(c.Created.At) > inspection.LateFrameWindow
+	busy := map[string]bool{} // one replay at a time for each node, because each loads the recipe
+	for _, g := range groups {
+		_, isAway := away[g.Node]
+		stepped := true
+		switch {
+		case g.Replay != "":
+			stepped, err = s.followReplay(ctx, c, g)
+		case isAway && (c.HoldsUnjudged || overdue):
+			err = s.giveUp(ctx, g, fmt.Sprintf("its image is on node %s, which was away", g.Node))
+		case isAway || busy[g.Node]:
+			continue
+		default: // the id is stored first, so that all nodes start the same replay
+			id := replay.NewID()
+			err = s.relist(ctx, g, func(r *inspection.Result) store.Listing {
+				l := pending(r)
+				l.Replay = id
+				return l
+			})
+		}
+		if err != nil {
+			return worked, err
+		}
+		busy[g.Node] = true
+		worked = worked || stepped
+	}
+	return worked, nil
+}
+
+// followReplay starts the replay of a group, or lists its outcomes. It returns false while that runs.
+func (s *Service) followReplay(ctx context.Context, c inspection.Containment, g store.PendingGroup) (bool, error) {
+	r, err := s.store.Replay(ctx, g.Replay)
+	switch {
+	case errors.Is(err, inspection.ErrNotFound):
+		return true, s.startReplay(ctx, c, g)
+	case err != nil || r.State == inspection.ReplayRunning:
+		return false, err
+	case r.State != inspection.ReplayDone:
+		return true, s.giveUp(ctx, g, fmt.Sprintf("replay %s %s: %s", r.ID, r.State, r.Detail))
+	}
+	results, err := s.store.PendingResults(ctx, g)
+	if err != nil {
+		return false, err
+	}
+	outcomes, err := s.outcomes(ctx, []string{r.ID}, results)
+	if err != nil {
+		return false, err
+	}
+	listed := make([]store.Listing, len(results))
+	for i := range results {
+		listed[i] = classify(&results[i], outcomes[results[i].ID])
+	}
+	return true, s.store.Relist(ctx, g, listed)
+}
+
+func (s *Service) startReplay(ctx context.Context, c inspection.Containment, g store.PendingGroup) error {
+	first, err := s.store.Replay(ctx, c.Replays[slices.Index(c.Scope.Recipes, g.Recipe)])
+	if err != nil {
+		return err
+	}
+	results, err := s.store.PendingResults(ctx, g)
+	if err != nil {
+		return err
+	}
+	return s.replays.FollowUp(ctx, g.Replay, first, results)
+}
+
+// giveUp lists the first frames of a group as unjudged.
+func (s *Service) giveUp(ctx context.Context, g store.PendingGroup, why string) error {
+	return s.relist(ctx, g, func(r *inspection.Result) store.Listing { return store.Listing{Result: r, Why: why} })
+}
+
+func (s *Service) relist(ctx context.Context, g store.PendingGroup, as func(*inspection.Result) store.Listing) error {
+	results, err := s.store.PendingResults(ctx, g)
+	if err != nil {
+		return err
+	}
+	listed := make([]store.Listing, len(results))
+	for i := range results {
+		listed[i] = as(&results[i])
+	}
+	return s.store.Relist(ctx, g, listed)
+}
+
+// Warnings says what the applied containments still lack. It does no I/O unless there is one.
+func (s *Service) Warnings(ctx context.Context) (warnings []string, _ error) {
+	if !s.store.HasOpenContainment() {
+		return nil, nil
+	}
+	all, err := s.store.ActiveContainments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	away, err := s.awayNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range all {
+		if c.State != inspection.ContainmentApplied {
+			continue
+		}
+		groups, err := s.store.PendingGroups(ctx, c.ID)
+		if err != nil {
+			return nil, err
+		}
+		warnings = append(warnings, describeMissing(c, groups, away)...)
+	}
+	return warnings, nil
+}
+
+func describeMissing(c inspection.Containment, groups []store.PendingGroup, away map[string]time.Time) (all []string) {
+	frames := map[string]int{} // by away node; "" has the others
+	for _, g := range groups {
+		if _, isAway := away[g.Node]; !isAway {
+			g.Node = ""
+		}
+		frames[g.Node] += g.Frames
+	}
+	if n := frames[""]; n > 0 {
+		all = append(all, fmt.Sprintf("containment %s refuses parts until it has judged their frames (%d): "+
+			"see 'assay containments %[1]s'", c.ID, n))
+	}
+	for _, node := range slices.Sorted(maps.Keys(away)) {
+		if n := frames[node]; n > 0 {
+			all = append(all, fmt.Sprintf("containment %s refuses parts until it gets their images (%d) from node %s: "+
+				"start that node, or hold them with 'assay containments apply %[1]s --unjudged'", c.ID, n, node))
+		} else if away[node].Before(c.Created.At) {
+			all = append(all, fmt.Sprintf("containment %s may lack frames of node %s, which is away: "+
+				"start that node, or if it is gone for good run 'assay cluster forget %[2]s'", c.ID, node))
+		}
+	}
+	return all
+}

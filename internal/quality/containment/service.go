@@ -1,0 +1,193 @@
+// Package containment finds and holds the parts that a fault of the inspection may have let pass. It judges no image
+// itself: it reads the outcomes of replays. All its state is in the store, so any node continues what another began.
+// See ADR 0077.
+package containment
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Replays judges the frames that a containment's first replays lack. replay.Service implements it.
+type Replays interface {
+	FollowUp(ctx context.Context, id string, first inspection.Replay, frames []inspection.Result) error
+}
+
+// Service plans, applies and undoes containments. Its methods only record the decision: Run does the work.
+type Service struct {
+	store     replay.SQLStore // it reads the outcomes of replays
+	replays   Replays
+	awayNodes func(context.Context) (map[string]time.Time, error)
+	log       *slog.Logger
+	wake      chan struct{}
+}
+
+// New returns a service on a store.
+func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
+	return &Service{store: replay.SQLStore{Store: s}, replays: replays, awayNodes: s.AwayNodes, log: log, wake: make(chan struct{}, 1)}
+}
+
+// PlanHold begins the dry run of a containment that holds every frame of a scope without looking at it. scope.To may be
+// zero, and is cut to the present. Errors wrap ErrInvalid.
+func (s *Service) PlanHold(
+	ctx context.Context,
+	scope inspection.ContainmentScope,
+	by string,
+) (inspection.Containment, error) {
+	if now := time.Now().UTC(); scope.To.IsZero() || scope.To.After(now) {
+		scope.To = now
+	}
+	return s.create(ctx, inspection.Containment{Scope: scope, HoldsUnjudged: true}, by)
+}
+
+// Plan begins the dry run of a containment from replays of one time range or lot, each of another recipe. They may
+// still be running. lines are those that the caller may see; none means all.
+//
+// ErrNotFound for an unknown replay, ErrInvalid for one of something else, ErrRefused for one that is too old.
+func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) (inspection.Containment, error) {
+	c := inspection.Containment{Replays: replays}
+	for i, id := range replays {
+		r, err := s.store.Replay(ctx, id)
+		if err != nil {
+			return c, err
+		}
+		scope, err := scopeOf(r, lines)
+		if err != nil {
+			return c, err
+		}
+		if i == 0 {
+			c.Scope = scope
+		}
+		// Each replay ends at its own start.
+		if scope.To.Before(c.Scope.To) {
+			c.Scope.To = scope.To
+		}
+		scope.To = c.Scope.To
+		scope.Recipes = c.Scope.Recipes
+		if !reflect.DeepEqual(scope, c.Scope) || slices.Contains(c.Scope.Recipes, r.Recipe()) {
+			return c, fmt.Errorf("%w: replay %s does not fit replay %s: give one for each recipe, all with one filter",
+				inspection.ErrInvalid, id, replays[0])
+		}
+		c.Scope.Recipes = append(c.Scope.Recipes, r.Recipe())
+	}
+	return s.create(ctx, c, by)
+}
+
+// scopeOf returns the frames of a replay, without its recipe.
+func scopeOf(r inspection.Replay, lines []string) (scope inspection.ContainmentScope, err error) {
+	if r.Filter == nil || r.Live() {
+		return scope, fmt.Errorf("%w: replay %s is not of recorded frames: replay a time range or a lot",
+			inspection.ErrInvalid, r.ID)
+	}
+	q := *r.Filter
+	scope = inspection.ContainmentScope{
+		Line:    q.Line,
+		Station: q.Station,
+		Lot:     q.Lot,
+		Lines:   q.Lines,
+		From:    q.From.UTC(),
+		To:      q.To.UTC(),
+	}
+	narrower := q.Serial+q.RunID+q.WorkOrder+q.Camera+q.Session+q.Product+q.Model+q.ModelVersion+q.DefectClass != "" ||
+		len(q.Verdicts) > 0 || q.Open || q.Held || q.Decided || q.Flagged || q.Simulated == inspection.SimulatedOnly
+	switch {
+	case !scope.Within(lines):
+		err = fmt.Errorf("%w: replay %s covers other lines than %s: replay your own",
+			inspection.ErrForbidden, r.ID, strings.Join(lines, ", "))
+	case narrower:
+		err = fmt.Errorf("%w: the filter of replay %s may leave out affected parts: "+
+			"select only by time, lot, line and station", inspection.ErrInvalid, r.ID)
+	case r.State != inspection.ReplayRunning && time.Since(r.Ended) > inspection.DryRunLifetime:
+		err = fmt.Errorf("%w: replay %s is more than a day old: make a new one", inspection.ErrRefused, r.ID)
+	}
+	return scope, err
+}
+
+func (s *Service) create(ctx context.Context, c inspection.Containment, by string) (inspection.Containment, error) {
+	if err := c.Scope.Validate(); err != nil {
+		return c, err
+	}
+	var id [4]byte
+	_, _ = rand.Read(id[:]) // it never fails
+	c.ID = "c-" + hex.EncodeToString(id[:])
+	c.Created = inspection.ContainmentStep{By: by, At: time.Now().UTC()}
+	return s.afterDecision(ctx, c.ID, s.store.CreateContainment(ctx, c))
+}
+
+// Apply holds the affected parts of a dry run, and with unjudged also those without a verdict. For the errors see
+// store.Store.ApplyContainment.
+func (s *Service) Apply(
+	ctx context.Context,
+	id string,
+	unjudged bool,
+	by, reason string,
+) (inspection.Containment, error) {
+	step, err := newStep(by, reason)
+	if err == nil {
+		err = s.store.ApplyContainment(ctx, id, unjudged, step)
+	}
+	return s.afterDecision(ctx, id, err)
+}
+
+// Undo withdraws the holds of a containment, and nothing else. For the errors see store.Store.UndoContainment.
+func (s *Service) Undo(ctx context.Context, id, by, reason string) (inspection.Containment, error) {
+	step, err := newStep(by, reason)
+	if err == nil {
+		err = s.store.UndoContainment(ctx, id, step)
+	}
+	return s.afterDecision(ctx, id, err)
+}
+
+// newStep checks now what each frame's disposition would otherwise be refused for later.
+func newStep(by, reason string) (inspection.ContainmentStep, error) {
+	step := inspection.ContainmentStep{By: by, Reason: strings.TrimSpace(reason), At: time.Now().UTC()}
+	if step.Reason == "" {
+		return step, fmt.Errorf("%w: the reason is empty: say why, for the operators and the audit log",
+			inspection.ErrInvalid)
+	}
+	d := inspection.Disposition{ID: "hold", Kind: inspection.Contained, Operator: by, Comment: step.Reason}
+	return step, d.Validate()
+}
+
+func (s *Service) afterDecision(ctx context.Context, id string, err error) (inspection.Containment, error) {
+	if err != nil {
+		return inspection.Containment{}, err
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	return s.Get(ctx, id)
+}
+
+// Get returns a containment, or ErrNotFound.
+func (s *Service) Get(ctx context.Context, id string) (inspection.Containment, error) {
+	return s.store.Containment(ctx, id)
+}
+
+// List is store.Store.Containments.
+func (s *Service) List(ctx context.Context, lines []string, before int64, limit int) ([]inspection.Containment, error) {
+	return s.store.Containments(ctx, lines, before, limit)
+}
+
+// Items is store.Store.ContainmentItems.
+func (s *Service) Items(
+	ctx context.Context,
+	id string,
+	kind inspection.ContainmentKind,
+	before int64,
+	limit int,
+) ([]inspection.ContainmentItem, error) {
+	return s.store.ContainmentItems(ctx, id, kind, before, limit)
+}

@@ -1,0 +1,334 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/quality/replay"
+)
+
+// maxReports is how many of a recipe's latest reports are read.
+const maxReports = 1000
+
+// maxSlowdown is how many times as long as the active revision a draft may take where both exceed the budget.
+const maxSlowdown = 1.2
+
+// check collects what speaks against one release.
+type check struct {
+	*Gate
+	draft    inspection.Draft
+	approval inspection.Approval
+	dryRun   bool // nothing is replayed
+
+	objections []objection
+	reports    []string // the ids of those that were used
+	unchecked  []string // see inspection.Consent
+	pending    []string // see inspection.Assessment
+	lost       int
+
+	// Of the trial that is being checked:
+	request inspection.ReplayRequest // without a source
+	budget  time.Duration            // of the draft's recipe
+	ownRead inspection.Replay        // the report on the own set that the rule has read; may be zero
+	done    []inspection.Replay      // of its recipe, the latest first
+}
+
+// evidence is the report that shows an objection, and how many of its images do. It may be zero.
+type evidence struct {
+	report inspection.Replay
+	count  int
+}
+
+// object adds an objection, and returns it.
+func (c *check) object(k kind, cause inspection.ObjectionCause, e evidence, format string, args ...any) *objection {
+	o := objection{kind: k, summary: c.about(format, args...)}
+	o.Objection = inspection.Objection{
+		Recipe:  c.request.Recipe(),
+		Cause:   cause,
+		Text:    o.summary,
+		ByRule:  k != passesDefects,
+		Count:   e.count,
+		Report:  e.report.ID,
+		TestSet: e.report.TestSet,
+	}
+	c.objections = append(c.objections, o)
+	return &c.objections[len(c.objections)-1]
+}
+
+func (c *check) about(format string, args ...any) string {
+	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
+}
+
+func (c *check) run(ctx context.Context, trials []inspection.Trial) error {
+	for _, t := range trials {
+		if err := c.trial(ctx, t); err != nil {
+			return fmt.Errorf("check recipe %s: %w", t.Draft.Recipe.Name, err)
+		}
+	}
+	return nil
+}
+
+func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
+	c.request = replay.RequestFor(c.draft.ID, t)
+	c.request.Purpose = inspection.ReplayForRelease
+	c.request.By = c.approval.By
+	c.budget = t.Draft.Recipe.Budget
+	c.ownRead = inspection.Replay{}
+	if len(t.Drops) > 0 {
+		k := passesDefects
+		if t.Rule != nil {
+			k = failsRule
+		}
+		c.object(k, inspection.ObjectionDropsTestSets, evidence{},
+			"would no longer replace %s, and so lose the inherited test sets", strings.Join(t.Drops, ", "))
+	}
+	if t.Rule != nil && c.approval.Unattended {
+		c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+			"has a release rule, so a person must release the change")
+		return nil
+	}
+	c.done = nil
+	for _, recipe := range append([]string{c.request.Recipe()}, t.Replaces...) {
+		q := inspection.ReplayQuery{Recipe: recipe, State: inspection.ReplayDone, Limit: maxReports}
+		done, err := c.replays.List(ctx, q)
+		if err != nil {
+			return err
+		}
+		c.done = append(c.done, done...)
+	}
+	own, items, err := c.sets.Items(ctx, c.request.Recipe(), t.Replaces...)
+	if err != nil {
+		return err
+	}
+	if t.Rule != nil {
+		if t.Rule.OtherApprover {
+			c.approver(ctx)
+		}
+		sets, err := c.replayedSets(ctx, own)
+		if err != nil {
+			return err
+		}
+		if len(sets) == 0 {
+			c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+				"has the rule %s, and the change has no report on a test set", t.Rule)
+			if !c.approval.Override { // an override must say what it passes
+				return nil
+			}
+		} else if err := c.rule(ctx, t.Rule, sets); err != nil {
+			return err
+		}
+	}
+	return c.confirmedDefects(ctx, own, items, t.Rule)
+}
+
+// approver demands two identities that credentials prove. A stated name proves nothing.
+func (c *check) approver(ctx context.Context) {
+	switch name, ok := access.Caller(ctx).Identity(); {
+	case !ok:
+		c.object(needsApprover, inspection.ObjectionNoIdentity, evidence{},
+			"needs two persons with a key or an account, and you have used none")
+	case !c.draft.Authenticated || strings.EqualFold(name, c.draft.Author):
+		c.object(needsApprover, inspection.ObjectionNoSecondPerson, evidence{},
+			"needs another approver than the draft's author, %s", c.draft.Author)
+	}
+}
+
+// replayedSets returns the test sets that count for the rule, or none if nobody has replayed this content on one. An
+// easy set must not outvote another, and a changed comment must not shake one off. So each counts on which this content
+// was replayed, or any change of what is active now; and so does the recipe's own.
+func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets []inspection.TestSet, _ error) {
+	var names []string
+	replayed := false
+	active := c.request.Baseline.Key()
+	for _, r := range c.done {
+		if r.TestSet == "" || r.Only != "" {
+			continue
+		}
+		same := r.Draft.Key() == c.request.Draft.Key()
+		replayed = replayed || same
+		if same || r.Baseline.Key() == active && r.Draft.Key() != active {
+			name := r.TestSet
+			if of := inspection.TestSetRecipe(name); slices.Contains(c.request.Replaces, of) {
+				name = c.request.Recipe() + strings.TrimPrefix(name, of) // the set that inherits it
+			}
+			names = append(names, name)
+		}
+	}
+	if !replayed {
+		return nil, nil
+	}
+	if own.Defective() > 0 {
+		names = append(names, own.Name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		set, _, err := c.sets.Items(ctx, name, c.request.Replaces...)
+		if errors.Is(err, inspection.ErrNotFound) { // the audit log has its deletion
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		sets = append(sets, set)
+	}
+	return sets, nil
+}
+
+// rule compares a current report on each set with the limits. If all escapes on the own set are lost defects, it leaves
+// them to confirmedDefects, which names them.
+func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []inspection.TestSet) error {
+	var defective, good int
+	complete := true
+	for _, set := range sets {
+		r, err := c.report(ctx, set, "", failsRule)
+		if err == nil && r.Report == nil && c.dryRun { // the other sets may object already
+			complete = false
+			continue
+		}
+		if err != nil || r.Report == nil {
+			return err
+		}
+		if set.Own() {
+			c.ownRead = r
+		}
+		all := r.Report.All
+		refused, err := c.newlyRefused(ctx, r)
+		if err != nil {
+			return err
+		}
+		// An image that is gone, or that the change refuses, does not show that its defect is found.
+		unproven := max(set.Defective()-all.Defective, 0) + refused
+		missed := all.Draft.Escapes.Count + unproven
+		if onlyLost := set.Own() && missed == r.Report.Lost; missed > rule.MaxEscapes && !onlyLost {
+			note := ""
+			if unproven > 0 {
+				note = fmt.Sprintf(" (%d of them have no image that it can judge)", unproven)
+			}
+			c.object(failsRule, inspection.ObjectionEscapes, evidence{r, missed},
+				"allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
+				rule.MaxEscapes, r.ID, missed, set.Defective(), set.Name, note)
+		}
+		// A model passes the images that it has learned from, whatever it does on the line.
+		calls := r.Report.Unseen.Draft.FalseCalls
+		if calls.Of > 0 && float64(calls.Count)/float64(calls.Of) > rule.MaxFalseCalls+1e-12 {
+			c.object(
+				failsRule,
+				inspection.ObjectionFalseCalls,
+				evidence{r, calls.Count},
+				"allows %.4g%% false calls, and report %s has %d among the %d good images of test set %s",
+				100*rule.MaxFalseCalls,
+				r.ID,
+				calls.Count,
+				calls.Of,
+				set.Name,
+			)
+		}
+		if r.Report.Unjudged > 0 {
+			c.object(failsRule, inspection.ObjectionNotJudged, evidence{r, r.Report.Unjudged},
+				"needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
+		}
+		defective += all.Defective - all.Draft.Refused
+		good += calls.Of
+	}
+	if complete {
+		c.requireImages(rule, defective, good)
+	}
+	return nil
+}
+
+// requireImages objects if the replayed sets lack the images on which a rule's limits could be broken.
+func (c *check) requireImages(rule *inspection.ReleaseRule, defective, good int) {
+	if defective == 0 {
+		c.object(failsRule, inspection.ObjectionNoDefects, evidence{},
+			"needs a report with defects, and no replayed test set has one")
+	}
+	if good == 0 && rule.MaxFalseCalls < 1 {
+		c.object(failsRule, inspection.ObjectionNoGoodImages, evidence{},
+			"limits false calls, and no replayed test set has a good image that is new to the model")
+	}
+}
+
+// newlyRefused counts the defective images that the change refuses, but not those that are refused now too: a line has
+// dark and blurred frames, and operators reject their parts.
+func (c *check) newlyRefused(ctx context.Context, r inspection.Replay) (n int, _ error) {
+	if r.Report.All.Draft.Refused == 0 {
+		return 0, nil
+	}
+	for im, err := range c.replays.Images(ctx, r.ID) {
+		if err != nil {
+			return 0, err
+		}
+		if im.Truth == inspection.TruthDefective && refuses(im.Draft) && !refuses(im.Baseline) {
+			n++
+		}
+	}
+	return n, nil
+}
+
+// report returns a current report on the items of a set with a truth, or on all. It replays them if the set or the
+// active revision has changed since the last one. A replay that fails has no Report, and is an objection of kind k.
+// A dry run notes the set as pending instead, and returns no Report.
+func (c *check) report(
+	ctx context.Context,
+	set inspection.TestSet,
+	only inspection.Truth,
+	k kind,
+) (r inspection.Replay, err error) {
+	i := slices.IndexFunc(c.done, func(r inspection.Replay) bool {
+		current := r.Only == "" && r.SetDigest == set.Digest
+		if only == inspection.TruthDefective {
+			current = (r.Only == "" || r.Only == only) && r.DefectDigest == set.DefectDigest
+		}
+		// What could not be judged may be now. But trying takes time, and an override accepts the gap.
+		// A dry run names it.
+		complete := r.Report.Unjudged == 0 || c.approval.Override || c.dryRun || slices.Contains(c.reports, r.ID)
+		return current && complete && r.TestSet == set.Name &&
+			r.Draft.Key() == c.request.Draft.Key() && r.Baseline.Key() == c.request.Baseline.Key()
+	})
+	switch {
+	case i >= 0:
+		r = c.done[i]
+	case c.dryRun:
+		if !slices.Contains(c.pending, set.Name) {
+			c.pending = append(c.pending, set.Name)
+		}
+		return r, nil
+	default:
+		req := c.request
+		req.TestSet = set.Name
+		req.Only = only
+		r, err = c.replays.Run(ctx, req)
+		if errors.Is(err, inspection.ErrRefused) {
+			c.object(k, inspection.ObjectionNotJudged, evidence{report: r},
+				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
+			return inspection.Replay{}, nil
+		}
+		if err != nil {
+			return r, err
+		}
+		c.done = slices.Insert(c.done, 0, r)
+	}
+	if !slices.Contains(c.reports, r.ID) {
+		c.reports = append(c.reports, r.ID)
+		c.requireSpeed(r)
+	}
+	return r, nil
+}
+
+// requireSpeed objects if most frames would get the fallback. A busy node slows both sides alike, and is no objection.
+func (c *check) requireSpeed(r inspection.Replay) {
+	draft := r.Report.DraftLatency.P50
+	active := r.Report.BaselineLatency.P50
+	busy := active > c.budget && float64(draft) <= maxSlowdown*float64(active)
+	if draft > c.budget && !busy {
+		c.object(tooSlow, inspection.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images},
+			"has a budget of %v, and its median time in report %s is %v",
+			c.budget, r.ID, draft.Round(100*time.Microsecond))
+	}
+}

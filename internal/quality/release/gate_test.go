@@ -1,0 +1,372 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/quality/replay"
+)
+
+// outcome is a test set, and how the draft fares on it.
+type outcome struct {
+	defects, escapes, lost, missing, unjudged int
+	good, falseCalls                          int
+	refused, blurred                          int // UNDETERMINED by the draft, and by both sides
+	dropped                                   int // called only at another place
+	masked                                    int // called only by a code in the same place
+	draftMs, activeMs                         int // median times
+}
+
+var (
+	confirmed = inspection.Box{X2: 9, Y2: 9}
+	elsewhere = inspection.Box{X1: 20, X2: 29, Y2: 9}
+)
+
+func calling(boxes ...inspection.Box) *inspection.Judgement {
+	j := &inspection.Judgement{Verdict: inspection.Fail}
+	for _, b := range boxes {
+		j.Defects = append(j.Defects, inspection.Defect{Box: b, Called: true})
+	}
+	return j
+}
+
+// plant plays test sets and replays of the recipe cups.
+type plant struct {
+	sets    map[string]outcome
+	replays []inspection.Replay
+	kept    []string
+	fails   bool
+}
+
+func (p *plant) Items(_ context.Context, name string, _ ...string) (inspection.TestSet, []inspection.TestItem, error) {
+	o, ok := p.sets[name]
+	if !ok && name != "cups" {
+		return inspection.TestSet{}, nil, inspection.ErrNotFound
+	}
+	return inspection.TestSet{
+		Name:         name,
+		Recipe:       "cups",
+		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
+		Digest:       fmt.Sprint(o.defects, o.good),
+		DefectDigest: fmt.Sprint(o.defects),
+	}, []inspection.TestItem{{ID: "item", Boxes: []inspection.Box{confirmed}}}, nil
+}
+
+func (p *plant) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
+	return append([]inspection.Replay(nil), p.replays...), nil
+}
+
+func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+	set, _, _ := p.Items(ctx, req.TestSet)
+	r := inspection.Replay{
+		ID:            fmt.Sprint("r", len(p.replays)),
+		ReplayRequest: req,
+		SetDigest:     set.Digest,
+		DefectDigest:  set.DefectDigest,
+		State:         inspection.ReplayFailed,
+	}
+	if p.fails {
+		return r, r.Err()
+	}
+	o := p.sets[req.TestSet]
+	all := inspection.ReplayComparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
+	all.Draft.Escapes.Count = o.escapes
+	all.Draft.Refused = o.refused + o.blurred
+	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
+	r.State = inspection.ReplayDone
+	r.Report = &inspection.ReplayReport{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
+	r.Report.DraftLatency.P50 = time.Duration(o.draftMs) * time.Millisecond
+	r.Report.BaselineLatency.P50 = time.Duration(o.activeMs) * time.Millisecond
+	p.replays = append(p.replays, r)
+	return r, nil
+}
+
+func (p *plant) Images(
+	context.Context,
+	string,
+	...inspection.ReplayImageState,
+) iter.Seq2[inspection.ReplayImage, error] {
+	return func(yield func(inspection.ReplayImage, error) bool) {
+		o := p.sets["cups"]
+		var all []inspection.ReplayImage
+		add := func(n int, im inspection.ReplayImage) {
+			for range n {
+				im.Item = "item"
+				im.Serial = fmt.Sprint("S-", len(all))
+				all = append(all, im)
+			}
+		}
+		refusal := &inspection.Judgement{Verdict: inspection.Undetermined}
+		add(o.lost, inspection.ReplayImage{Draft: &inspection.Judgement{Verdict: inspection.Pass}})
+		add(o.unjudged, inspection.ReplayImage{State: inspection.ReplayUnjudged})
+		add(o.missing, inspection.ReplayImage{State: inspection.ReplayMissing})
+		add(o.refused, inspection.ReplayImage{Baseline: calling(confirmed), Draft: refusal})
+		add(o.blurred, inspection.ReplayImage{Baseline: refusal, Draft: refusal})
+		add(o.dropped, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(elsewhere)})
+		unread := calling(confirmed, elsewhere)
+		unread.Defects[0].Class = inspection.ClassCodeUnread
+		add(o.masked, inspection.ReplayImage{Baseline: calling(confirmed), Draft: unread})
+		add(1, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(confirmed)})
+		for _, im := range all {
+			if im.Truth = inspection.TruthDefective; !yield(im, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (p *plant) Keep(_ context.Context, id string) error {
+	p.kept = append(p.kept, id)
+	return nil
+}
+
+func trialWith(rule *inspection.ReleaseRule) inspection.Trial {
+	return inspection.Trial{
+		Draft:  inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
+		Active: inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
+		Rule:   rule,
+	}
+}
+
+// replay is what a person does before a release.
+func (p *plant) replay(t *testing.T, sets ...string) {
+	for _, name := range sets {
+		req := replay.RequestFor("d", trialWith(nil))
+		req.TestSet = name
+		_, _ = p.Run(t.Context(), req)
+	}
+}
+
+func (p *plant) check(
+	t *testing.T,
+	rule *inspection.ReleaseRule,
+	who access.Principal,
+	a inspection.Approval,
+) (inspection.Consent, error) {
+	d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
+	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []inspection.Trial{trialWith(rule)}, a)
+}
+
+var (
+	strict = &inspection.ReleaseRule{MaxFalseCalls: 0.05}
+	bob    = access.Principal{Name: "bob", Role: access.Engineer}
+	clean  = outcome{defects: 3, good: 20, falseCalls: 1}
+)
+
+func TestGateObjects(t *testing.T) {
+	type sets = map[string]outcome
+	for name, c := range map[string]struct {
+		rule     *inspection.ReleaseRule
+		sets     sets
+		replayed string
+		want     string // in the refusal; empty: it passes
+	}{
+		"no rule, all called":        {nil, sets{"cups": clean}, "", ""},
+		"no rule, an old escape":     {nil, sets{"cups": {defects: 3, escapes: 1}}, "", ""},
+		"no rule, new escapes":       {nil, sets{"cups": {defects: 3, lost: 2}}, "", "2 confirmed defects (S-0, S-1)"},
+		"no rule, a defect unjudged": {nil, sets{"cups": {defects: 3, unjudged: 1}}, "", "could not judge 1"},
+		"no rule, a refused image":   {nil, sets{"cups": {defects: 3, refused: 1}}, "", "no longer find 1"},
+		"no rule, another place":     {nil, sets{"cups": {defects: 3, dropped: 1}}, "", "(S-0) on a part without"},
+		"no rule, a code in place":   {nil, sets{"cups": {defects: 3, masked: 1}}, "", "(S-0) on a part without"},
+		"a refused image":            {strict, sets{"cups": {defects: 3, good: 9, refused: 1}}, "cups", "allows 0 escapes"},
+		"a blurred frame":            {strict, sets{"cups": {defects: 3, good: 9, blurred: 1}}, "cups", ""},
+		"only blurred frames":        {strict, sets{"cups": {defects: 3, good: 9, blurred: 3}}, "cups", "with defects"},
+		"no report":                  {strict, sets{"cups": clean}, "", "run 'assay replay d'"},
+		"at the limit":               {strict, sets{"cups": clean}, "cups", ""},
+		"false calls":                {strict, sets{"cups": {defects: 3, good: 19, falseCalls: 1}}, "cups", "5% false"},
+		"an escape":                  {strict, sets{"cups": {defects: 3, good: 9, escapes: 1}}, "cups", "allows 0 escapes"},
+		"a defect without image":     {strict, sets{"cups": {defects: 3, good: 9, missing: 1}}, "cups", "have no image"},
+		"no defects":                 {strict, sets{"cups": {good: 9}}, "cups", "a report with defects"},
+		"no good images":             {strict, sets{"cups": {defects: 3}}, "cups", "has a good image"},
+		"an easy set beside a hard one": {
+			strict, sets{"cups:easy": clean, "cups:hard": {defects: 3, escapes: 1}}, "cups:hard cups:easy", "cups:hard",
+		},
+		"an easy set instead of the own": {
+			strict, sets{"cups:easy": clean, "cups": {defects: 3, escapes: 1}}, "cups:easy", "of test set cups:",
+		},
+		"allowed escapes are still stated": {
+			&inspection.ReleaseRule{MaxEscapes: 1, MaxFalseCalls: 1},
+			sets{"cups": {defects: 3, escapes: 1, lost: 1}},
+			"cups", "1 confirmed defect (",
+		},
+	} {
+		p := &plant{sets: c.sets}
+		p.replay(t, strings.Fields(c.replayed)...)
+		consent, err := p.check(t, c.rule, bob, inspection.Approval{})
+		refusal, held := errors.AsType[*inspection.HeldError](err)
+		switch {
+		case held && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
+			t.Errorf("%s: got %q, want a reason without serials, which other lines may read", name, refusal.Why())
+		case c.want != "" && (!held || !strings.Contains(err.Error(), c.want)):
+			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
+		case c.want == "" && (err != nil || len(consent.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
+			t.Errorf("%s: got %+v, %v after %d replays; want one report, kept", name, consent, err, len(p.replays))
+		}
+	}
+}
+
+func TestEscapeAfterTheReportCounts(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean}}
+	p.replay(t, "cups")
+	p.sets["cups"] = outcome{defects: 4, escapes: 1, good: 20}
+	if _, err := p.check(t, strict, bob, inspection.Approval{}); err == nil || len(p.replays) != 2 {
+		t.Errorf("got %v after %d replays, want a refusal by a new report", err, len(p.replays))
+	}
+}
+
+func TestChangedCommentShakesOffNoSet(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean, "cups:hard": {defects: 3, escapes: 1}}}
+	p.replay(t, "cups:hard", "cups")
+	p.replays[0].Draft.Recipe.Digest = "with another comment"
+	_, err := p.check(t, strict, bob, inspection.Approval{})
+	if err == nil || !strings.Contains(err.Error(), "report r2 has 1 among the 3 defects of test set cups:hard") {
+		t.Errorf("got %v, want a refusal by a new report on the hard set", err)
+	}
+}
+
+func TestConsentNamesDefectsWithoutImage(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {defects: 3, missing: 1}}}
+	consent, err := p.check(t, nil, bob, inspection.Approval{})
+	if err != nil || !strings.Contains(consent.String(), "has no image of 1 confirmed defect (S-0)") {
+		t.Errorf("got %q, %v; want a consent that names the gap", consent, err)
+	}
+}
+
+func TestOverrideDoesNotWaitForAnAbsentImageAgain(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {defects: 3, unjudged: 1}}}
+	p.replay(t, "cups")
+	consent, err := p.check(t, nil, bob, inspection.Approval{Override: true})
+	if err != nil || len(consent.Overridden) != 1 || len(p.replays) != 1 {
+		t.Errorf("got %q, %v after %d replays; want the first report, overridden", consent, err, len(p.replays))
+	}
+}
+
+func TestFailedReplayIsNoConsent(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean}, fails: true}
+	if _, err := p.check(t, nil, bob, inspection.Approval{}); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+func TestWhoMayRelease(t *testing.T) {
+	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
+	losing := outcome{defects: 3, escapes: 1, lost: 1}
+	override := inspection.Approval{Override: true}
+	asBob := inspection.Approval{By: "bob"}
+	unattended := inspection.Approval{Unattended: true}
+	local := access.Principal{Role: access.Local}
+	ann := access.Principal{Name: "Ann", Role: access.Engineer}
+	admin := access.Principal{Name: "ann", Role: access.Admin}
+	for name, c := range map[string]struct {
+		rule       *inspection.ReleaseRule
+		set        outcome
+		who        access.Principal
+		approval   inspection.Approval
+		want       error
+		overridden int
+	}{
+		"another engineer":      {other, clean, bob, inspection.Approval{}, nil, 0},
+		"the author, as bob":    {other, clean, ann, asBob, inspection.ErrRefused, 0},
+		"a local caller":        {other, clean, local, asBob, inspection.ErrRefused, 0},
+		"a file":                {strict, clean, local, unattended, inspection.ErrRefused, 0},
+		"an engineer, the rule": {other, losing, bob, override, inspection.ErrForbidden, 0},
+		"an engineer, a defect": {nil, losing, bob, override, nil, 1},
+		"an admin, the rule":    {other, losing, admin, override, nil, 2},
+		"a needless override":   {other, clean, bob, override, nil, 0},
+	} {
+		p := &plant{sets: map[string]outcome{"cups": c.set}}
+		p.replay(t, "cups")
+		consent, err := p.check(t, c.rule, c.who, c.approval)
+		if !errors.Is(err, c.want) || len(consent.Overridden) != c.overridden {
+			t.Errorf("%s: got %+v, %v; want %v and %d overridden", name, consent, err, c.want, c.overridden)
+		}
+	}
+}
+
+// A dry run must agree with the gate wherever it has the reports, and must never claim a consent without them.
+func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
+	type sets = map[string]outcome
+	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
+	escaping := outcome{defects: 3, good: 9, escapes: 1}
+	for name, c := range map[string]struct {
+		rule     *inspection.ReleaseRule
+		sets     sets
+		replayed string
+		want     string // the causes with their counts, and then the pending sets
+	}{
+		"nothing to check":     {nil, nil, "", "[] []"},
+		"met":                  {strict, sets{"cups": clean}, "cups", "[] []"},
+		"defects not replayed": {nil, sets{"cups": clean}, "", "[] [cups]"},
+		"no report":            {strict, sets{"cups": clean}, "", "[no_report 0] []"},
+		"an escape":            {strict, sets{"cups": escaping}, "cups", "[escapes 1] []"},
+		"false calls":          {strict, sets{"cups": {defects: 3, good: 9, falseCalls: 2}}, "cups", "[false_calls 2] []"},
+		"lost defects":         {nil, sets{"cups": {defects: 3, lost: 2}}, "cups", "[passes_defects 2] []"},
+		"an unjudged defect":   {nil, sets{"cups": {defects: 3, unjudged: 1}}, "cups", "[not_judged 1] []"},
+		"the author":           {other, sets{"cups": clean}, "cups", "[no_second_person 0] []"},
+		"only an easy set":     {strict, sets{"cups": clean, "cups:easy": clean}, "cups:easy", "[] [cups]"},
+		"only a hard set":      {strict, sets{"cups": clean, "cups:hard": escaping}, "cups:hard", "[escapes 1] [cups]"},
+	} {
+		p := &plant{sets: c.sets}
+		p.replay(t, strings.Fields(c.replayed)...)
+		replays := len(p.replays)
+		ann := access.Principal{Name: "ann", Role: access.Engineer}
+		d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
+		a, err := New(p, p).Assess(access.WithCaller(t.Context(), ann), d, []inspection.Trial{trialWith(c.rule)})
+		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
+			t.Errorf(
+				"%s: got %v, %d new replays and %d kept; want none",
+				name,
+				err,
+				len(p.replays)-replays,
+				len(p.kept),
+			)
+		}
+		var causes []any
+		for _, o := range a.Objections {
+			causes = append(causes, o.Cause, o.Count)
+		}
+		if got := fmt.Sprint(causes, a.Pending); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+		_, err = p.check(t, c.rule, ann, inspection.Approval{})
+		if (err != nil) != (len(a.Objections) > 0) {
+			t.Errorf("%s: the gate answers %v, and its dry run %+v", name, err, a)
+		}
+	}
+}
+
+func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
+	for _, c := range []struct{ draftMs, activeMs, objections int }{
+		{1000, 10, 0}, {1001, 1000, 1}, {3000, 10, 1}, {3000, 0, 1}, {2400, 2000, 0}, {2401, 2000, 1},
+	} {
+		for _, rule := range []*inspection.ReleaseRule{nil, strict} {
+			p := &plant{
+				sets: map[string]outcome{"cups": {defects: 3, good: 9, draftMs: c.draftMs, activeMs: c.activeMs}},
+			}
+			p.replay(t, "cups")
+			override := inspection.Approval{Override: true}
+			if _, err := p.check(
+				t,
+				rule,
+				bob,
+				override,
+			); errors.Is(
+				err,
+				inspection.ErrForbidden,
+			) != (c.objections > 0) {
+				t.Errorf("%+v: an engineer's override: got %v", c, err)
+			}
+			consent, err := p.check(t, rule, access.Principal{Role: access.Admin}, override)
+			if err != nil || len(consent.Overridden) != c.objections {
+				t.Errorf("%+v: an admin's override: got %q, %v", c, consent, err)
+			}
+		}
+	}
+}

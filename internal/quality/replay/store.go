@@ -1,0 +1,286 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// SQLStore adds replays and their images to the node's store.
+type SQLStore struct{ *store.Store }
+
+// testImages keeps the images of a live replay for all nodes.
+func (s SQLStore) testImages() testset.SQLStore { return testset.SQLStore{Store: s.Store} }
+
+// Replays take no write lock of a shared database, except to be audited. Each write is a compare-and-swap, so a lease
+// only saves double work. See ADR 0073.
+
+// replayDeleteBatch is how many images of an old replay one transaction deletes.
+const replayDeleteBatch = 1000
+
+func replayColumns(r *inspection.Replay) []store.Column {
+	return []store.Column{
+		{"id", &r.ID},
+		{"request", store.JSONColumn{&r.ReplayRequest}},
+		{"set_digest", &r.SetDigest},
+		{"defect_digest", &r.DefectDigest},
+		{"state", &r.State},
+		{"detail", &r.Detail},
+		{"listed", &r.Listed},
+		{"total", &r.Total},
+		{"done", &r.Done},
+		{"skipped", &r.Skipped},
+		{"kept", &r.Kept},
+		{"started", store.TimeColumn{&r.Started}},
+		{"ended", store.TimeColumn{&r.Ended}},
+		{"report", store.JSONColumn{&r.Report}},
+	}
+}
+
+// CreateReplay stores a running replay without images. node leads it for ttl, see LeadReplay.
+func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node string, ttl time.Duration) error {
+	request, err := json.Marshal(r.ReplayRequest)
+	if err != nil {
+		return fmt.Errorf("store: create replay: %w", err)
+	}
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		err := t.Insert("replays", []store.Column{
+			{"id", r.ID},
+			{"recipe", r.Recipe()},
+			{"draft_id", r.DraftID},
+			{"draft_key", r.Draft.Key()},
+			{"request", string(request)},
+			{"set_digest", r.SetDigest},
+			{"defect_digest", r.DefectDigest},
+			{"state", string(inspection.ReplayRunning)},
+			{"leader", node},
+			{"led_until", s.after(ttl)},
+			{"started", store.Micros(r.Started)},
+		})
+		if err != nil {
+			return err
+		}
+		detail := fmt.Sprintf("recipe %s, %s", r.Recipe(), r.Source())
+		if r.DraftID != "" {
+			detail = "draft " + r.DraftID + ", " + detail
+		}
+		by := inspection.Actor{Name: r.By}
+		return t.Audit(inspection.AuditEntry{Action: "replay.start", Subject: r.ID, Detail: detail, Actor: by})
+	})
+	if err != nil {
+		return fmt.Errorf("store: create replay: %w", err)
+	}
+	return nil
+}
+
+// Replay returns one replay. The error wraps inspection.ErrNotFound.
+func (s SQLStore) Replay(ctx context.Context, id string) (inspection.Replay, error) {
+	r, err := store.ReadFirst(ctx, s.DB().Node, store.SelectRows(replayColumns, "replays WHERE id = $1 AND kept >= 0", id))
+	if err != nil {
+		return r, fmt.Errorf("store: read replay: %w", err)
+	}
+	if r.ID == "" {
+		return r, inspection.NoReplay(id)
+	}
+	return r, nil
+}
+
+// Replays returns one page of replays, the newest first.
+func (s SQLStore) Replays(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
+	limit, err := store.PageSize(q.Limit)
+	if err != nil {
+		return nil, err
+	}
+	from := "replays WHERE kept >= 0"
+	args := []any{limit}
+	for _, term := range []struct{ format, value string }{
+		{"recipe = $%d", q.Recipe},
+		{"draft_id = $%d", q.DraftID},
+		{"draft_key = $%d", q.DraftKey},
+		{"state = $%d", string(q.State)},
+		{"(started, id) < (SELECT started, id FROM replays WHERE id = $%d)", q.After},
+	} {
+		if term.value != "" {
+			args = append(args, term.value)
+			from += " AND " + fmt.Sprintf(term.format, len(args))
+		}
+	}
+	from += " ORDER BY started DESC, id DESC LIMIT $1"
+	all, err := store.ReadAll(ctx, s.DB().Queries, store.SelectRows(replayColumns, from, args...))
+	if err != nil {
+		return nil, fmt.Errorf("store: list replays: %w", err)
+	}
+	return all, nil
+}
+
+// RunningReplay is a replay with what the nodes need to know to work on it.
+type RunningReplay struct {
+	inspection.Replay
+	Cursor    string // of its filter's next page
+	Leader    string // the node whose lease on it lasts; may be empty
+	Claimable bool   // an image is due
+}
+
+// RunningReplays returns the replays that have not ended. Those with the fewest images left come first, so that a
+// release does not wait for last month's frames.
+func (s SQLStore) RunningReplays(ctx context.Context) ([]RunningReplay, error) {
+	const due = "SELECT 1 FROM replay_images WHERE replay = replays.id AND state = 'open' AND due <= $1"
+	columns := func(r *RunningReplay) []store.Column {
+		return append(replayColumns(&r.Replay),
+			store.Column{"cursor", &r.Cursor},
+			store.Column{"CASE WHEN led_until > $1 THEN leader ELSE '' END", &r.Leader},
+			store.Column{"EXISTS (" + due + ")", &r.Claimable})
+	}
+	const from = "replays WHERE state = 'running' ORDER BY listed DESC, total - done, started"
+	all, err := store.ReadAll(ctx, s.DB().Node, store.SelectRows(columns, from, int64(s.Now())))
+	if err != nil {
+		return nil, fmt.Errorf("store: list running replays: %w", err)
+	}
+	return all, nil
+}
+
+// LeadReplay takes or extends the lease under which one node lists a replay's images, or writes its report. It returns
+// inspection.ErrStale if another node has it, or the replay has ended.
+func (s SQLStore) LeadReplay(ctx context.Context, id, node string, ttl time.Duration) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error {
+		n, err := t.ExecCounting(`UPDATE replays SET leader = $2, led_until = $3
+			WHERE id = $1 AND state = 'running' AND (leader = $2 OR led_until <= $4)`, id, node, s.after(ttl), s.after(0))
+		return staleUnless(n > 0, err)
+	})
+}
+
+// EnterReplay notes that a node begins work that may kill it, until LeaveReplay. It returns how often a node has come
+// back to this replay without having left it.
+func (s SQLStore) EnterReplay(ctx context.Context, id, node string) (deaths int, err error) {
+	err = s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
+		nodes = append(nodes, node)
+		deaths = len(nodes) - len(slices.Compact(slices.Sorted(slices.Values(nodes))))
+		return nodes
+	})
+	return deaths, err
+}
+
+// LeaveReplay undoes one EnterReplay.
+func (s SQLStore) LeaveReplay(ctx context.Context, id, node string) error {
+	return s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
+		if at := slices.Index(nodes, node); at >= 0 {
+			return slices.Delete(nodes, at, at+1)
+		}
+		return nodes
+	})
+}
+
+func (s SQLStore) changeNodesAtRisk(ctx context.Context, id string, change func(nodes []string) []string) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error {
+		const lock = "UPDATE replays SET at_risk = at_risk WHERE id = $1 RETURNING at_risk"
+		found, err := store.SelectValues[string](lock, id).All(t.Context(), t)
+		if err != nil || len(found) == 0 {
+			return err
+		}
+		var nodes []string
+		if err := json.Unmarshal([]byte(found[0]), &nodes); err != nil {
+			return err
+		}
+		changed, err := json.Marshal(change(nodes))
+		if err != nil {
+			return err
+		}
+		return t.Update("replays", []store.Column{{"at_risk", string(changed)}}, store.Column{"id", id})
+	})
+}
+
+func staleUnless(found bool, err error) error {
+	if err != nil || !found {
+		return cmp.Or(err, inspection.ErrStale)
+	}
+	return nil
+}
+
+func (s SQLStore) writeReplay(ctx context.Context, id string, fn func(t *store.Tx) error) error {
+	if err := s.DB().TransactInTurn(ctx, fn); err != nil {
+		return fmt.Errorf("store: replay %s: %w", id, err)
+	}
+	return nil
+}
+
+func runningReplay(id string) []store.Column {
+	return []store.Column{{"id", id}, {"state", string(inspection.ReplayRunning)}}
+}
+
+// EndReplay stores the State, Detail and Report of a replay. It returns inspection.ErrStale if it has ended before.
+func (s SQLStore) EndReplay(ctx context.Context, r inspection.Replay) error {
+	report, err := json.Marshal(r.Report)
+	if err != nil {
+		return fmt.Errorf("store: end replay %s: %w", r.ID, err)
+	}
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		err := staleUnless(t.TryUpdate("replays", []store.Column{
+			{"state", string(r.State)},
+			{"detail", r.Detail},
+			{"report", string(report)},
+			{"ended", store.Micros(t.WallClock())},
+		}, runningReplay(r.ID)...))
+		if err == nil && r.Live() && r.State == inspection.ReplayDone {
+			return t.Audit(inspection.AuditEntry{Action: "replay.stop", Subject: r.ID, Detail: r.Detail})
+		}
+		if err != nil || r.State != inspection.ReplayCancelled {
+			return err
+		}
+		return t.Audit(inspection.AuditEntry{Action: "replay.cancel", Subject: r.ID, Detail: r.Detail})
+	})
+	if err != nil {
+		return fmt.Errorf("store: end replay %s: %w", r.ID, err)
+	}
+	return nil
+}
+
+// KeepReplay exempts a replay from DeleteReplays. The error wraps inspection.ErrNotFound.
+func (s SQLStore) KeepReplay(ctx context.Context, id string) error {
+	return s.writeReplay(ctx, id, func(t *store.Tx) error { return t.KeepReplay(id) })
+}
+
+// DeleteReplays deletes the replays that ended before a time and that nothing cites, in small transactions.
+func (s SQLStore) DeleteReplays(ctx context.Context, before time.Time) error {
+	old := store.SelectValues[string]("SELECT id FROM replays WHERE kept <= 0 AND ended < $1", before.UnixMicro())
+	ids, err := store.ReadAll(ctx, s.DB().Queries, old)
+	if err != nil {
+		return fmt.Errorf("store: find old replays: %w", err)
+	}
+	for _, id := range ids {
+		for more := true; more; {
+			err := s.writeReplay(ctx, id, func(t *store.Tx) (err error) {
+				more, err = deleteSomeOfReplay(t, id)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// deleteSomeOfReplay hides a replay first, so that nobody reads or cites half of it.
+func deleteSomeOfReplay(t *store.Tx, id string) (more bool, err error) {
+	hidden, err := t.ExecCounting("UPDATE replays SET kept = -1 WHERE id = $1 AND kept <= 0", id)
+	if err != nil || hidden == 0 {
+		return false, err
+	}
+	deleted, err := t.ExecCounting(`DELETE FROM replay_images
+		WHERE replay = $1 AND n < $2 + (SELECT min(n) FROM replay_images WHERE replay = $1)`, id, replayDeleteBatch)
+	if err != nil || deleted > 0 {
+		return true, err
+	}
+	_, err = t.Exec("DELETE FROM replays WHERE id = $1", id)
+	return false, err
+}
+
+// after returns the instant at which d from now has passed, as it is stored.
+func (s SQLStore) after(d time.Duration) int64 { return int64(s.Now().Add(d)) }

@@ -1,0 +1,142 @@
+package testset
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Follow is store.Config.OnDecisions. It gives all test items of the decided results their new truth, and adds the results to their recipes'
+// own sets. It is part of the decision's transaction, so no release is checked on outdated truth.
+func (k *Keeper) Follow(t *store.Tx, decided map[inspection.ResultID]inspection.TestItem) error {
+	ids := slices.Sorted(maps.Keys(decided))
+	rows, err := selectTestItems(t.Dialect().InStrings("id", "$1"), store.JSONList(ids)).All(t.Context(), t)
+	if err != nil {
+		return err
+	}
+	inOwnSet := map[inspection.ResultID]bool{}
+	grown := map[string]bool{}
+	for _, old := range rows {
+		it := decided[inspection.ResultID(old.ID)]
+		if old.set == it.Frame.Recipe {
+			inOwnSet[it.Result] = true
+			grown[old.set] = grown[old.set] || it.Kind != old.Kind
+		}
+		if err := k.relabelTestItem(t, old, it); err != nil {
+			return err
+		}
+	}
+	for _, id := range ids {
+		it := decided[id]
+		set := it.Frame.Recipe
+		isRecipe := set != "" && inspection.TestSetRecipe(set) == set // a frame may name any unknown recipe
+		if inOwnSet[id] || it.Kind == inspection.TestUndecided || it.Frame.Simulated || !isRecipe {
+			continue
+		}
+		grown[set] = true
+		if err := insertTestItem(t, set, it); err != nil {
+			return err
+		}
+	}
+	for set, hasGrown := range grown {
+		if hasGrown && err == nil {
+			err = k.limitOwnSet(t, set)
+		}
+	}
+	return err
+}
+
+// relabelTestItem writes an item's new truth. Without one, only an item that a person added stays.
+func (k *Keeper) relabelTestItem(t *store.Tx, old testItemRow, now inspection.TestItem) error {
+	// The decision itself stands: the line must not wait for an admin.
+	if kept, added := keepEvidence(old.TestItem, now); added && !k.mayWeaken(t, old.set) {
+		err := t.Audit(inspection.AuditEntry{
+			Action:  "testset.keep",
+			Subject: old.set,
+			Actor:   inspection.Actor{Name: now.By},
+			Detail: fmt.Sprintf("the decision on result %s has changed, but a release rule rests on its label %s: "+
+				"an admin can remove the item", old.ID, old.Kind),
+		})
+		if err != nil {
+			return err
+		}
+		now = kept
+	}
+	if old.Kind.Truth() == inspection.TruthDefective && now.Kind.Truth() != inspection.TruthDefective {
+		err := t.Audit(inspection.AuditEntry{
+			Action:  "testset.relabel",
+			Subject: old.set,
+			Actor:   inspection.Actor{Name: now.By},
+			Before:  string(old.Kind),
+			After:   string(now.Kind),
+			Detail:  fmt.Sprintf("result %s is no longer a confirmed defect", old.ID),
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if now.Kind == inspection.TestUndecided && !old.Pinned {
+		_, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", old.set, old.ID)
+		return err
+	}
+	label, err := labelColumns(now)
+	if err != nil {
+		return err
+	}
+	if !old.Pinned {
+		label = append(label, store.Column{"author", now.By}, store.Column{"at", store.Micros(now.At)})
+	}
+	return t.Update("test_items", label, store.Column{"test_set", old.set}, store.Column{"id", old.ID})
+}
+
+// priority decides what a full own set keeps: the latest decisions, but of the good parts those with the highest hash.
+// That is a uniform sample of all that were ever checked (bottom-k sampling), and the same on every node.
+func priority(it inspection.TestItem) int64 {
+	if it.Kind != inspection.TestGood {
+		return it.At.UnixMicro()
+	}
+	sum := sha256.Sum256([]byte(it.ID))
+	return int64(binary.BigEndian.Uint64(sum[:]) >> 1)
+}
+
+// limitOwnSet drops and counts what exceeds the limit of its kind. Items without image have a limit of their own, so
+// they displace none that can be judged.
+func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
+	const beyond = `(SELECT id, kind, image_state, row_number() OVER w AS place, sum(image_size) OVER w AS bytes
+			FROM test_items WHERE test_set = $1 AND pinned = 0
+			WINDOW w AS (PARTITION BY kind, image_state = 'lost' ORDER BY priority DESC, id)) ranked
+		WHERE place > $2 OR place > 1 AND image_state <> 'lost' AND CAST(bytes AS BIGINT) > $3`
+	limit := cmp.Or(k.OwnLimit, Limit{Items: 500, Bytes: 512 << 20})
+	excess, err := store.SelectRows(func(it *inspection.TestItem) []store.Column {
+		return []store.Column{{"id", &it.ID}, {"kind", &it.Kind}}
+	}, beyond, set, limit.Items, limit.Bytes).All(t.Context(), t)
+	if err != nil {
+		return err
+	}
+	for _, it := range excess {
+		if _, err := t.Exec("DELETE FROM test_items WHERE test_set = $1 AND id = $2", set, it.ID); err != nil {
+			return err
+		}
+		key := []store.Column{{"test_set", set}, {"kind", string(it.Kind)}}
+		if err := t.Increment("test_drops", key, []store.Column{{"items", 1}}); err != nil {
+			return err
+		}
+	}
+	// Confirmed calls come and go all day on a busy line. An escape is rare, and what a release must not repeat.
+	escapes := slices.DeleteFunc(excess, func(it inspection.TestItem) bool { return it.Kind != inspection.TestEscape })
+	if len(escapes) == 0 {
+		return nil
+	}
+	return t.Audit(inspection.AuditEntry{
+		Action:  "testset.drop",
+		Subject: set,
+		Before:  listTestItems(escapes),
+		Detail:  "the set is full, and newer escapes have displaced the oldest",
+	})
+}

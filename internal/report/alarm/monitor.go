@@ -1,0 +1,259 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+const (
+	// evaluateInterval is how often the rules are evaluated.
+	evaluateInterval = 250 * time.Millisecond
+	// maxElapsed bounds the time that one step counts. A node that hung or was suspended has observed nothing.
+	maxElapsed = 2 * time.Second
+)
+
+// Config configures a Monitor.
+type Config struct {
+	Node       string
+	Shared     bool          // other nodes may use the same database
+	Rules      Rules         // none: no alarm is raised
+	ClearAfter time.Duration // off-delay: how long the trouble must be over before its alarm is cleared
+}
+
+// Store provides results, and keeps alarms and checkpoints. SQLStore implements it.
+type Store interface {
+	AlarmState(ctx context.Context, scope, known string) (Checkpoint, []inspection.Alarm, error)
+	SaveAlarmState(ctx context.Context, c Checkpoint, events []inspection.Alarm) (string, error)
+	RecordAlarms(ctx context.Context, events ...inspection.Alarm) error
+	LastRevision(ctx context.Context) (uint64, error)
+	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
+	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
+	KnownNodes(ctx context.Context) ([]string, error)
+	WallClock() time.Time
+}
+
+// Sources are the inputs besides the store. All are required.
+type Sources struct {
+	Orders    func() []inspection.JobOrder                       // the current one of each station
+	Failing   func(context.Context) ([]string, error)            // the consumers that fail now, at any node
+	Disk      func(context.Context) (images.DiskForecast, error) // this node's
+	Cameras   func() Cameras
+	Recording func() bool // a frame that arrives now reaches the database
+	// Version stays the same while no alarm and no checkpoint changes. Empty: that is not known.
+	Version func() string
+}
+
+// Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.
+type Monitor struct {
+	store Store
+	src   Sources
+	log   *slog.Logger
+
+	mu          sync.Mutex // guards the next three, and is held during a step; readers use snapshot
+	cfg         Config
+	lines, disk *evaluator
+	recorded    []inspection.Alarm // active in the database, when it was last read
+
+	snapshot atomic.Pointer[snapshot]
+}
+
+// snapshot is the immutable outcome of a step.
+type snapshot struct {
+	active   []inspection.Alarm
+	warnings []string
+	failing  bool
+}
+
+// New returns a monitor that knows the active alarms. A new rule counts the results recorded after this call.
+func New(
+	ctx context.Context,
+	cfg Config,
+	st Store,
+	src Sources,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Monitor, error) {
+	if err := cfg.Rules.Validate(); err != nil {
+		return nil, err
+	}
+	m := &Monitor{cfg: cfg, store: st, src: src, log: log}
+	m.lines = &evaluator{
+		shared: cfg.Shared,
+		check:  m.checkLines,
+		saved:  Checkpoint{Scope: "lines"},
+	}
+	m.disk = &evaluator{
+		node:  cfg.Node,
+		check: m.checkDisk,
+		saved: Checkpoint{Scope: "disk/" + cfg.Node},
+	}
+	m.setRules(cfg.Rules)
+	for _, e := range [...]*evaluator{m.lines, m.disk} {
+		e.m = m
+		e.wallClock = st.WallClock
+		e.state = newState()
+		if err := e.sync(ctx); err != nil {
+			return nil, err
+		}
+	}
+	m.snapshot.Store(&snapshot{active: m.recorded})
+	m.step(ctx, 0)
+	return m, reg.Register(collector{m})
+}
+
+func (m *Monitor) setRules(rules Rules) {
+	m.cfg.Rules = rules
+	for _, e := range [...]*evaluator{m.lines, m.disk} {
+		e.rules = slices.DeleteFunc(rules.withDefaults(), func(r Rule) bool {
+			return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
+		})
+		e.settings = e.rules.digest()
+	}
+}
+
+// Configure replaces Config.Rules and Config.ClearAfter. The alarms of a removed rule are cleared, and the other rules
+// go on counting. A new rule counts the results recorded after this call.
+func (m *Monitor) Configure(ctx context.Context, rules Rules, clearAfter time.Duration) error {
+	if err := rules.Validate(); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	m.setRules(rules)
+	m.cfg.ClearAfter = clearAfter
+	m.mu.Unlock()
+	m.step(ctx, 0)
+	return nil
+}
+
+// Refresh reads the active alarms now, after the store has changed them.
+func (m *Monitor) Refresh(ctx context.Context) {
+	m.mu.Lock()
+	m.lines.version = ""
+	m.mu.Unlock()
+	m.step(ctx, 0)
+}
+
+// Run evaluates until ctx ends. It is called once.
+func (m *Monitor) Run(ctx context.Context) {
+	ticker := time.NewTicker(evaluateInterval)
+	defer ticker.Stop()
+	for last := time.Now(); ; {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			m.finish(ctx)
+			return
+		}
+		now := time.Now()
+		m.step(ctx, min(now.Sub(last), maxElapsed))
+		last = now
+	}
+}
+
+// finish records the cameras that have ended their stream since the last step. The next start would miss them.
+func (m *Monitor) finish(ctx context.Context) {
+	m.mu.Lock()
+	unrecorded := m.lines.knowsOfEnd(m.src.Cameras().Ended)
+	m.mu.Unlock()
+	if unrecorded {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxElapsed)
+		defer cancel()
+		m.step(ctx, 0)
+	}
+}
+
+func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	err := inspection.CatchPanic(func() (err error) {
+		if !m.disk.disabled() {
+			err = m.disk.step(ctx, elapsed)
+		}
+		return cmp.Or(err, m.lines.step(ctx, elapsed), m.clearFormerNodes(ctx))
+	})
+	if ctx.Err() != nil {
+		return
+	}
+	v := &snapshot{active: applyEvents(m.recorded, slices.Concat(m.disk.pending, m.lines.pending))}
+	// Without rules or alarms, a failed read has no effect. The store reports it separately.
+	if v.failing = err != nil && len(m.cfg.Rules)+len(m.recorded) > 0; v.failing {
+		v.warnings = append(v.warnings, fmt.Sprintf("alarms are delayed until this is resolved: %v", err))
+		if !m.snapshot.Load().failing {
+			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
+		}
+	}
+	m.snapshot.Store(v)
+}
+
+// clearFormerNodes clears the disk alarms of nodes that were renamed or removed. Their own monitor no longer runs.
+func (m *Monitor) clearFormerNodes(ctx context.Context) error {
+	others := slices.DeleteFunc(
+		slices.Clone(m.recorded),
+		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node },
+	)
+	if len(others) == 0 {
+		return nil
+	}
+	known, err := m.store.KnownNodes(ctx)
+	if err != nil {
+		return err
+	}
+	tr := tracker{wallClock: m.store.WallClock}
+	for _, a := range others {
+		if !slices.Contains(known, a.Node) {
+			tr.clear(a)
+		}
+	}
+	if len(tr.pending) == 0 {
+		return nil
+	}
+	if err := m.store.RecordAlarms(ctx, tr.pending...); err != nil {
+		return err
+	}
+	m.markRecorded(tr.pending)
+	return nil
+}
+
+func (m *Monitor) markRecorded(events []inspection.Alarm) {
+	m.recorded = applyEvents(m.recorded, events)
+	for _, a := range events {
+		log := m.log.With("kind", a.Kind, "line", a.Line, "station", a.Station, "subject", a.Subject, "id", a.ID)
+		if a.Active() {
+			log.Warn("alarm raised", "message", a.Message)
+		} else {
+			log.Info("alarm cleared")
+		}
+	}
+}
+
+// Active returns the active alarms of all nodes, the oldest first, including those that this node could not record yet.
+func (m *Monitor) Active() []inspection.Alarm {
+	return slices.Clone(m.snapshot.Load().active)
+}
+
+// Bits returns the active alarms that concern a station, for a PLC's alarm register.
+func (m *Monitor) Bits(line, station string) (bits uint16) {
+	for _, a := range m.snapshot.Load().active {
+		if a.Concerns(line, station) {
+			bits |= a.Kind.Bit()
+		}
+	}
+	return bits
+}
+
+// Warnings says why alarms may be late.
+func (m *Monitor) Warnings() []string {
+	return slices.Clone(m.snapshot.Load().warnings)
+}

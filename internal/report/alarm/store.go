@@ -1,0 +1,210 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// SQLStore adds alarms and the checkpoints of their evaluation to the node's store.
+type SQLStore struct{ *store.Store }
+
+// alarmReadPause is the least time between two reads of a waiting AlarmEvents. Every frame's commit wakes it, and
+// hardly any brings an alarm.
+const alarmReadPause = 100 * time.Millisecond
+
+// alarmColumns reads a row of alarms as of one moment, given the expressions that differ between moments.
+func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*inspection.Alarm) []store.Column {
+	return func(a *inspection.Alarm) []store.Column {
+		return []store.Column{
+			{"id", &a.ID},
+			{"kind", &a.Kind},
+			{"line", &a.Line},
+			{"station", &a.Station},
+			{"node", &a.Node},
+			{"subject", &a.Subject},
+			{"message", &a.Message},
+			{"raised_at", store.TimeColumn{&a.RaisedAt}},
+			{clearedAt, store.TimeColumn{&a.ClearedAt}},
+			{event + " AS event", &a.Event},
+			{acknowledgedBy, &a.AcknowledgedBy},
+			{acknowledgedAt, store.TimeColumn{&a.AcknowledgedAt}},
+		}
+	}
+}
+
+const noAlarmTime = "CAST(NULL AS BIGINT)"
+
+// An event never changes, because a consumer may get it twice. So the first has no acknowledgement.
+var (
+	raisedColumns  = alarmColumns(noAlarmTime, "raised", "CAST('' AS TEXT)", noAlarmTime)
+	activeColumns  = alarmColumns(noAlarmTime, "raised", "acknowledged_by", "acknowledged_at")
+	clearedColumns = alarmColumns("cleared_at", "cleared", "acknowledged_by", "acknowledged_at")
+)
+
+// readAlarmEvents returns the first events, in an order, whose revision compares with a cursor by operator.
+func (s SQLStore) readAlarmEvents(
+	ctx context.Context,
+	operator string,
+	cursor uint64,
+	order string,
+	limit int,
+) ([]inspection.Alarm, error) {
+	raised := store.SelectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
+	isCleared := "cleared " + operator + " $1"
+	if operator == "<" {
+		isCleared += " AND cleared > 0" // only here: a second lower bound could become the start of the scan
+	}
+	cleared := store.SelectRows(clearedColumns, "alarms WHERE "+isCleared)
+	text := s.DB().Dialect.MergeScans([]string{raised.Text, cleared.Text}, order, "$2")
+
+	events, err := store.ReadAll(ctx, s.DB().Queries, store.NewQuery(raised.Scan, text, int64(cursor), limit))
+	if err != nil {
+		return nil, fmt.Errorf("store: read alarms: %w", err)
+	}
+	return events, nil
+}
+
+// RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
+// key has an active one, and clears only an active one.
+func (s SQLStore) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
+	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		return t.RecordAlarms(events)
+	}); err != nil {
+		return fmt.Errorf("store: record alarms: %w", err)
+	}
+	s.DB().Notify()
+	return nil
+}
+
+// AcknowledgeAlarms records that a person has seen alarms, and returns those of them that are active. An earlier
+// acknowledgement stays.
+func (s SQLStore) AcknowledgeAlarms(ctx context.Context, ids []string, by string) (active []inspection.Alarm, err error) {
+	err = s.DB().Transact(ctx, func(t *store.Tx) (err error) {
+		from := "alarms WHERE " + t.Dialect().InStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
+		if active, err = store.SelectRows(activeColumns, from, store.JSONList(ids)).All(t.Context(), t); err != nil {
+			return err
+		}
+		var entries []inspection.AuditEntry
+		for i := range active {
+			a := &active[i]
+			if a.AcknowledgedBy != "" {
+				continue
+			}
+			a.AcknowledgedBy = store.StorableText(by)
+			a.AcknowledgedAt = t.WallClock().UTC().Truncate(time.Microsecond)
+			set := []store.Column{{"acknowledged_by", a.AcknowledgedBy}, {"acknowledged_at", store.Micros(a.AcknowledgedAt)}}
+			if err := t.Update("alarms", set, store.Column{"id", a.ID}); err != nil {
+				return err
+			}
+			entries = append(entries, inspection.AuditEntry{
+				Action:  "alarm.acknowledge",
+				Actor:   inspection.Actor{Name: by},
+				Subject: a.Label(),
+				Detail:  a.Message,
+			})
+		}
+		return t.Audit(entries...)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: acknowledge alarms: %w", err)
+	}
+	return active, nil
+}
+
+// ForgetCamera clears the alarm of a camera that is away. ErrNotFound if it has none.
+func (s SQLStore) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		const from = "alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
+		kind := string(inspection.AlarmCameraAway)
+		a, err := store.SelectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).First(t.Context(), t)
+		if err != nil {
+			return err
+		}
+		if a.ID == "" {
+			return fmt.Errorf("%w: no alarm says that it is away: 'assay alarms' lists them", inspection.ErrNotFound)
+		}
+		a.ClearedAt = t.WallClock()
+		if err := t.RecordAlarms([]inspection.Alarm{a}); err != nil {
+			return err
+		}
+		return t.Audit(inspection.AuditEntry{
+			Action:  "alarm.forget_camera",
+			Actor:   inspection.Actor{Name: by},
+			Subject: name.String(),
+			Detail:  "the camera was removed for good, and its alarm is cleared",
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("forget camera %s: %w", name, err)
+	}
+	s.DB().Notify()
+	return nil
+}
+
+// AlarmEvents returns at most limit events after a Consumer's cursor, in order, and the cursor to continue with. If
+// there is none it waits up to wait.
+func (s SQLStore) AlarmEvents(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+	limit int,
+) ([]inspection.Alarm, uint64, error) {
+	limit, err := store.PageSize(limit)
+	if err != nil {
+		return nil, cursor, err
+	}
+	over := time.After(wait)
+	for {
+		more := s.Changed() // before reading, so that no commit falls in between
+		events, err := s.readAlarmEvents(ctx, ">", cursor, "event", limit)
+		if len(events) > 0 {
+			return events, events[len(events)-1].Event, nil
+		}
+		if err != nil || wait <= 0 {
+			return nil, cursor, err
+		}
+		for pause := time.After(alarmReadPause); more != nil || pause != nil; {
+			select {
+			case <-more:
+				more = nil
+			case <-pause:
+				pause = nil
+			case <-over:
+				return nil, cursor, nil
+			case <-ctx.Done():
+				return nil, cursor, context.Cause(ctx)
+			case <-s.DB().Closing:
+				return nil, cursor, fmt.Errorf("store: read alarms: %w", inspection.ErrClosed)
+			}
+		}
+	}
+}
+
+// AlarmHistory returns one page of events, the latest first.
+func (s SQLStore) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (page []inspection.Alarm, err error) {
+	limit, err := store.PageSize(q.Limit)
+	if err != nil {
+		return nil, err
+	}
+	const batch = 1000 // alarms are few, so they are filtered here
+	for before := min(cmp.Or(q.Before, math.MaxInt64), math.MaxInt64); ; {
+		events, err := s.readAlarmEvents(ctx, "<", before, "event DESC", batch)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range events {
+			if before = a.Event; q.Matches(a.AlarmKey) && len(page) < limit {
+				page = append(page, a)
+			}
+		}
+		if len(page) == limit || len(events) < batch {
+			return page, nil
+		}
+	}
+}

@@ -1,0 +1,267 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/Azure/go-amqp"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/delivery/cfx"
+)
+
+// handleReserved are the separator and the wildcards of an AMQP routing key.
+const handleReserved = ".*#"
+
+// amqpDefaultPriority is the message priority that AMQP 1.0 assumes if none is set.
+const amqpDefaultPriority = 4
+
+// CFX is an AMQP 1.0 broker that receives IPC-CFX messages, one after another.
+type CFX struct {
+	Subscription
+	Broker             // amqp:// or amqps://
+	Address     string // AMQP target, such as /exchanges/cfx or /queues/cfx in RabbitMQ 4
+	VirtualHost string // of RabbitMQ; empty means its default
+	Handle      string // the messages' Source; empty means Assay.{line}.{station}
+}
+
+func (c CFX) open(_ Node, st Store) (receiver, error) {
+	c.Handle = cmp.Or(c.Handle, "Assay.{line}.{station}")
+	at, err := c.endpoint("amqp", "5672", "5671")
+	if err == nil && c.Address == "" {
+		err = errors.New("it has no address: name the exchange or queue, such as /exchanges/cfx or /queues/cfx")
+	}
+	if err := cmp.Or(err, stationFields("", "").check("handle", c.Handle)); err != nil {
+		return receiver{}, fmt.Errorf("%w: CFX broker %s: %w", inspection.ErrInvalid, c.Name, err)
+	}
+	s := &cfxSink{CFX: c, server: at, store: st}
+	return receiver{
+		Subscription: c.Subscription,
+		kind:         "CFX broker",
+		address:      at.url.String(),
+		sink:         s,
+		sender:       s,
+	}, nil
+}
+
+type cfxSink struct {
+	CFX
+	server endpoint
+	store  Store
+
+	mu     sync.Mutex // held during a transfer, for at most requestTimeout
+	socket net.Conn   // nil: not connected
+	conn   *amqp.Conn
+	sender *amqp.Sender
+}
+
+func (*cfxSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
+
+func (s *cfxSink) run(ctx context.Context, _ func(error)) {
+	<-ctx.Done()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.disconnect()
+}
+
+// sendPart sends a run, and makes sure that the last message about a serial is that of its latest run, which the
+// interlock uses too. CFX has no revisions: a factory system keeps the last message.
+func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
+	if p.Serial == "" {
+		return s.sendRun(ctx, p)
+	}
+	latest, err := s.store.LatestRun(ctx, p.Line, p.Station, p.Serial)
+	switch {
+	case errors.Is(err, inspection.ErrNotFound): // the serial was listed in parts.no_read since
+		p.Serial = ""
+		return s.sendRun(ctx, p)
+	case err != nil: // err is not passed on, because it contains the serial
+		return errors.New("the part's latest run cannot be read: check the database")
+	case latest.ID == p.ID:
+		return s.sendRun(ctx, latest)
+	case p.Carrier, p.Master: // the later run is another part, or is judged alone
+		return s.sendRun(ctx, p)
+	}
+	p.Replaced = true
+	if err := s.sendRun(ctx, p); err != nil || l != (chainLink{}) || latest.Event == 0 {
+		return err
+	}
+	if err := s.sendRun(ctx, latest); !isRefusal(err) { // p is a retry, and must not be the last message
+		return err
+	}
+	return nil
+}
+
+func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
+	// These holds end without an event. Refuse the part, so that it is retried as a dead letter until then.
+	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
+	withheld := slices.Contains([]inspection.Refusal{
+		inspection.RefusalRestored,
+		inspection.RefusalInDoubt,
+		inspection.RefusalStopped,
+		inspection.RefusalSuspect,
+		inspection.RefusalSetup,
+	}, refusal)
+	if p.Verdict == inspection.Pass && !p.Replaced && withheld {
+		return refusalError{
+			fmt.Errorf(
+				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
+				refusal,
+			),
+		}
+	}
+	var results []inspection.Result
+	for _, view := range p.Views {
+		for _, id := range view.Results {
+			r, err := s.store.Get(ctx, id)
+			if errors.Is(err, inspection.ErrNotFound) { // retention is deleting the part
+				return refusalError{err}
+			}
+			if err != nil {
+				return err
+			}
+			results = append(results, r)
+		}
+	}
+	source := s.source(p.Line, p.Station)
+	messages := []cfx.Envelope{cfx.UnitsInspected(source, p, results)}
+	messages = append(messages, cfx.UnitsRepaired(source, p)...)
+	for _, message := range messages {
+		if err := s.transfer(ctx, message); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *cfxSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+	return s.transfer(ctx, cfx.Fault(s.source(a.Line, a.Station), a))
+}
+
+func (s *cfxSink) source(line, station string) string {
+	return stationFields(line, station).expand(s.Handle, handleReserved)
+}
+
+// transfer returns nil when the broker has put the message into a queue.
+func (s *cfxSink) transfer(ctx context.Context, e cfx.Envelope) error {
+	e.TimeStamp = time.Now().UTC()
+	m, err := amqpMessage(e)
+	if err != nil {
+		return refusalError{err}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	outcome, err := s.sendWithReceipt(ctx, m)
+	if limit, ok := errors.AsType[*amqp.Error](err); ok && limit.Condition == amqp.ErrCondMessageSizeExceeded {
+		return refusalError{errors.New("the message is too large for the broker: raise its maximum message size")}
+	}
+	if err != nil {
+		s.disconnect()
+		return err
+	}
+	switch outcome.(type) {
+	case *amqp.StateAccepted:
+		return nil
+	case *amqp.StateReleased:
+		return fmt.Errorf("the message reached no queue: bind one to %s", s.Address)
+	default:
+		return fmt.Errorf("the broker rejects the message: check whether a queue of %s is full", s.Address)
+	}
+}
+
+// sendWithReceipt waits for the delivery state, because Send reports success for a message that reached no queue. mu is
+// held.
+func (s *cfxSink) sendWithReceipt(ctx context.Context, m *amqp.Message) (outcome amqp.DeliveryState, err error) {
+	if s.sender == nil {
+		if err := s.connect(ctx); err != nil {
+			return nil, err
+		}
+	}
+	receipt, err := s.sender.SendWithReceipt(ctx, m, nil)
+	if err == nil {
+		outcome, err = receipt.Wait(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the broker has not acknowledged a message: %w", err)
+	}
+	return outcome, nil
+}
+
+func (s *cfxSink) connect(ctx context.Context) (err error) {
+	if s.socket, err = s.server.dial(ctx); err != nil {
+		return err
+	}
+	options := &amqp.ConnOptions{HostName: s.server.url.Hostname(), SASLType: amqp.SASLTypeAnonymous()}
+	if s.User != "" {
+		options.SASLType = amqp.SASLTypePlain(s.User, s.Password)
+	}
+	if s.VirtualHost != "" {
+		options.HostName = "vhost:" + s.VirtualHost
+	}
+	if s.conn, err = amqp.NewConn(ctx, s.socket, options); err != nil {
+		return fmt.Errorf(
+			"cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0",
+			err,
+		)
+	}
+	session, err := s.conn.NewSession(ctx, nil)
+	if err == nil {
+		s.sender, err = session.NewSender(ctx, s.Address, nil)
+	}
+	if err != nil {
+		return fmt.Errorf(
+			"cannot send to %s: %w: check that it exists, and that the user may write to it",
+			s.Address,
+			err,
+		)
+	}
+	return nil
+}
+
+func (s *cfxSink) disconnect() {
+	socket := s.socket
+	if s.conn != nil {
+		hung := time.AfterFunc(time.Second, func() { _ = socket.Close() })
+		_ = s.conn.Close()
+		hung.Stop()
+	}
+	if socket != nil {
+		_ = socket.Close()
+	}
+	s.socket = nil
+	s.conn = nil
+	s.sender = nil
+}
+
+// amqpMessage sets the headers that the CFX SDK sets: brokers route by them.
+func amqpMessage(e cfx.Envelope) (*amqp.Message, error) {
+	body, err := json.Marshal(e)
+	if err != nil {
+		return nil, fmt.Errorf("write %s: %w", e.MessageName, err)
+	}
+	return &amqp.Message{
+		Data:   [][]byte{body},
+		Header: &amqp.MessageHeader{Durable: true, Priority: amqpDefaultPriority},
+		Properties: &amqp.MessageProperties{
+			MessageID:    e.UniqueID,
+			ReplyTo:      &e.Source,
+			Subject:      new(e.Source + "." + e.MessageName),
+			ContentType:  new(`application/json; charset="utf-8"`),
+			CreationTime: &e.TimeStamp,
+		},
+		ApplicationProperties: map[string]any{
+			"cfx-topic":   e.Topic(),
+			"cfx-message": e.MessageName,
+			"cfx-handle":  e.Source,
+		},
+	}, nil
+}

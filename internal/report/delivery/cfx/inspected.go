@@ -1,0 +1,203 @@
+package cfx
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/report/partdetails"
+)
+
+// Values of TestResult and VerificationResult. A TestResult is never left out: the official classes then read Passed.
+const (
+	passed  = "Passed"
+	failed  = "Failed"
+	errored = "Error"
+	aborted = "Aborted"
+
+	notVerified = "NotVerifiedYet"
+	confirmed   = "DefectConfirmed"
+	rejected    = "DefectRejected"
+)
+
+type unitsInspected struct {
+	TransactionID              string `json:"TransactionId"`
+	InspectionMethod           string
+	SamplingInformation        struct{ SamplingMethod string }
+	Inspector                  struct{ ActorType string }
+	RecipeName, RecipeRevision string
+	InspectedUnits             []unit
+}
+
+type unit struct {
+	UnitIdentifier              string `json:",omitempty"`
+	OverallResult, Verification string
+	Inspections                 []step
+}
+
+// step is CFX's Inspection: one frame, or a reason for rejection that belongs to no frame.
+type step struct {
+	UniqueIdentifier, InspectionName       string
+	InspectionStartTime, InspectionEndTime time.Time `json:",omitzero"`
+	Result, Verification                   string
+	Comments, Error                        string   `json:",omitempty"`
+	DefectsFound                           []defect `json:",omitempty"`
+}
+
+type defect struct {
+	UniqueIdentifier, DefectCode, DefectCategory, Description string
+	RegionOfInterest                                          *region `json:",omitempty"`
+	Verification                                              string
+	VerificationDetail                                        string `json:",omitempty"`
+}
+
+// region is a closed outline in millimetres.
+type region struct {
+	StartPointX, StartPointY float64
+	RegionSegments           []struct{ X, Y float64 }
+}
+
+// UnitsInspected describes a part with the results of its frames. OverallResult is Passed only if inspection.MayPass
+// says yes and all results are PASS. CFX has no REVIEW: that is Failed and NotVerifiedYet.
+func UnitsInspected(source string, p inspection.Part, results []inspection.Result) Envelope {
+	u := unit{UnitIdentifier: p.Serial, Verification: notVerified}
+	verdict := p.Verdict
+	for _, r := range results { // they may be newer than p
+		verdict = inspection.Strictest(verdict, r.Effective.Verdict)
+		u.Inspections = append(u.Inspections, frameStep(r))
+	}
+	for _, r := range results {
+		if v := verification(r.Effective); v != notVerified && r.Effective.Verdict == verdict {
+			u.Verification = v
+		}
+	}
+	addStep := func(name, result, why string) {
+		u.Inspections = append(u.Inspections, step{
+			UniqueIdentifier: string(p.ID) + "/" + name,
+			InspectionName:   name,
+			Result:           result,
+			Verification:     notVerified,
+			Error:            why,
+		})
+	}
+	for _, view := range p.Missing() {
+		addStep(view, errored, "the view is missing")
+	}
+	for _, f := range p.Inherited {
+		name := strings.TrimSpace(fmt.Sprintf("run %d %s", f.Run, f.View))
+		if f.Station != "" {
+			name += fmt.Sprintf(" of %q at %s/%s", f.Serial, f.Line, f.Station)
+		}
+		addStep(name, failed, "a defect, rejection or hold of that run still stands")
+	}
+	u.OverallResult = testResult(verdict)
+	if may := inspection.MayPass(&p, inspection.InterlockConditions{}); !may.Yes && verdict == inspection.Pass {
+		u.OverallResult = errored
+		if p.Replaced {
+			u.OverallResult = aborted
+		}
+		addStep("interlock", u.OverallResult, may.Why)
+	}
+	body := unitsInspected{
+		TransactionID:    guid("part/" + string(p.ID)),
+		InspectionMethod: "AOI",
+		RecipeName:       p.Recipe,
+		RecipeRevision:   strconv.Itoa(p.RecipeRevision),
+		InspectedUnits:   []unit{u},
+	}
+	body.SamplingInformation.SamplingMethod = "NoSampling"
+	body.Inspector.ActorType = "Robot"
+	// The id includes the result, because a restored database may reuse a revision.
+	id := fmt.Sprintf("%s.%d.%s", p.ID, p.Revision, u.OverallResult)
+	return envelope("CFX.Production.TestAndInspection.UnitsInspected", source, id, body)
+}
+
+func testResult(v inspection.Verdict) string {
+	switch v {
+	case inspection.Pass:
+		return passed
+	case inspection.Fail, inspection.Review:
+		return failed
+	default:
+		return errored
+	}
+}
+
+func verification(e inspection.Effect) string {
+	switch {
+	case e.Source == inspection.SourceOperator && e.Verdict == inspection.Pass:
+		return rejected
+	case e.Source == inspection.SourceOperator && e.Verdict == inspection.Fail:
+		return confirmed
+	}
+	return notVerified
+}
+
+func frameStep(r inspection.Result) step {
+	s := step{
+		UniqueIdentifier:    string(r.ID),
+		InspectionName:      cmp.Or(r.Frame.View, "image"),
+		InspectionStartTime: r.Received.UTC(),
+		InspectionEndTime:   r.Recorded.UTC(),
+		Result:              testResult(r.Effective.Verdict),
+		Verification:        verification(r.Effective),
+		Comments:            r.Effective.Verdict.String(),
+	}
+	if s.Result == errored {
+		s.Error = string(r.Effective.Reason)
+	}
+	for _, d := range partdetails.Reported(&r) {
+		if d.Decision == inspection.Escape {
+			s.DefectsFound = append(s.DefectsFound, defect{
+				UniqueIdentifier: string(r.ID) + "/" + d.By.ID,
+				DefectCode:       cmp.Or(d.By.Code, d.By.Class, "escape"),
+				DefectCategory:   d.By.Class,
+				Description:      "found by an operator",
+				Verification:     confirmed,
+			})
+		} else {
+			s.DefectsFound = append(s.DefectsFound, modelDefect(r.ID, d))
+		}
+	}
+	return s
+}
+
+func modelDefect(id inspection.ResultID, d truth.Defect) defect {
+	class, code := d.Named()
+	found := defect{
+		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID),
+		DefectCode:       cmp.Or(code, class),
+		DefectCategory:   class,
+		Description: fmt.Sprintf(
+			"score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)",
+			d.Score,
+			d.Box.X1,
+			d.Box.Y1,
+			d.Box.X2,
+			d.Box.Y2,
+		),
+		Verification: notVerified,
+	}
+	if d.Region != "" {
+		found.Description += ", region " + d.Region
+	}
+	if b := d.BoxMM; b != nil {
+		found.RegionOfInterest = &region{
+			b.X1,
+			b.Y1,
+			[]struct{ X, Y float64 }{{b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}, {b.X1, b.Y1}},
+		}
+	}
+	if d.Decision != "" {
+		found.Verification = confirmed
+		found.VerificationDetail = d.By.Code
+	}
+	if d.Decision == inspection.FalseCall {
+		found.Verification = rejected
+	}
+	return found
+}

@@ -1,0 +1,184 @@
+package delivery
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/eclipse/paho.golang/autopaho"
+	"github.com/eclipse/paho.golang/paho"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/report/partdetails"
+	"github.com/assay-vision/assay/proto"
+)
+
+const (
+	topicReserved = "/+#$"
+	noStatus      = "none"
+	// statusRefresh is how often an unchanged status is published again. A broker cluster may publish an old
+	// connection's last will late, which overwrites the status.
+	statusRefresh = time.Minute
+)
+
+// MQTT is an MQTT 5 broker. It receives parts one after another at QoS 1, and each node's retained status.
+type MQTT struct {
+	Subscription
+	Broker             // mqtt:// or mqtts://
+	Topic       string // empty means assay/{line}/{station}/part; {product}, {recipe} and {lot} are known too
+	AlarmTopic  string // empty means assay/{line}/{station}/alarm; {kind} is known too
+	StatusTopic string // empty means assay/nodes/{node}; "none": no status and no will
+}
+
+// Node describes this node to receivers.
+type Node struct {
+	Name, Version string
+	// Readiness is called about once a second for each MQTT broker. It is required if there is one.
+	Readiness func(context.Context) Readiness
+	Site      partdetails.Site
+}
+
+func (n Node) details(st partdetails.Store) partdetails.Reader {
+	return partdetails.Reader{Site: n.Site, Store: st}
+}
+
+// Readiness is the changing part of a node's retained MQTT status.
+type Readiness struct {
+	Ready    bool      `json:"ready"`
+	Stations []Station `json:"stations"`
+}
+
+// Station is a station as one node sees it.
+type Station struct {
+	Line    string `json:"line"`
+	Station string `json:"station"`
+	Recipe  string `json:"recipe"`
+	Lot     string `json:"lot"`
+	Ready   bool   `json:"ready"`
+	Reason  string `json:"reason"` // why it is not ready
+}
+
+func (m MQTT) open(node Node, st Store) (receiver, error) {
+	m.Topic = cmp.Or(m.Topic, "assay/{line}/{station}/part")
+	m.AlarmTopic = cmp.Or(m.AlarmTopic, "assay/{line}/{station}/alarm")
+	m.StatusTopic = cmp.Or(m.StatusTopic, "assay/nodes/{node}")
+	nodeFields := fields{"{node}": node.Name}
+	at, err := m.endpoint("mqtt", "1883", "8883")
+	if err := cmp.Or(err,
+		partFields(inspection.Part{}).check("topic", m.Topic),
+		alarmFields(inspection.Alarm{}).check("alarm_topic", m.AlarmTopic),
+		fields{"{node}": ""}.check("status_topic", m.StatusTopic),
+	); err != nil {
+		return receiver{}, fmt.Errorf("%w: MQTT broker %s: %w", inspection.ErrInvalid, m.Name, err)
+	}
+	m.StatusTopic = nodeFields.expand(m.StatusTopic, topicReserved)
+	s := &mqttSink{
+		MQTT:    m,
+		node:    node,
+		details: node.details(st),
+		client:  &mqttClient{endpoint: at, down: errConnecting},
+	}
+	return receiver{
+		Subscription: m.Subscription,
+		kind:         "MQTT broker",
+		address:      at.url.String(),
+		sink:         s,
+		sender:       s,
+	}, nil
+}
+
+type mqttSink struct {
+	MQTT
+	node    Node
+	details partdetails.Reader
+	client  *mqttClient
+}
+
+func (*mqttSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
+
+func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
+	part, err := partJSON(ctx, s.details, p)
+	if err != nil {
+		return err
+	}
+	chain, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	body := slices.Concat(chain[:len(chain)-1], []byte(","), part[1:]) // one object with the fields of both
+	return s.client.publish(ctx, partFields(p).expand(s.Topic, topicReserved), body, false)
+}
+
+func (s *mqttSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+	body, err := proto.AlarmJSON(a)
+	if err != nil {
+		return fmt.Errorf("write alarm %s: %w", a.ID, err)
+	}
+	return s.client.publish(ctx, alarmFields(a).expand(s.AlarmTopic, topicReserved), body, false)
+}
+
+func (s *mqttSink) status(online bool, r Readiness) []byte {
+	r.Stations = append([]Station{}, r.Stations...) // never null
+	body, _ := json.Marshal(struct {                // strings and booleans cannot fail
+		Node    string `json:"node"`
+		Online  bool   `json:"online"`
+		Version string `json:"version"`
+		Readiness
+	}{s.node.Name, online, s.node.Version, r})
+	return body
+}
+
+// run keeps the connection, and publishes the status when it changes and on each new connection.
+func (s *mqttSink) run(ctx context.Context, report func(error)) {
+	cfg := autopaho.ClientConfig{ConnectUsername: s.User, ConnectPassword: []byte(s.Password)}
+	// A restarted node takes over its old connection, whose will would otherwise overwrite the new status later.
+	cfg.ClientID = "assay-" + fileStem(s.node.Name) + "." + fileStem(s.Name)
+	cfg.ReconnectBackoff = func(attempt int) time.Duration {
+		return s.backoff(min(attempt, maxBackoffSteps)+1) / 4
+	}
+	if s.StatusTopic != noStatus {
+		cfg.WillMessage = &paho.WillMessage{
+			Topic:   s.StatusTopic,
+			Payload: s.status(false, Readiness{}),
+			QoS:     1,
+			Retain:  true,
+		}
+		cfg.WillProperties = &paho.WillProperties{WillDelayInterval: new(uint32(0))}
+	}
+	wait, err := s.client.start(ctx, cfg)
+	if err != nil {
+		report(err)
+		return
+	}
+	defer wait()
+	var sent []byte
+	var sentOn *mqttConn
+	var sentAt time.Time
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, s.retryPause()) {
+		conn, err := s.client.current()
+		if err != nil || s.StatusTopic == noStatus {
+			if !errors.Is(err, errConnecting) {
+				report(err)
+			}
+			continue
+		}
+		status := s.status(true, s.node.Readiness(ctx))
+		if conn == sentOn && bytes.Equal(status, sent) && time.Since(sentAt) < statusRefresh {
+			continue
+		}
+		sent = status
+		sentOn = conn
+		sentAt = time.Now()
+		if err = s.client.publish(ctx, s.StatusTopic, status, true); err != nil {
+			sent = nil
+			err = fmt.Errorf("the node's status is not published to %s: %w", s.StatusTopic, err)
+		}
+		report(err)
+	}
+}

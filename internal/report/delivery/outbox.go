@@ -1,0 +1,246 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/partdetails"
+)
+
+// Store provides part events and persists the consumers' cursors. SQLStore implements it.
+type Store interface {
+	partdetails.Store
+	Events(
+		ctx context.Context,
+		cursor uint64,
+		wait time.Duration,
+		q inspection.PartQuery,
+	) ([]inspection.Part, uint64, error)
+	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+	Consumer(ctx context.Context, name string) (Consumer, error)
+	SaveConsumer(ctx context.Context, c Consumer) error
+	LeasesConsumers() bool
+	AcquireConsumer(ctx context.Context, name string, ttl time.Duration) (Consumer, ConsumerLease, error)
+	ConsumerElsewhere(ctx context.Context, name string, ttl time.Duration) (Consumer, bool, error)
+	RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error
+	RewindConsumer(ctx context.Context, name string, cursor uint64) error
+	AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error
+	DeadLettersAfter(
+		ctx context.Context,
+		consumer string,
+		after inspection.ResultID,
+		limit int,
+	) ([]inspection.RefusedPart, error)
+	RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error
+	DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
+	EventsAfter(ctx context.Context, cursor uint64) (int, error)
+	CursorAt(ctx context.Context, from time.Time) (uint64, error)
+	ChangeCursor(ctx context.Context, revision uint64) (string, error)
+	ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (int, error)
+	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error)
+	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
+}
+
+// Outbox delivers parts and alarms to each destination. It is safe for concurrent use.
+type Outbox struct {
+	node  Node
+	store Store
+	log   *slog.Logger
+
+	configuring sync.Mutex               // guards running, and is held while routes are started or stopped
+	running     context.Context          // that of Run; nil outside it
+	routes      atomic.Pointer[[]*route] // replaced, never changed
+}
+
+// New returns an outbox that is configured with the destinations, and ready to Run.
+func New(
+	ctx context.Context,
+	node Node,
+	destinations []Destination,
+	st Store,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) (*Outbox, error) {
+	o := &Outbox{node: node, store: st, log: log}
+	o.routes.Store(new([]*route))
+	if err := o.Configure(ctx, destinations); err != nil {
+		return nil, err
+	}
+	return o, reg.Register(collector{o})
+}
+
+// Configure validates the destinations, and makes them those of the outbox. It contacts none of them.
+//
+// A new name receives only the events recorded after this call. A destination with the name and Version of a present
+// one goes on undisturbed. Any other is stopped, as at the node's end, and its successor continues at its cursor.
+// After an error of the store some destinations may be missing: call it again.
+func (o *Outbox) Configure(ctx context.Context, destinations []Destination) error {
+	receivers, err := openAll(destinations, o.node, o.store)
+	if err != nil {
+		return err
+	}
+	o.configuring.Lock()
+	defer o.configuring.Unlock()
+	present := *o.routes.Load()
+	var wanted []*route
+	for _, r := range receivers {
+		if i := slices.IndexFunc(present, func(p *route) bool {
+			return p.serves(r)
+		}); i >= 0 {
+			wanted = append(wanted, present[i])
+		} else {
+			wanted = append(wanted, newRoute(r, o.store, o.log))
+		}
+	}
+	stopRoutes(slices.DeleteFunc(slices.Clone(present), func(p *route) bool {
+		return slices.Contains(wanted, p)
+	}))
+	var ready []*route
+	for _, r := range wanted {
+		if !slices.Contains(present, r) {
+			if failed := r.readCursors(ctx); failed != nil {
+				err = failed
+				continue
+			}
+			if o.running != nil {
+				r.start(o.running) //nolint:contextcheck // it outlives this call
+			}
+		}
+		ready = append(ready, r)
+	}
+	o.routes.Store(&ready)
+	return err
+}
+
+// Run delivers until ctx ends. It is called once.
+func (o *Outbox) Run(ctx context.Context) {
+	o.configuring.Lock()
+	o.running = ctx
+	for _, r := range *o.routes.Load() {
+		r.start(ctx)
+	}
+	o.configuring.Unlock()
+	<-ctx.Done()
+	o.configuring.Lock()
+	defer o.configuring.Unlock()
+	o.running = nil
+	stopRoutes(*o.routes.Load())
+}
+
+func (o *Outbox) consumers() (all []*consumer) {
+	for _, r := range *o.routes.Load() {
+		all = append(all, r.consumers...)
+	}
+	return all
+}
+
+// maxPartsInWarning limits the dead letters that one warning lists.
+const maxPartsInWarning = 3
+
+// Warnings lists failing receivers and dead letters. It gives ids and no serials, because the right to read the
+// status does not include the right to read parts.
+func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
+	for _, c := range o.consumers() {
+		if state := c.state(); !state.FailingSince.IsZero() {
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					state.FailingSince.Format(time.RFC3339),
+					state.LastError,
+				),
+			)
+		} else if err := c.sinkError(); err != nil {
+			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+		}
+		switch n, latest, err := o.store.DeadLetters(ctx, c.Name); {
+		case err != nil:
+			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
+		case len(latest) > 0:
+			var ids []string
+			for _, a := range latest[:min(len(latest), maxPartsInWarning)] {
+				ids = append(ids, string(a.Part))
+			}
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
+					c.kind,
+					c.Name,
+					n,
+					strings.Join(ids, ", "),
+					latest[0].Error,
+				),
+			)
+		}
+	}
+	return warnings
+}
+
+// Deliveries returns the progress of each consumer.
+func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatus, err error) {
+	for _, c := range o.consumers() {
+		state := c.state()
+		d := inspection.DeliveryStatus{
+			Name:         state.Name,
+			URL:          c.address,
+			FailingSince: state.FailingSince,
+			LastError:    state.LastError,
+		}
+		if d.Behind, err = c.backlog(ctx, state.Cursor); err != nil {
+			return nil, err
+		}
+		if d.Refused, d.Latest, err = o.store.DeadLetters(ctx, c.Name); err != nil {
+			return nil, err
+		}
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// Redeliver redelivers to the named consumer all parts with a frame, or all alarm events, at or after from. The request
+// survives a restart. It returns ErrNotFound for an unknown name.
+func (o *Outbox) Redeliver(ctx context.Context, name string, from time.Time) error {
+	for _, c := range o.consumers() {
+		if c.Name != name {
+			continue
+		}
+		cursor, err := c.cursorAt(ctx, from)
+		if err != nil {
+			return err
+		}
+		if o.store.LeasesConsumers() {
+			return o.store.RewindConsumer(ctx, name, cursor)
+		}
+		return c.rewind(ctx, cursor)
+	}
+	return fmt.Errorf("consumer %q: %w: 'assay deliveries' lists them", name, inspection.ErrNotFound)
+}
+
+// Failing returns the consumers that accept nothing at present, without their backlog. It does not read the store.
+func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
+	for _, c := range o.consumers() {
+		if state := c.state(); !state.FailingSince.IsZero() {
+			failing = append(
+				failing,
+				inspection.DeliveryStatus{
+					Name:         c.Name,
+					FailingSince: state.FailingSince,
+					LastError:    state.LastError,
+				},
+			)
+		}
+	}
+	return failing
+}

@@ -1,0 +1,141 @@
+package delivery
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// SQLStore adds the consumers' cursors, leases and dead letters to the node's store.
+type SQLStore struct{ *store.Store }
+
+// AlarmEvents is that of alarm.SQLStore.
+func (s SQLStore) AlarmEvents(
+	ctx context.Context,
+	cursor uint64,
+	wait time.Duration,
+	limit int,
+) ([]inspection.Alarm, uint64, error) {
+	return alarm.SQLStore(s).AlarmEvents(ctx, cursor, wait, limit)
+}
+
+// Consumer is a receiver of part events, such as a webhook. Only its cursor is stored; there is no queue.
+type Consumer struct {
+	Name         string
+	Cursor       uint64    // all events up to this one were handled; see inspection.Part.Event
+	Checkpoint   string    // what else it needs to resume at Cursor; a rewind clears it
+	FailingSince time.Time // zero: it is healthy
+	LastError    string
+}
+
+// Consumer returns a consumer's state. A new consumer starts at the current revision.
+func (s SQLStore) Consumer(ctx context.Context, name string) (Consumer, error) {
+	c := Consumer{Name: name}
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		last, err := store.ReadRevision(t.Context(), t)
+		if err != nil {
+			return err
+		}
+		if err := createConsumer(t, name, last); err != nil {
+			return err
+		}
+		return store.ReadRow(t.Context(), t, c.columns(), "consumers c WHERE c.name = $1", name)
+	})
+	if err != nil {
+		return c, fmt.Errorf("store: consumer %s: %w", name, err)
+	}
+	return c, nil
+}
+
+// SaveConsumer stores a consumer's cursor and failure state.
+func (s SQLStore) SaveConsumer(ctx context.Context, c Consumer) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		return saveConsumer(t, c)
+	})
+	if err != nil {
+		return fmt.Errorf("store: consumer %s: %w", c.Name, err)
+	}
+	return nil
+}
+
+// columns are those of consumers, under the alias c.
+func (c *Consumer) columns() []store.Column {
+	return []store.Column{
+		{"c.name", &c.Name},
+		{"c.cursor", &c.Cursor},
+		{"c.checkpoint", &c.Checkpoint},
+		{"c.failing_since", store.TimeColumn{&c.FailingSince}},
+		{"c.last_error", &c.LastError},
+	}
+}
+
+// createConsumer adds a consumer unless it exists.
+func createConsumer(t *store.Tx, name string, cursor uint64) error {
+	return t.InsertIfNew("consumers", []store.Column{{"name", name}, {"cursor", int64(cursor)}, {"last_error", ""}})
+}
+
+func saveConsumer(t *store.Tx, c Consumer) error {
+	return t.Update("consumers", []store.Column{
+		{"cursor", int64(c.Cursor)},
+		{"checkpoint", c.Checkpoint},
+		{"failing_since", store.Micros(c.FailingSince)},
+		{"last_error", c.LastError},
+	}, store.Column{"name", c.Name})
+}
+
+// EventsAfter counts the parts with an event after cursor.
+func (s SQLStore) EventsAfter(ctx context.Context, cursor uint64) (n int, err error) {
+	d := s.DB().Dialect
+	atInsert := "SELECT count(*) FROM " + d.Unindexed("parts") + " WHERE n > $1 AND event = n"
+	later := "SELECT count(*) FROM " + d.Indexed("parts", "parts_event") + " WHERE event > $1 AND event > n"
+	n, err = store.ReadFirst(ctx, s.DB().Queries, store.SelectValues[int]("SELECT ("+atInsert+") + ("+later+")", int64(cursor)))
+	if err != nil {
+		return 0, fmt.Errorf("store: count events: %w", err)
+	}
+	return n, nil
+}
+
+// CursorAt returns a cursor that precedes all parts with a frame at or after from.
+func (s SQLStore) CursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
+	err = s.DB().Queries.Snapshot(ctx, func(q store.Querier) error {
+		query := "SELECT event - 1 FROM " + q.Dialect().Unindexed("parts") +
+			" WHERE event > 0 AND last >= $1 ORDER BY event LIMIT 1"
+		cursor, err = store.SelectValues[uint64](query, from.UnixMicro()).One(ctx, q)
+		if errors.Is(err, sql.ErrNoRows) {
+			cursor, err = store.ReadRevision(ctx, q)
+		}
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("store: find the events since %s: %w", from.Format(time.RFC3339), err)
+	}
+	return cursor, nil
+}
+
+// ReserveFile returns the number for a consumer's next file of a stem, atLeast or more. A file with the digest of the
+// last one gets that one's number again, so a write can be repeated after a crash.
+func (s SQLStore) ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (number int, err error) {
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		const query = `SELECT CASE WHEN digest = $3 THEN number ELSE number + 1 END
+			FROM consumer_files WHERE consumer = $1 AND stem = $2`
+		next, err := store.SelectValues[int](query, consumer, stem, digest).All(t.Context(), t)
+		if err != nil {
+			return err
+		}
+
+		number = slices.Max(append(next, atLeast))
+		key := []store.Column{{"consumer", consumer}, {"stem", stem}}
+		return t.Upsert("consumer_files", key, []store.Column{{"number", number}, {"digest", digest}})
+	})
+	if err != nil {
+		return 0, fmt.Errorf("store: number a file of consumer %s: %w", consumer, err)
+	}
+	return number, nil
+}

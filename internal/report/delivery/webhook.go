@@ -1,0 +1,168 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/partdetails"
+	"github.com/assay-vision/assay/proto"
+)
+
+// Webhook is a URL that receives parts by POST, signed according to the Standard Webhooks specification.
+type Webhook struct {
+	Subscription
+	URL     string
+	Secrets [][]byte       // one signature each; two secrets during a rotation
+	RootCAs *x509.CertPool // trusted for an https receiver; nil means the system's
+}
+
+func (w Webhook) validate() error {
+	u, err := url.Parse(w.URL)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return fmt.Errorf(
+			"%w: webhook %s: its url is not an http:// or https:// address",
+			inspection.ErrInvalid,
+			w.Name,
+		)
+	}
+	if u.User != nil {
+		return fmt.Errorf(
+			"%w: webhook %s: its url contains a user name or password: remove it, the signature authenticates the sender",
+			inspection.ErrInvalid,
+			w.Name,
+		)
+	}
+	if w.RootCAs != nil && u.Scheme != "https" {
+		return fmt.Errorf(
+			"%w: webhook %s has a ca_file, but its url is not encrypted: write https://",
+			inspection.ErrInvalid,
+			w.Name,
+		)
+	}
+	if len(w.Secrets) == 0 {
+		return fmt.Errorf(
+			"%w: webhook %s has no secret: set one, so that the receiver can verify the sender",
+			inspection.ErrInvalid,
+			w.Name,
+		)
+	}
+	return nil
+}
+
+// redactedURL returns the URL without path and query, which often contain a token.
+func (w Webhook) redactedURL() string {
+	u, err := url.Parse(w.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+func (w Webhook) open(node Node, st Store) (receiver, error) {
+	s := &webhookSink{Webhook: w, transport: w.newTransport(), details: node.details(st)}
+	return receiver{
+		Subscription: w.Subscription,
+		kind:         "webhook",
+		address:      w.redactedURL(),
+		sink:         s,
+		sender:       s,
+	}, w.validate()
+}
+
+// newTransport ignores the proxy environment variables: such a proxy is for the internet, and the receiver is in the
+// plant. The transport is used without an http.Client, so no redirect is followed.
+func (w Webhook) newTransport() *http.Transport {
+	return &http.Transport{
+		DialContext:         (&net.Dialer{Timeout: requestTimeout}).DialContext,
+		TLSHandshakeTimeout: requestTimeout,
+		TLSClientConfig:     &tls.Config{RootCAs: w.RootCAs},
+		MaxIdleConnsPerHost: maxParallel,
+		IdleConnTimeout:     time.Minute,
+		ForceAttemptHTTP2:   true,
+	}
+}
+
+type webhookSink struct {
+	Webhook
+	transport *http.Transport
+	details   partdetails.Reader
+}
+
+func (*webhookSink) newFeed(c *consumer) feed { return newWindowFeed(c) }
+
+func (s *webhookSink) run(ctx context.Context, _ func(error)) {
+	<-ctx.Done()
+	s.transport.CloseIdleConnections()
+}
+
+func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ chainLink) error {
+	body, err := partJSON(ctx, s.details, p)
+	if err != nil {
+		return err
+	}
+	return s.post(ctx, "part", fmt.Sprintf("%s.%d", p.ID, p.Revision), body)
+}
+
+func (s *webhookSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+	body, err := proto.AlarmJSON(a)
+	if err != nil {
+		return fmt.Errorf("write alarm %s: %w", a.ID, err)
+	}
+	return s.post(ctx, "alarm", a.EventID(), body)
+}
+
+// post sends one message. Viewers see the error, so it contains neither the URL's path nor the response body, which may
+// repeat the path.
+func (s *webhookSink) post(ctx context.Context, event, id string, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL, bytes.NewReader(body))
+	if err != nil {
+		return transportError(err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("User-Agent", "assayd")
+	r.Header.Set("Assay-Event", event)
+	for name, value := range proto.SignWebhook(s.Secrets, id, time.Now(), body) {
+		r.Header.Set(name, value)
+	}
+	resp, err := s.transport.RoundTrip(r)
+	if err != nil {
+		return transportError(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // so that the connection can be used again
+	switch code := resp.StatusCode; {
+	case code >= 200 && code < 300:
+		return nil
+	case code == http.StatusBadRequest, code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return fmt.Errorf(
+			"the receiver says %d %s (if to all parts, compare both secrets and both clocks)",
+			code,
+			http.StatusText(code),
+		)
+	default:
+		return fmt.Errorf("the receiver says %d %s", code, http.StatusText(code))
+	}
+}
+
+var errUnknownCA = errors.New("the receiver's certificate is signed by an unknown CA: name the plant's CA in ca_file")
+
+func transportError(err error) error {
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return errUnknownCA
+	}
+	text, _, _ := strings.Cut(err.Error(), `"`) // net/http quotes addresses and what it could not parse
+	return errors.New("no answer: " + strings.TrimRight(text, ": "))
+}

@@ -1,0 +1,211 @@
+package export
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// pages serves results until it returns none.
+type pages func(page int) ([]inspection.Result, error)
+
+func (f pages) List(_ context.Context, q inspection.Query) (page inspection.Page, err error) {
+	n, _ := strconv.Atoi(q.Cursor)
+	if page.Results, err = f(n); len(page.Results) > 0 {
+		page.Next = strconv.Itoa(n + 1)
+	}
+	return page, err
+}
+
+func (pages) EachPart(context.Context, inspection.PartQuery, func(inspection.Part, []inspection.Result) bool) error {
+	return nil
+}
+
+func onePage(results ...inspection.Result) pages {
+	return func(n int) ([]inspection.Result, error) { return results[n*len(results):], nil }
+}
+
+func fullPage(n int) []inspection.Result {
+	results := make([]inspection.Result, pageSize)
+	for i := range results {
+		results[i].ID = inspection.FrameKey{Seq: uint64(n*pageSize + i)}.ID()
+	}
+	return results
+}
+
+func TestCSVHasNoFormulas(t *testing.T) {
+	for serial, want := range map[string]string{
+		"=1+1":     "'=1+1",
+		"+49":      "'+49",
+		"-5":       "'-5",
+		"@A1":      "'@A1",
+		" =1":      "' =1",
+		"\t=1":     "\t'=1",
+		"a;=1":     "a;'=1",
+		`SN-1,"板"`: `SN-1,"板"`,
+	} {
+		var out bytes.Buffer
+		r := inspection.Result{
+			Frame: inspection.Frame{Serial: serial},
+			Judgements: []inspection.Judgement{{
+				Defects: []inspection.Defect{{Called: true, Box: inspection.Box{X1: -2}}},
+			}},
+		}
+		must(New(onePage(r), nil).Export(t.Context(), inspection.ExportRequest{Table: "defects", Format: "csv"}, &out))
+		rows := must(csv.NewReader(&out).ReadAll())
+		if got, x := rows[1][slices.Index(rows[0], "serial")], rows[1][slices.Index(rows[0], "x1")]; got != want ||
+			x != "-2" {
+			t.Errorf("got %q and the number %s, want %q and -2", got, x, want)
+		}
+	}
+}
+
+// exportUntilFailure exports Parquet to a file until the store fails, after so many row groups. It calls atGroup before
+// each row group is read, and returns the file's content.
+func exportUntilFailure(tb testing.TB, groups int, atGroup func(group int, file *os.File)) ([]byte, error) {
+	tb.Helper()
+	const pagesPerGroup = rowGroupRows / pageSize
+	file := must(os.Create(tb.TempDir() + "/out"))
+	defer file.Close()
+
+	records := pages(func(n int) ([]inspection.Result, error) {
+		if n%pagesPerGroup == 0 {
+			atGroup(n/pagesPerGroup, file)
+		}
+		if n == groups*pagesPerGroup {
+			return nil, inspection.ErrNotReady
+		}
+		return fullPage(n), nil
+	})
+	request := inspection.ExportRequest{Table: "results", Format: "parquet"}
+	_, err := New(records, nil).Export(tb.Context(), request, file)
+	return must(os.ReadFile(file.Name())), err
+}
+
+func TestParquetIsStreamedAndAFailureLeavesNoFooter(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes 160,000 rows")
+	}
+	written := map[int]int64{}
+	data, err := exportUntilFailure(t, 8, func(group int, file *os.File) {
+		written[group] = must(file.Stat()).Size()
+	})
+	if written[8] <= written[2] {
+		t.Errorf("bytes written by row group: %v, want them to grow during the export", written)
+	}
+	if !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 || bytes.HasSuffix(data, []byte("PAR1")) {
+		t.Errorf("got %v and %d bytes, want the error and no footer", err, len(data))
+	}
+}
+
+// BenchmarkParquetMemory fails if the live heap grows with the number of rows.
+func BenchmarkParquetMemory(b *testing.B) {
+	for b.Loop() {
+		heap := map[int]int64{}
+		_, err := exportUntilFailure(b, 8, func(group int, _ *os.File) {
+			var m runtime.MemStats
+			runtime.GC()
+			runtime.GC() // empties sync.Pools
+			runtime.ReadMemStats(&m)
+			heap[group] = int64(m.HeapAlloc)
+		})
+		if !errors.Is(err, inspection.ErrNotReady) {
+			b.Fatalf("got %v, want the store's error", err)
+		}
+		if heap[8]-heap[2] > 2<<20 {
+			b.Errorf("memory grows with the rows; live bytes by row group: %v", heap)
+		}
+	}
+}
+
+func TestExportValidatesBeforeWriting(t *testing.T) {
+	e := New(onePage(), nil)
+	for _, req := range []inspection.ExportRequest{
+		{Table: "lots", Format: "csv"},
+		{Table: "parts", Format: "coco"},
+		{Table: "labels", Format: "csv"},
+		{Table: "parts", Format: "csv", Query: inspection.Query{Camera: "c"}},
+	} {
+		var out bytes.Buffer
+		if _, err := e.Export(t.Context(), req, &out); !errors.Is(err, inspection.ErrInvalid) || out.Len() > 0 {
+			t.Errorf("%+v: got %v after %d bytes", req, err, out.Len())
+		}
+	}
+	if q := must(partQuery(inspection.Query{Lines: []string{"L1"}})); len(q.Lines) != 1 {
+		t.Error("parts are not limited to the caller's lines")
+	}
+	for range maxRunning {
+		e.running <- struct{}{}
+	}
+	if _, err := e.Export(
+		t.Context(),
+		inspection.ExportRequest{},
+		io.Discard,
+	); !errors.Is(
+		err,
+		inspection.ErrOverloaded,
+	) {
+		t.Errorf("a third export: got %v", err)
+	}
+}
+
+func TestEveryColumnIsDescribed(t *testing.T) {
+	guide := string(must(os.ReadFile("../../../docs/how-to/export.md")))
+	for _, c := range slices.Concat(columnsOf[partRow](), columnsOf[resultRow](), columnsOf[defectRow]()) {
+		if !strings.Contains(guide, fmt.Sprintf("`%s`", c.name)) {
+			t.Errorf("docs/how-to/export.md lacks %s", c.name)
+		}
+	}
+}
+
+// byCalledClass filters as the store does.
+type byCalledClass struct{ pages }
+
+func (b byCalledClass) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+	page, err := b.pages.List(ctx, q)
+	page.Results = slices.DeleteFunc(slices.Clone(page.Results), func(r inspection.Result) bool {
+		return q.DefectClass != "" &&
+			!slices.ContainsFunc(
+				r.Primary().Called(),
+				func(d inspection.Defect) bool { return d.Class == q.DefectClass },
+			)
+	})
+	return page, err
+}
+
+func TestDefectsOfAClassIncludeItsEscapes(t *testing.T) {
+	r := decided(
+		"r",
+		dispositionJSON{ID: "a", Kind: inspection.Escape, Class: "spur"},
+		dispositionJSON{ID: "b", Kind: inspection.Escape, Class: "short"},
+	)
+	r.Judgements = r.Judgements[:1]
+	for class, want := range map[string]int{"spur": 1, "short": 2, "open": 1, "other": 0} {
+		req := inspection.ExportRequest{Table: "defects", Format: "csv", Query: inspection.Query{DefectClass: class}}
+		if sum := must(
+			New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard),
+		); int(
+			sum.Rows,
+		) != want {
+			t.Errorf("%s: got %d rows, want %d", class, sum.Rows, want)
+		}
+	}
+}
