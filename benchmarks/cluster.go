@@ -34,8 +34,7 @@ func clusterNotes() map[string]string {
 	return map[string]string{
 		"nodes": fmt.Sprintf(
 			"each has %d threads, runs a tiny network and then sleeps %v a frame; the slower ones sleep longer",
-			nodeThreads,
-			sampleDelay,
+			nodeThreads, sampleDelay,
 		),
 		"client":    "internal/loadgen in the benchmark's process, on the same cores, over loopback TCP",
 		"generator": generatorNote(),

@@ -50,23 +50,13 @@ func forwardingLatency(ctx context.Context, s *suite) error {
 		var directErr error
 		var work sync.WaitGroup
 		work.Go(func() {
-			direct, directErr = measure(
-				ctx,
-				nodes[1],
-				length,
-				func() ([]loadgen.Outcome, error) {
-					return cameras[1].RunOpenLoop(ctx, tables[1], clusterOptions())
-				},
-			)
+			direct, directErr = measure(ctx, nodes[1], length, func() ([]loadgen.Outcome, error) {
+				return cameras[1].RunOpenLoop(ctx, tables[1], clusterOptions())
+			})
 		})
-		forwarded, err = measure(
-			ctx,
-			nodes[0],
-			length,
-			func() ([]loadgen.Outcome, error) {
-				return cameras[0].RunOpenLoop(ctx, tables[0], clusterOptions())
-			},
-		)
+		forwarded, err = measure(ctx, nodes[0], length, func() ([]loadgen.Outcome, error) {
+			return cameras[0].RunOpenLoop(ctx, tables[0], clusterOptions())
+		})
 		work.Wait()
 		return forwarded, direct, errors.Join(err, directErr)
 	}
@@ -136,13 +126,8 @@ func (s *suite) forwardingRow(
 		before = after
 	}
 	j := summarize(pairs, ratio)
-	row := newRow(
-		idForwardingLatency,
-		"p50 more when another node judges / a bare gRPC call with the same 49 kB",
-		Bar{Limit: 2.5, AtMost: true},
-		"",
-		j,
-	)
+	row := newRow(idForwardingLatency, "p50 more when another node judges / a bare gRPC call with the same 49 kB",
+		Bar{Limit: 2.5, AtMost: true}, "", j)
 	row.Raw = fmt.Sprintf("%.2f ms", j.raw.Median)
 	row.note("p50 more: %.2f ms", spreadOf(added).Median)
 	s.add(row)

@@ -59,13 +59,8 @@ func unequalNodes(ctx context.Context, s *suite) error {
 		before = after
 		fault = later
 	}
-	row := newRow(
-		idUnequalNodes,
-		"speeds 1:2:4, load 0.9: judged in time / the same by round robin",
-		Bar{Limit: 1.1},
-		"",
-		summarize(pairs, ratio),
-	)
+	row := newRow(idUnequalNodes, "speeds 1:2:4, load 0.9: judged in time / the same by round robin",
+		Bar{Limit: 1.1}, "", summarize(pairs, ratio))
 	row.Raw = fmt.Sprintf("%.3f in time", spreadOf(turns).Median)
 	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*sampleDelay)
 	s.add(row)
@@ -122,11 +117,8 @@ func slowNode(ctx context.Context, s *suite) error {
 	capacity := nodeCapacity(4 * sampleDelay)
 	var pairs []pair
 	for i := range s.Pairs {
-		table, err := loadgen.Poisson(
-			0.6*float64(len(nodes))*nodeCapacity(sampleDelay),
-			changed+settled+s.Unit,
-			uint64(i+1),
-		)
+		table, err := loadgen.Poisson(0.6*float64(len(nodes))*nodeCapacity(sampleDelay), changed+settled+s.Unit,
+			uint64(i+1))
 		if err != nil {
 			return err
 		}
@@ -142,13 +134,9 @@ func slowNode(ctx context.Context, s *suite) error {
 		p.fault = cmp.Or(p.fault, lagFault(loadgen.NewReport(out)))
 		pairs = append(pairs, p)
 	}
-	row := newRow(
-		idSlowNode,
+	row := newRow(idSlowNode,
 		"one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do",
-		Bar{Limit: 1.2, AtMost: true},
-		"",
-		summarize(pairs, ratio),
-	)
+		Bar{Limit: 1.2, AtMost: true}, "", summarize(pairs, ratio))
 	row.Raw = fmt.Sprintf("%.1f frames/s", capacity)
 	s.add(row)
 	return nil

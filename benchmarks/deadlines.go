@@ -231,11 +231,7 @@ func (s *suite) serveCameras(
 	if err != nil {
 		return 0, "", "", err
 	}
-	note = fmt.Sprintf(
-		" (%s; p99 %.1f max %.1f ms)",
-		cmp.Or(r.fallbackReasons, "all judged"),
-		ms(r.report.P99),
-		ms(r.report.Max),
-	)
+	note = fmt.Sprintf(" (%s; p99 %.1f max %.1f ms)",
+		cmp.Or(r.fallbackReasons, "all judged"), ms(r.report.P99), ms(r.report.Max))
 	return r.report.Goodput(), note, r.voidReason(), nil
 }

@@ -64,11 +64,8 @@ func (p *httpLoadClient) runClosedLoop(ctx context.Context, length time.Duration
 	return p.runConnections(func(add func(loadgen.Outcome, error)) {
 		for time.Since(start) < length && ctx.Err() == nil {
 			add(
-				p.outcome(
-					ctx,
-					start,
-					loadgen.Outcome{FrameIndex: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)},
-				),
+				p.outcome(ctx, start,
+					loadgen.Outcome{FrameIndex: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)}),
 			)
 		}
 	})

@@ -188,21 +188,11 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*nodeP
 		dir:     b.TempDir(),
 		recipes: recipes,
 		models:  "models",
-		overrides: append(
-			settings,
-			"arming.stations=line/hermes",
-			"plc.allow=127.0.0.1",
-			"plc.modbus.listen="+modbus[0],
-			"plc.modbus.stations=[{unit: 1, line: line, station: plc}]",
+		overrides: append(settings, "arming.stations=line/hermes", "plc.allow=127.0.0.1",
+			"plc.modbus.listen="+modbus[0], "plc.modbus.stations=[{unit: 1, line: line, station: plc}]",
 			fmt.Sprintf("delivery.mqtt=[{name: broker, url: %q}]", broker.URL()),
-			fmt.Sprintf(
-				"delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]",
-				receiver.URL,
-				secret,
-			),
-			lineAlarms,
-			"inference.measure=0",
-		),
+			fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", receiver.URL, secret), lineAlarms,
+			"inference.measure=0"),
 	})
 	must(b, err)
 	b.Cleanup(n.stop)
@@ -279,9 +269,8 @@ func commitTimes(b *testing.B, conn *grpc.ClientConn) map[string]time.Time {
 		page, err := assayv1.NewResultServiceClient(conn).ListResults(b.Context(), req)
 		must(b, err)
 		for _, m := range page.GetResults() {
-			if r := proto.ToResult(
-				m,
-			); !strings.HasPrefix(r.Frame.Serial, "warm-") &&
+			r := proto.ToResult(m)
+			if !strings.HasPrefix(r.Frame.Serial, "warm-") &&
 				r.Recorded.After(commits[r.Frame.Serial]) {
 				commits[r.Frame.Serial] = r.Recorded
 			}

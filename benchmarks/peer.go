@@ -143,8 +143,7 @@ func (p peer) body(jpeg []byte) []byte {
 // head is what KServe's protocol puts before the bytes of an image: a batch of one.
 func (p peer) head(size int) string {
 	return fmt.Sprintf(
-		`{"inputs":[{"name":"image","datatype":"BYTES","shape":[1,1],"parameters":{"binary_data_size":%8d}}]}`,
-		4+size,
+		`{"inputs":[{"name":"image","datatype":"BYTES","shape":[1,1],"parameters":{"binary_data_size":%8d}}]}`, 4+size,
 	)
 }
 

@@ -106,13 +106,8 @@ func (r *PeerRow) ratios(name string) (out []float64) {
 func (r *PeerRow) judge(err error) {
 	for _, name := range []string{ourColumn, mosecColumn} {
 		if c := r.column(name); err == nil && float64(c.Wrong+c.Refused) > maxWrongShare*float64(c.Frames) {
-			err = fmt.Errorf(
-				"of %d frames, %s judged %d wrong and refused or lost %d",
-				c.Frames,
-				name,
-				c.Wrong,
-				c.Refused,
-			)
+			err = fmt.Errorf("of %d frames, %s judged %d wrong and refused or lost %d",
+				c.Frames, name, c.Wrong, c.Refused)
 		}
 	}
 	ratios := r.ratios(mosecColumn)
@@ -149,16 +144,9 @@ func (r *PeerRow) summary() string {
 	if r.Guard {
 		bar += ", a guard"
 	}
-	return fmt.Sprintf(
-		"| %s | %s | %s | %s | %s | %s: %s |",
-		r.Title,
-		median("%.0f", r.column(ourColumn).Rates),
-		median("%.0f", r.column(mosecColumn).Rates),
-		r.ratioCell(mosecColumn),
-		r.ratioCell(ourGraphColumn),
-		bar,
-		r.State,
-	)
+	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s: %s |", r.Title, median("%.0f", r.column(ourColumn).Rates),
+		median("%.0f", r.column(mosecColumn).Rates), r.ratioCell(mosecColumn), r.ratioCell(ourGraphColumn), bar,
+		r.State)
 }
 
 // median is the median of what rounds gave, or a dash.
@@ -237,10 +225,8 @@ func (r *PeerRow) allNotes() []string {
 			notes = append(notes, "its trial, in frames/s: "+strings.Join(c.Tried, "; "))
 		}
 		if c.Late > 0 {
-			notes = append(
-				notes,
-				fmt.Sprintf("%s: in %d schedules the generator was late (p99 above 1 ms)", c.Name, c.Late),
-			)
+			notes = append(notes,
+				fmt.Sprintf("%s: in %d schedules the generator was late (p99 above 1 ms)", c.Name, c.Late))
 		}
 	}
 	return notes
@@ -315,30 +301,19 @@ func (r *PeerResults) Report(w io.Writer) {
 			row.details(w)
 		}
 	}
-	fmt.Fprintf(
-		w,
-		"All workloads: medians of %d rounds, each turn %s; took %s\n\n%s\n",
-		r.Rounds,
-		r.Unit,
-		r.Took,
-		peerMethod,
-	)
-	fmt.Fprintln(
-		w,
-		"| workload | Assay, frames/s | mosec, frames/s | ratio (90 % interval) | if mosec gets our graph | bar |",
-	)
+	fmt.Fprintf(w, "All workloads: medians of %d rounds, each turn %s; took %s\n\n%s\n",
+		r.Rounds, r.Unit, r.Took, peerMethod)
+	fmt.Fprintln(w,
+		"| workload | Assay, frames/s | mosec, frames/s | ratio (90 % interval) | if mosec gets our graph | bar |")
 	fmt.Fprintln(w, "|---|---|---|---|---|---|")
 	for _, row := range r.Rows {
 		fmt.Fprintln(w, row.summary())
 	}
 	for _, row := range r.Rows {
 		if len(row.ratios(shortcutColumn)) > 0 {
-			fmt.Fprintf(
-				w,
+			fmt.Fprintf(w,
 				"\n%s: the ratio is %s if mosec only approximates the model's resize filter, which moves its scores.\n",
-				row.Name,
-				row.ratioCell(shortcutColumn),
-			)
+				row.Name, row.ratioCell(shortcutColumn))
 		}
 		if row.Problem != "" {
 			fmt.Fprintf(w, "\n%s, %s: %s\n", row.Name, row.State, row.Problem)
@@ -349,15 +324,8 @@ func (r *PeerResults) Report(w io.Writer) {
 // text writes what is kept in the repository: the machine, the report, and each round's values for benchstat.
 func (r *PeerResults) text(w io.Writer) {
 	fmt.Fprintf(w, "pkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n", r.CPU)
-	fmt.Fprintf(
-		w,
-		"# %s, commit %s, ONNX Runtime %s, %d cores, kernel %s\n",
-		r.Date,
-		r.Commit,
-		r.Runtime,
-		r.Cores,
-		r.Kernel,
-	)
+	fmt.Fprintf(w, "# %s, commit %s, ONNX Runtime %s, %d cores, kernel %s\n",
+		r.Date, r.Commit, r.Runtime, r.Cores, r.Kernel)
 	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n#\n", r.LoadAverage[0], r.LoadAverage[1])
 	var report bytes.Buffer
 	r.Report(&report)

@@ -95,11 +95,8 @@ func TestPeerRowsAreJudgedByTheirBar(t *testing.T) {
 
 func TestPeerResultsHaveSummaryAndMissingPeers(t *testing.T) {
 	row := measuredRow(1.2, 16, 0)
-	row.Columns = append(
-		row.Columns,
-		PeerColumn{Name: ourGraphColumn, Rates: []float64{120}},
-		PeerColumn{Name: "gone", Missing: "no such package"},
-	)
+	row.Columns = append(row.Columns, PeerColumn{Name: ourGraphColumn, Rates: []float64{120}},
+		PeerColumn{Name: "gone", Missing: "no such package"})
 	row.judge(nil)
 	results := PeerResults{Date: "2026-01-02T00:00:00Z", CPU: "Some CPU", Rows: []PeerRow{row}}
 	path, err := results.Write(t.TempDir())

@@ -41,9 +41,8 @@ type PeersConfig struct {
 // cases returns the workloads that c selects. The error wraps inspection.ErrInvalid.
 func (c PeersConfig) cases() ([]peerCase, error) {
 	if c.Rounds < 1 || c.Unit <= 0 {
-		return nil, fmt.Errorf(
-			"%w: %d rounds of %v: give at least one, and a length above 0", inspection.ErrInvalid, c.Rounds, c.Unit,
-		)
+		return nil, fmt.Errorf("%w: %d rounds of %v: give at least one, and a length above 0",
+			inspection.ErrInvalid, c.Rounds, c.Unit)
 	}
 	var workloads, servers []string
 	for _, row := range peerCases() {
@@ -61,9 +60,8 @@ func (c PeersConfig) cases() ([]peerCase, error) {
 func checkNames(kind string, names, known []string) error {
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return fmt.Errorf(
-				"%w: no %s is called %q: choose from %s", inspection.ErrInvalid, kind, name, strings.Join(known, ", "),
-			)
+			return fmt.Errorf("%w: no %s is called %q: choose from %s",
+				inspection.ErrInvalid, kind, name, strings.Join(known, ", "))
 		}
 	}
 	return nil

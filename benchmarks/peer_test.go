@@ -30,9 +30,8 @@ func TestTritonRequestHasCorrectLengths(t *testing.T) {
 		t.Fatalf("got a header of %d bytes, %v, that ends with %q", length, err, body[:length])
 	}
 	rest := body[length:]
-	if n := binary.LittleEndian.Uint32(
-		rest,
-	); int(n) != len(jpeg) || !bytes.Equal(rest[4:], jpeg) ||
+	n := binary.LittleEndian.Uint32(rest)
+	if int(n) != len(jpeg) || !bytes.Equal(rest[4:], jpeg) ||
 		!strings.Contains(string(body[:length]), fmt.Sprint(len(rest))) {
 		t.Errorf("got %d bytes behind a length of %d, and the header %s", len(rest), n, body[:length])
 	}
@@ -93,11 +92,8 @@ func TestHTTPLoadClientKeepsWindowFull(t *testing.T) {
 func TestHTTPLoadClientSkipsExpiredImages(t *testing.T) {
 	const budget = 5 * time.Millisecond
 	p := answering(t, func() { <-time.After(4 * budget) }, 1)
-	out, err := p.runOpenLoop(
-		t.Context(),
-		loadgen.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}},
-		budget,
-	)
+	out, err := p.runOpenLoop(t.Context(),
+		loadgen.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}}, budget)
 	if err != nil {
 		t.Fatal(err)
 	}

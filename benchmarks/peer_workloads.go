@@ -194,9 +194,8 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	if err := writeFrames(good, all[:goodImages]); err != nil {
 		return err
 	}
-	return runProgram(
-		ctx, w.config.Program, "teach", "--name", w.model, "--models", w.models(), "--recipes", w.recipes(), good,
-	)
+	return runProgram(ctx, w.config.Program, "teach", "--name", w.model, "--models", w.models(), "--recipes",
+		w.recipes(), good)
 }
 
 // prepareYOLOX imports YOLOX-nano with a sample image. A cup fails a frame, as in the guide's example.
@@ -234,10 +233,8 @@ func (w *peerWorkload) prepareYOLOX(ctx context.Context) error {
 	if err := w.writeRecipe("cup: {reject_at: 0.3}"); err != nil {
 		return err
 	}
-	return runProgram(
-		ctx, w.config.CLI, "models", "import", graph, "--name", w.model, "--out", w.models(),
-		"--labels", strings.Join(manifest.Labels, ","), "--bad", bad,
-	)
+	return runProgram(ctx, w.config.CLI, "models", "import", graph, "--name", w.model, "--out", w.models(), "--labels",
+		strings.Join(manifest.Labels, ","), "--bad", bad)
 }
 
 // prepareSteel draws strips for the classifier that ships. Each of its classes is a defect, so the recipe ignores all.
@@ -264,10 +261,8 @@ func (w *peerWorkload) prepareSteel(context.Context) (err error) {
 // writeRecipe writes a recipe with the rule for one class, which ignores all others. Its budget refuses no frame.
 func (w *peerWorkload) writeRecipe(rule string) error {
 	w.keeps = "the images of frames that do not pass, which is the default"
-	text := fmt.Sprintf(
-		"name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses:\n  \"*\": {ignore: true}\n  %s\n",
-		w.model, peerReportAt, rule,
-	)
+	text := fmt.Sprintf("name: %s\nmodel: %[1]s\nreport_at: %v\nbudget: 60s\nclasses:\n  \"*\": {ignore: true}\n  %s\n",
+		w.model, peerReportAt, rule)
 	return os.WriteFile(filepath.Join(w.recipes(), w.model+".yaml"), []byte(text), 0o600)
 }
 
@@ -285,11 +280,8 @@ func (w *peerWorkload) describe() string {
 		bytes += f.Image.Data.Len()
 	}
 	in := w.manifest.Inputs[0]
-	return fmt.Sprintf(
-		"%d frames of %dx%d px and %d kB; input %dx%d, decode: %s, interpolation: %s",
-		len(w.frames), w.frameSize().X, w.frameSize().Y, bytes/len(w.frames)/1000,
-		in.Width, in.Height, in.Decode, in.Interpolation,
-	)
+	return fmt.Sprintf("%d frames of %dx%d px and %d kB; input %dx%d, decode: %s, interpolation: %s", len(w.frames),
+		w.frameSize().X, w.frameSize().Y, bytes/len(w.frames)/1000, in.Width, in.Height, in.Decode, in.Interpolation)
 }
 
 // peerSpec is what peers/model.py knows of a workload.

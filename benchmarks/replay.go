@@ -162,10 +162,8 @@ func (b *replayBench) replayUntil(ctx context.Context, end time.Time) (*assayv1.
 	r := started.GetReplays()[0]
 	for r.GetState() == assayv1.ReplayState_REPLAY_STATE_RUNNING {
 		left := time.Until(end)
-		resp, err := b.replays.GetReplay(
-			ctx,
-			&assayv1.GetReplayRequest{Id: r.GetId(), Wait: durationpb.New(max(left, 0))},
-		)
+		resp, err := b.replays.GetReplay(ctx,
+			&assayv1.GetReplayRequest{Id: r.GetId(), Wait: durationpb.New(max(left, 0))})
 		if err != nil {
 			return nil, err
 		}
@@ -224,22 +222,16 @@ func (b *replayBench) beside(ctx context.Context) error {
 			return err
 		}
 		inTime = append(inTime, last.pairWith(before, after, func(r runResult) float64 { return r.report.Goodput() }))
-		rates = append(
-			rates,
-			pair{figure: float64(judged) / table.Length().Seconds(), before: b.liveRate, after: b.liveRate},
-		)
+		rates = append(rates,
+			pair{figure: float64(judged) / table.Length().Seconds(), before: b.liveRate, after: b.liveRate})
 		before = after
 	}
 	j := summarize(inTime, ratio)
 	row := newRow(idReplayLine, b.name, Bar{Limit: 0.98}, "", j)
 	row.Raw = fmt.Sprintf("%.3f in time without a replay", j.raw.Median)
 	row.Frames = last.report.Frames
-	row.note(
-		"budget %.0f ms; last run with a replay: %s; without: %s",
-		ms(budget),
-		describeRun(last),
-		describeRun(before),
-	)
+	row.note("budget %.0f ms; last run with a replay: %s; without: %s",
+		ms(budget), describeRun(last), describeRun(before))
 	b.add(row)
 	// The issue sets no bar for it. This one only shows a replay that keeps the line in time by not running.
 	row = newRow(idReplayRate, b.name, Bar{Limit: 0.02}, "", summarize(rates, ratio))

@@ -198,10 +198,8 @@ func (r *Results) Err() error {
 	for _, row := range r.Rows {
 		switch row.State {
 		case Miss:
-			errs = append(
-				errs,
-				fmt.Errorf("%s (%s) missed its bar: %s, want %s", row.ID, row.Case, row.figure(), row.Bar),
-			)
+			errs = append(errs,
+				fmt.Errorf("%s (%s) missed its bar: %s, want %s", row.ID, row.Case, row.figure(), row.Bar))
 		case Failed:
 			errs = append(errs, fmt.Errorf("%s failed: %s", row.ID, row.Note))
 		}
@@ -245,18 +243,8 @@ func (r *Results) Table(w io.Writer) error {
 		if row.CPU > 0 {
 			cpu = fmt.Sprintf("%.2f ms", row.CPU)
 		}
-		fmt.Fprintf(
-			t,
-			"%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n",
-			row.ID,
-			row.Case,
-			row.Bar,
-			row.figure(),
-			row.N,
-			row.Raw,
-			cpu,
-			row.State,
-		)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n", row.ID, row.Case, row.Bar, row.figure(), row.N, row.Raw, cpu,
+			row.State)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -271,23 +259,10 @@ func (r *Results) Table(w io.Writer) error {
 
 // Text writes what is kept in the repository: the machine and configuration, the table, and lines that benchstat reads.
 func (r *Results) Text(w io.Writer) error {
-	fmt.Fprintf(
-		w,
-		"goos: %s\ngoarch: %s\npkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n",
-		runtime.GOOS,
-		runtime.GOARCH,
-		r.CPU,
-	)
-	fmt.Fprintf(
-		w,
-		"# %s, commit %s, %s, ONNX Runtime %s, %d cores, kernel %s\n",
-		r.Date,
-		r.Commit,
-		r.Go,
-		r.Runtime,
-		r.Cores,
-		r.Kernel,
-	)
+	fmt.Fprintf(w, "goos: %s\ngoarch: %s\npkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n",
+		runtime.GOOS, runtime.GOARCH, r.CPU)
+	fmt.Fprintf(w, "# %s, commit %s, %s, ONNX Runtime %s, %d cores, kernel %s\n",
+		r.Date, r.Commit, r.Go, r.Runtime, r.Cores, r.Kernel)
 	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n", r.LoadAverage[0], r.LoadAverage[1])
 	fmt.Fprintf(w, "# at most %d pairs of %s a figure; took %s\n", r.Pairs, r.Unit, r.Took)
 	var table strings.Builder
@@ -299,16 +274,8 @@ func (r *Results) Text(w io.Writer) error {
 	}
 	for _, s := range r.Sweeps {
 		for _, f := range s.Figures {
-			fmt.Fprintf(
-				w,
-				"# raw %s %s: %.1f frames/s, p50 %.3f ms, p99 %.3f ms, CPU %.3f ms a frame\n",
-				s.Model,
-				f.Setting,
-				f.Rate,
-				ms(f.P50),
-				ms(f.P99),
-				ms(f.CPU),
-			)
+			fmt.Fprintf(w, "# raw %s %s: %.1f frames/s, p50 %.3f ms, p99 %.3f ms, CPU %.3f ms a frame\n",
+				s.Model, f.Setting, f.Rate, ms(f.P50), ms(f.P99), ms(f.CPU))
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Notes)) {
@@ -316,15 +283,8 @@ func (r *Results) Text(w io.Writer) error {
 	}
 	for _, row := range r.Rows {
 		for _, v := range row.Values {
-			fmt.Fprintf(
-				w,
-				"BenchmarkNode/%s/%s %d %.6g %s\n",
-				row.ID,
-				strings.ReplaceAll(row.Case, " ", "_"),
-				max(row.Frames, 1),
-				v,
-				unitName(row.Unit),
-			)
+			fmt.Fprintf(w, "BenchmarkNode/%s/%s %d %.6g %s\n",
+				row.ID, strings.ReplaceAll(row.Case, " ", "_"), max(row.Frames, 1), v, unitName(row.Unit))
 		}
 	}
 	fmt.Fprintln(w, "# the node's effective configuration:")
@@ -388,11 +348,8 @@ func (r *Results) Write(dir string) (string, error) {
 		if err := f.write(&b); err != nil {
 			return "", err
 		}
-		if err := os.WriteFile(
-			path+f.ending,
-			b.Bytes(),
-			0o644,
-		); err != nil { //nolint:gosec // results are for everyone to read
+		err := os.WriteFile(path+f.ending, b.Bytes(), 0o644)
+		if err != nil { //nolint:gosec // results are for everyone to read
 			return "", err
 		}
 	}
@@ -401,9 +358,7 @@ func (r *Results) Write(dir string) (string, error) {
 
 // fileName is a name in small letters, digits and dashes.
 func fileName(s string) string {
-	words := strings.FieldsFunc(
-		strings.ToLower(s),
-		func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') },
-	)
+	words := strings.FieldsFunc(strings.ToLower(s),
+		func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
 	return strings.Join(words, "-")
 }

@@ -144,23 +144,13 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 				}
 			}
 			if want["hot"] != 0 || want["warm"] != 0 {
-				t.Errorf(
-					"%s image %d: %d hot and %d warm cells were painted, the network found %+v",
-					tc.name,
-					i,
-					len(p.hot),
-					len(p.warm),
-					found[i],
-				)
+				t.Errorf("%s image %d: %d hot and %d warm cells were painted, the network found %+v",
+					tc.name, i, len(p.hot), len(p.warm), found[i])
 			}
 		}
 		if len(boxes) < len(frames) {
-			t.Errorf(
-				"%s: %d different boxes in %d images: the convolutions do not show in the answers",
-				tc.name,
-				len(boxes),
-				len(frames),
-			)
+			t.Errorf("%s: %d different boxes in %d images: the convolutions do not show in the answers",
+				tc.name, len(boxes), len(frames))
 		}
 	}
 }

@@ -86,10 +86,8 @@ func summarize(pairs []pair, of func(figure, raw float64) float64) pairSummary {
 	for i, p := range pairs {
 		raws = append(raws, p.raw())
 		if why := p.voidReason(); why != "" {
-			j.voids = append(
-				j.voids,
-				fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why),
-			)
+			j.voids = append(j.voids,
+				fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why))
 			continue
 		}
 		j.valid = append(j.valid, of(p.figure, p.raw()))

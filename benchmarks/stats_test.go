@@ -103,20 +103,10 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 	r := &Results{
 		CPU: "a CPU",
 		Rows: []Row{
-			newRow(
-				idThroughput,
-				"conv9",
-				Bar{Limit: 0.93},
-				"",
-				summarize([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio),
-			),
-			newRow(
-				idSlowNode,
-				"150 kB",
-				Bar{0.8, true},
-				"ms",
-				summarize([]pair{{figure: 1, before: 9, after: 5}}, ratio),
-			),
+			newRow(idThroughput, "conv9", Bar{Limit: 0.93}, "",
+				summarize([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio)),
+			newRow(idSlowNode, "150 kB",
+				Bar{0.8, true}, "ms", summarize([]pair{{figure: 1, before: 9, after: 5}}, ratio)),
 		},
 	}
 	r.Rows[0].Raw = "raw 100 frames/s"

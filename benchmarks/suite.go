@@ -41,12 +41,8 @@ func (c Config) Validate() error {
 	case c.Program == "" || c.Models == "" || c.Dir == "":
 		return fmt.Errorf("%w: benchmarks need a program, a folder of models and one for data", inspection.ErrInvalid)
 	case c.Pairs < 1 || c.Unit <= 0:
-		return fmt.Errorf(
-			"%w: %d pairs of %v: give at least one, and a length above 0",
-			inspection.ErrInvalid,
-			c.Pairs,
-			c.Unit,
-		)
+		return fmt.Errorf("%w: %d pairs of %v: give at least one, and a length above 0",
+			inspection.ErrInvalid, c.Pairs, c.Unit)
 	}
 	for _, id := range c.Only {
 		if !slices.ContainsFunc(benchmarks(), func(b benchmark) bool {

@@ -100,11 +100,8 @@ func TestIntegrationFallbackAnswersVoidThroughput(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(
-			path,
-			[]byte(strings.Replace(string(text), "budget: 60s", "budget: 1ms", 1)),
-			0o600,
-		); err != nil {
+		err = os.WriteFile(path, []byte(strings.Replace(string(text), "budget: 60s", "budget: 1ms", 1)), 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

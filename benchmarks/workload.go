@@ -87,14 +87,8 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if w.sweep, err = w.model.Sweep(ctx, w.samples, min(s.Unit/4, time.Second)); err != nil {
 		return nil, err
 	}
-	s.logf(
-		"  %s is network %s (%.2f ms): best %s, one at a time %s",
-		name,
-		w.network,
-		ms(w.frameTime),
-		raw.HighestThroughput(w.sweep),
-		raw.LowestLatency(w.sweep),
-	)
+	s.logf("  %s is network %s (%.2f ms): best %s, one at a time %s",
+		name, w.network, ms(w.frameTime), raw.HighestThroughput(w.sweep), raw.LowestLatency(w.sweep))
 	s.loads[name] = w
 	return w, nil
 }

@@ -59,19 +59,14 @@ func ParseKeys(file []byte) ([][]byte, error) {
 		}
 		key, err := base64.StdEncoding.DecodeString(line)
 		if err != nil || len(key) != 16 && len(key) != 24 && len(key) != 32 { // The error must not contain the key.
-			return nil, fmt.Errorf(
-				"%w: line %d is no key: write one with `openssl rand -base64 32`",
-				inspection.ErrInvalid,
-				n,
-			)
+			return nil, fmt.Errorf("%w: line %d is no key: write one with `openssl rand -base64 32`",
+				inspection.ErrInvalid, n)
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf(
-			"%w: there is no key in it: write one with `openssl rand -base64 32`",
-			inspection.ErrInvalid,
-		)
+		return nil, fmt.Errorf("%w: there is no key in it: write one with `openssl rand -base64 32`",
+			inspection.ErrInvalid)
 	}
 	return keys, nil
 }

@@ -62,10 +62,8 @@ func TestDeviceChangeReachesMembersAtOnce(t *testing.T) {
 		})
 	}
 	before := b.Members()[0].Devices
-	b.roster.upsert(
-		Member{Name: "a", ID: a.cfg.ID, GRPC: "127.0.0.1:7070", Protocol: inspection.Protocol},
-		a.gossipAddr,
-	)
+	b.roster.upsert(Member{Name: "a", ID: a.cfg.ID, GRPC: "127.0.0.1:7070", Protocol: inspection.Protocol},
+		a.gossipAddr)
 	if after := b.Members()[0].Devices; after != before {
 		t.Errorf("after new metadata the devices are %q, want %q", after, before)
 	}

@@ -17,10 +17,8 @@ func TestPushPullCarriesLoad(t *testing.T) {
 	if state := here.LocalState(true); len(state) != 0 {
 		t.Errorf("before anything was told: got %d bytes, want none", len(state))
 	}
-	here.broadcastOwn(
-		id,
-		loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode(),
-	)
+	here.broadcastOwn(id,
+		loadMessage{ID: id, Seq: 1, Load: inspection.Load{Threads: 3, Wait: time.Millisecond}}.encode())
 	keep.roster.upsert(Member{Name: "a", ID: id, GRPC: "127.0.0.1:7070"}, netip.AddrPort{})
 	keep.MergeRemoteState(here.LocalState(false), false)
 	if m := (*keep.roster.list.Load())[0]; m.Load.Threads != 3 || m.LoadReceivedAt.IsZero() {

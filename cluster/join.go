@@ -163,13 +163,8 @@ func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) 
 	case err != nil:
 		m.joinFailures[address] = joinFailure{reason: firstErrorText(err), addrs: at}
 		if !before {
-			m.log.Warn(
-				"a seed node cannot be joined yet; it is tried again",
-				"address",
-				address,
-				"error",
-				firstErrorText(err),
-			)
+			m.log.Warn("a seed node cannot be joined yet; it is tried again",
+				"address", address, "error", firstErrorText(err))
 		}
 	case before:
 		delete(m.joinFailures, address)

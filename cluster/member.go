@@ -50,10 +50,7 @@ func (m Member) incompatibility(peer Member) string {
 	case peer.Protocol != m.Protocol:
 		return fmt.Sprintf(
 			"node %q (version %q) has protocol %d and this one %d, so they do not work together: upgrade the older one",
-			peer.Name,
-			peer.Version,
-			peer.Protocol,
-			m.Protocol,
+			peer.Name, peer.Version, peer.Protocol, m.Protocol,
 		)
 	case peer.Database != m.Database && peer.Database != "" && m.Database != "":
 		return fmt.Sprintf(

@@ -40,12 +40,9 @@ func testConfig(name, store string, join ...string) Config {
 // newNode creates a Membership without joining.
 func newNode(t *testing.T, cfg Config) *Membership {
 	t.Helper()
-	m, err := New(
-		t.Context(),
-		cfg,
+	m, err := New(t.Context(), cfg,
 		slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{Level: slog.LevelInfo})),
-		prometheus.NewRegistry(),
-	)
+		prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,11 +179,8 @@ func TestJoinRejectsDuplicateName(t *testing.T) {
 	copied := testConfig("b", "2", a.Addr()) // a PC made from the disk image of another one
 	copied.Listen = "127.0.0.2:0"
 	other = newNode(t, copied)
-	if err := other.Join(
-		t.Context(),
-		"127.0.0.2:1",
-		"127.0.0.2:2",
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	err = other.Join(t.Context(), "127.0.0.2:1", "127.0.0.2:2")
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "node.data_dir") {
 		t.Errorf("on a copy of its data: got %v, want it to name node.data_dir", err)
 	}
@@ -291,15 +285,8 @@ func TestOversizedMetadataIsRejected(t *testing.T) {
 	}
 	cfg := testConfig("a", "1")
 	cfg.Version = strings.Repeat("v", 600)
-	if _, err := New(
-		t.Context(),
-		cfg,
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	_, err = New(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("got %v, want an error", err)
 	}
 }

@@ -7,36 +7,16 @@ type collector struct{ m *Membership }
 
 var (
 	membersDesc = prometheus.NewDesc("assay_cluster_members", "Other nodes of the cluster that are alive.", nil, nil)
-	infoDesc    = prometheus.NewDesc(
-		"assay_cluster_member_info",
-		"1 for each other node that is alive, with the version of its program.",
-		[]string{"member", "version"},
-		nil,
-	)
-	waitingDesc = prometheus.NewDesc(
-		"assay_cluster_waiting_frames",
-		"Frames that wait for a thread on another node, as last reported.",
-		[]string{"member"},
-		nil,
-	)
-	inFlightDesc = prometheus.NewDesc(
-		"assay_cluster_in_flight_frames",
-		"Frames that another node is judging, including queued ones, as last reported.",
-		[]string{"member"},
-		nil,
-	)
-	differsDesc = prometheus.NewDesc(
-		"assay_cluster_differs",
-		"1 where another node can judge other recipes than this one, or by other models.",
-		[]string{"member"},
-		nil,
-	)
-	waitDesc = prometheus.NewDesc(
-		"assay_cluster_wait_seconds",
-		"How long a frame that comes now would wait on another node, as last reported.",
-		[]string{"member"},
-		nil,
-	)
+	infoDesc    = prometheus.NewDesc("assay_cluster_member_info",
+		"1 for each other node that is alive, with the version of its program.", []string{"member", "version"}, nil)
+	waitingDesc = prometheus.NewDesc("assay_cluster_waiting_frames",
+		"Frames that wait for a thread on another node, as last reported.", []string{"member"}, nil)
+	inFlightDesc = prometheus.NewDesc("assay_cluster_in_flight_frames",
+		"Frames that another node is judging, including queued ones, as last reported.", []string{"member"}, nil)
+	differsDesc = prometheus.NewDesc("assay_cluster_differs",
+		"1 where another node can judge other recipes than this one, or by other models.", []string{"member"}, nil)
+	waitDesc = prometheus.NewDesc("assay_cluster_wait_seconds",
+		"How long a frame that comes now would wait on another node, as last reported.", []string{"member"}, nil)
 )
 
 // Describe implements prometheus.Collector.

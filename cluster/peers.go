@@ -66,19 +66,13 @@ func (p *Peers) Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCl
 	if err != nil {
 		return nil, info, fmt.Errorf(
 			"%w: the image is on node %s, which does not answer (%s): start that node, and ask again",
-			inspection.ErrNotReady,
-			info.Node,
-			status.Convert(err).Message(),
+			inspection.ErrNotReady, info.Node, status.Convert(err).Message(),
 		)
 	}
 	info = proto.ToImageInfo(resp.GetResult().GetImage())
 	if len(resp.GetImage()) == 0 {
-		return nil, info, fmt.Errorf(
-			"node %s no longer has the image of result %s: %w",
-			info.Node,
-			id,
-			inspection.ErrNotFound,
-		)
+		return nil, info, fmt.Errorf("node %s no longer has the image of result %s: %w",
+			info.Node, id, inspection.ErrNotFound)
 	}
 	return fetchedImage{bytes.NewReader(resp.GetImage())}, info, nil
 }

@@ -58,15 +58,8 @@ func (m *Membership) verify(ctx context.Context, peer Member) {
 		return // a transient error says nothing about its identity
 	}
 	if m.roster.setVerified(peer, err) {
-		m.log.Warn(
-			"a member does not prove that it is a node: nothing is exchanged with it",
-			"member",
-			peer.Name,
-			"grpc",
-			peer.GRPC,
-			"err",
-			err,
-		)
+		m.log.Warn("a member does not prove that it is a node: nothing is exchanged with it",
+			"member", peer.Name, "grpc", peer.GRPC, "err", err)
 	}
 }
 

@@ -20,25 +20,17 @@ import (
 func newAliasingEngine(t *testing.T, filter string, tiling inspection.Tiling) (*Engine, *bytes.Buffer, func(w, h int)) {
 	t.Helper()
 	manifest := strings.Replace(spotsManifest, "resize: none", "resize: stretch"+filter, 1)
-	repo, err := models.Open(
-		models.Root{
-			Name: "test",
-			FS: fstest.MapFS{
-				"spots/1/model.yaml": {Data: []byte(manifest)},
-				"spots/1/model.onnx": {Data: []byte("g")},
-			},
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS: fstest.MapFS{
+			"spots/1/model.yaml": {Data: []byte(manifest)},
+			"spots/1/model.onnx": {Data: []byte("g")},
 		},
-	)
+	})
 	mustSucceed(t, err)
 	var logs bytes.Buffer
-	e, err := New(
-		Config{Threads: 1},
-		&spotRuntime{},
-		repo,
-		"n",
-		slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelWarn})),
-		prometheus.NewRegistry(),
-	)
+	e, err := New(Config{Threads: 1}, &spotRuntime{}, repo, "n",
+		slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelWarn})), prometheus.NewRegistry())
 	mustSucceed(t, err)
 	t.Cleanup(func() { mustSucceed(t, e.Close()) })
 	r := &inspection.Recipe{
@@ -54,14 +46,11 @@ func newAliasingEngine(t *testing.T, filter string, tiling inspection.Tiling) (*
 	mustSucceed(t, err)
 	return e, &logs, func(w, h int) {
 		t.Helper()
-		_, err := e.Inspect(
-			context.Background(),
-			inspection.Job{
-				Frame:  inspection.Frame{Recipe: "r", Image: grey(w, h, image.Rectangle{}, 0, nil)},
-				Recipe: r,
-				Model:  ref,
-			},
-		)
+		_, err := e.Inspect(context.Background(), inspection.Job{
+			Frame:  inspection.Frame{Recipe: "r", Image: grey(w, h, image.Rectangle{}, 0, nil)},
+			Recipe: r,
+			Model:  ref,
+		})
 		mustSucceed(t, err)
 	}
 }

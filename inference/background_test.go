@@ -104,23 +104,16 @@ func TestFrameUsesOneThreadWhileOthersAreQueued(t *testing.T) {
 		var waits sync.WaitGroup
 		waits.Go(func() {
 			delayed := &fakeSession{sizes: []int{1, 8}, takes: ms, device: "cuda:0"}
-			if err := b.Do(
-				context.Background(),
-				delayed,
-				TaskOptions{Class: inspection.ClassBackground},
-				&fakeTask{number: 1},
-			); err != nil {
+			err := b.Do(context.Background(), delayed, TaskOptions{Class: inspection.ClassBackground},
+				&fakeTask{number: 1})
+			if err != nil {
 				t.Error(err)
 			}
 		})
 		synctest.Wait()
 		s := newParallelFake(20*ms, 11*ms)
-		if err := b.Do(
-			context.Background(),
-			s,
-			TaskOptions{},
-			&fakeTask{number: 2},
-		); err != nil ||
+		err = b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 2})
+		if err != nil ||
 			s.parallelRuns != 0 {
 			t.Errorf("got %v and %d runs by all threads, want none while another sample waits", err, s.parallelRuns)
 		}
@@ -181,12 +174,8 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 				return nil
 			})
 			if err != nil || !ended {
-				t.Errorf(
-					"parallel %v: given up while it ran: got %v, ended %v; want its own end and no error",
-					parallel,
-					err,
-					ended,
-				)
+				t.Errorf("parallel %v: given up while it ran: got %v, ended %v; want its own end and no error",
+					parallel, err, ended)
 			}
 			cancel()
 			if err := run(ctx, func() error {
@@ -215,14 +204,8 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 		}
 		close(held)
 		b.Close()
-		if err := b.RunBackground(
-			t.Context(),
-			false,
-			func() error { return nil },
-		); !errors.Is(
-			err,
-			inspection.ErrClosed,
-		) {
+		err = b.RunBackground(t.Context(), false, func() error { return nil })
+		if !errors.Is(err, inspection.ErrClosed) {
 			t.Errorf("closed: got %v, want ErrClosed", err)
 		}
 	})
@@ -284,12 +267,9 @@ func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 				var took time.Duration
 				frames.Go(func() {
 					start := time.Now()
-					if err := b.Do(
-						context.Background(),
-						s,
-						TaskOptions{Class: inspection.Class(i % 2)},
-						&fakeTask{number: 1},
-					); err != nil {
+					err := b.Do(context.Background(), s, TaskOptions{Class: inspection.Class(i % 2)},
+						&fakeTask{number: 1})
+					if err != nil {
 						t.Error(err)
 					}
 					took = time.Since(start)
@@ -299,12 +279,9 @@ func TestProfilingDelaysFramesByOneRunAtMost(t *testing.T) {
 				delays = append(delays, took-10*ms)
 			}
 		})
-		p, err := planner.Measure(
-			ctx,
-			plan.Key{},
+		p, err := planner.Measure(ctx, plan.Key{},
 			plan.SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: measured.sizes, CPU: true},
-			profileRunner{batcher: b, graphs: map[string]Session{"default": measured}},
-		)
+			profileRunner{batcher: b, graphs: map[string]Session{"default": measured}})
 		cancel()
 		line.Wait()
 		mustSucceed(t, err)
@@ -340,10 +317,8 @@ func TestProfileRunnerFillsBatchWithGoldenImage(t *testing.T) {
 			input:   []goldenTensor{{inputs: [][]byte{{7, 0, 0, 0}}}},
 		}
 		for _, threads := range []int{1, 2} {
-			if _, err := x.Run(
-				t.Context(),
-				plan.Setting{Variant: "a", Callers: 1, Threads: threads, Batch: 4},
-			); err != nil {
+			_, err := x.Run(t.Context(), plan.Setting{Variant: "a", Callers: 1, Threads: threads, Batch: 4})
+			if err != nil {
 				t.Fatal(err)
 			}
 			if got := s.ran[len(s.ran)-1]; !slices.Equal(got, []uint32{7, 7, 7, 7}) {
@@ -427,10 +402,8 @@ func TestReplayLeavesAllThreadsToLine(t *testing.T) {
 		}
 		var replay sync.WaitGroup
 		replay.Go(func() {
-			mustSucceed(
-				t,
-				b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 2}),
-			)
+			mustSucceed(t,
+				b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 2}))
 		})
 		synctest.Wait()
 		if depth := b.depth(); depth != 0 {

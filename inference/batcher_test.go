@@ -289,24 +289,16 @@ func TestBatcherSkipsExpiredAndCancelledTasks(t *testing.T) {
 		occupyWorker(b, s, &wg)
 		start := time.Now()
 		past := &fakeTask{number: 1}
-		if err := b.Do(
-			context.Background(),
-			s,
-			TaskOptions{Deadline: start},
-			past,
-		); !errors.Is(err, inspection.ErrDeadline) ||
+		err = b.Do(context.Background(), s, TaskOptions{Deadline: start}, past)
+		if !errors.Is(err, inspection.ErrDeadline) ||
 			past.fills > 0 {
 			t.Errorf("a deadline that is now: got %v after %d fills, want ErrDeadline", err, past.fills)
 		}
 		soon := &fakeTask{number: 2}
 		err = b.Do(context.Background(), s, TaskOptions{Deadline: start.Add(time.Second)}, soon)
 		if took := time.Since(start); !errors.Is(err, inspection.ErrDeadline) || took != time.Second || soon.fills > 0 {
-			t.Errorf(
-				"a deadline in the queue: got %v after %v and %d fills, want ErrDeadline after 1 s",
-				err,
-				took,
-				soon.fills,
-			)
+			t.Errorf("a deadline in the queue: got %v after %v and %d fills, want ErrDeadline after 1 s",
+				err, took, soon.fills)
 		}
 		// Both have left the queue of one: there is room again.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

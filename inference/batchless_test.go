@@ -26,12 +26,10 @@ func ortFixtureRepo(t *testing.T, graph, manifest string) *models.Repository {
 	if err != nil {
 		t.Fatal(err)
 	}
-	repo, err := models.Open(
-		models.Root{
-			Name: "test",
-			FS:   fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(manifest)}},
-		},
-	)
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS:   fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(manifest)}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,10 +50,9 @@ batch_sizes: [1, 2, 4]
 	judge := prepareRecipe(t, e, openRecipe("export", 0.4))
 
 	status := e.Models()
+	const fallback = `batch_sizes 1 2 4: the graph's input "image" has a fixed batch of 1`
 	if len(status) != 1 || status[0].State != inference.StateReady || !slices.Equal(status[0].BatchSizes, []int{1}) ||
-		len(
-			status[0].Fallbacks,
-		) != 1 || !strings.HasPrefix(status[0].Fallbacks[0], `batch_sizes 1 2 4: the graph's input "image" has a fixed batch of 1`) {
+		len(status[0].Fallbacks) != 1 || !strings.HasPrefix(status[0].Fallbacks[0], fallback) {
 		t.Errorf("got %+v, want a ready model with batches of 1, and why", status)
 	}
 	if !strings.Contains(log.String(), "level=WARN") || !strings.Contains(log.String(), "fixed batch of 1") {

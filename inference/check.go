@@ -27,10 +27,8 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		}
 	}
 	if len(withoutRule) > 0 {
-		fail(
-			"classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
-			strings.Join(withoutRule, ", "),
-		)
+		fail("classes: no rule for %s, which the model can name: add one for each, or \"*\" for all others",
+			strings.Join(withoutRule, ", "))
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		switch expect := r.Classes[class].Expect; {
@@ -79,14 +77,8 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		)
 	}
 	if len(errs) > 0 {
-		return fmt.Errorf(
-			"%w: recipe %s does not fit model %s@%s: %w",
-			inspection.ErrInvalid,
-			r.Name,
-			m.Ref.Name,
-			m.Ref.Version,
-			errors.Join(errs...),
-		)
+		return fmt.Errorf("%w: recipe %s does not fit model %s@%s: %w",
+			inspection.ErrInvalid, r.Name, m.Ref.Name, m.Ref.Version, errors.Join(errs...))
 	}
 	return nil
 }
@@ -176,10 +168,7 @@ func tileProblem(t inspection.Tiling, in models.Input) string {
 	case in.Resize == models.ResizeNone && (t.Width != in.Width || t.Height != in.Height):
 		return fmt.Sprintf(
 			"tiles of %d x %d px are of another size than the model takes without resizing: write [%d, %d]",
-			t.Width,
-			t.Height,
-			in.Width,
-			in.Height,
+			t.Width, t.Height, in.Width, in.Height,
 		)
 	case t.Width*in.Height != t.Height*in.Width:
 		return fmt.Sprintf(

@@ -48,18 +48,11 @@ func TestInfeasibleTaskFailsEarly(t *testing.T) {
 					},
 					task,
 				)
-				if took := time.Since(
-					start,
-				); !errors.Is(err, inspection.ErrDeadline) || took != c.answeredAfter ||
+				took := time.Since(start)
+				if !errors.Is(err, inspection.ErrDeadline) || took != c.answeredAfter ||
 					task.fills > 0 {
-					t.Errorf(
-						"%s: got %v after %v and %d fills, want ErrDeadline after %v",
-						c.name,
-						err,
-						took,
-						task.fills,
-						c.answeredAfter,
-					)
+					t.Errorf("%s: got %v after %v and %d fills, want ErrDeadline after %v",
+						c.name, err, took, task.fills, c.answeredAfter)
 				}
 			})
 		}

@@ -224,10 +224,8 @@ func (d *device) watch(limit time.Duration, f func() error) error {
 	defer d.addCalls(-1)
 	limit = max(limit, d.runTimeout)
 	watchdog := time.AfterFunc(limit, func() {
-		d.fail(
-			inspection.DeviceHung,
-			fmt.Sprintf("a call has not returned after %v", limit.Round(100*time.Millisecond)),
-		)
+		d.fail(inspection.DeviceHung,
+			fmt.Sprintf("a call has not returned after %v", limit.Round(100*time.Millisecond)))
 	})
 	defer watchdog.Stop()
 	err := f()
@@ -256,10 +254,8 @@ func (d *device) countRun(err error) {
 	dead := d.failedRuns >= maxFailedRuns
 	d.mu.Unlock()
 	if dead {
-		d.fail(
-			inspection.DeviceLost,
-			fmt.Sprintf("%d runs in a row have failed, the last with: %v", maxFailedRuns, err),
-		)
+		d.fail(inspection.DeviceLost,
+			fmt.Sprintf("%d runs in a row have failed, the last with: %v", maxFailedRuns, err))
 	}
 }
 

@@ -153,11 +153,8 @@ func TestQuantizedGraphStaysOnCPU(t *testing.T) {
 		l := r.loaded[r.model.Digest]
 		active := l.activeReplicas()
 		if len(active) != 2 || active[1].graph != models.DefaultVariant || l.cpu.graph != "int8" {
-			t.Errorf(
-				"%d replicas share, and the standby runs %s; want two with the float graph, and int8",
-				len(active),
-				l.cpu.graph,
-			)
+			t.Errorf("%d replicas share, and the standby runs %s; want two with the float graph, and int8",
+				len(active), l.cpu.graph)
 		}
 	})
 }

@@ -297,13 +297,8 @@ func (r *deviceRig) judge(value byte, budget time.Duration) string {
 		return ""
 	}
 	if len(j.Defects) != 1 || math.Abs(j.Defects[0].Score-float64(value)/255) > 0.001 {
-		r.t.Errorf(
-			"frame %d on %s got %+v, want one defect of score %.3f",
-			value,
-			j.Device,
-			j.Defects,
-			float64(value)/255,
-		)
+		r.t.Errorf("frame %d on %s got %+v, want one defect of score %.3f",
+			value, j.Device, j.Defects, float64(value)/255)
 	}
 	return j.Device
 }

@@ -34,11 +34,8 @@ func TestStatusReportsDrift(t *testing.T) {
 		s := &monitoredSession{
 			Session: fake,
 			plan:    p,
-			monitor: plan.NewDriftMonitor(
-				p,
-				slog.New(slog.DiscardHandler),
-				prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"}),
-			),
+			monitor: plan.NewDriftMonitor(p, slog.New(slog.DiscardHandler),
+				prometheus.NewGauge(prometheus.GaugeOpts{Name: "ratio"})),
 		}
 		ref := inspection.ModelRef{Name: "m", Version: "1", Digest: "d"}
 		l := &loadedModel{ref: ref, cpu: &replica{device: new(device), session: s}, aliasing: new(aliasingMonitor)}

@@ -116,14 +116,15 @@ func New(
 		autoPlacement: config.Devices.Auto,
 	}
 	var err error
-	if e.planner, err = plan.New(
+	e.planner, err = plan.New(
 		plan.Config{
 			Dir:     config.Planning.Dir,
 			Budget:  config.Planning.Budget,
 			CPUTime: plan.ProcessCPUTime,
 		},
 		log,
-	); err != nil {
+	)
+	if err != nil {
 		return nil, err
 	}
 	for range config.Threads {

@@ -61,14 +61,8 @@ func quickModels(t testing.TB) *models.Repository {
 
 func newEngine(t testing.TB, rt inference.Runtime, repo *models.Repository) *inference.Engine {
 	t.Helper()
-	e, err := inference.New(
-		inference.Config{Threads: 2, Queue: 64},
-		rt,
-		repo,
-		"node-a",
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	)
+	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, rt, repo, "node-a", slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,13 +173,8 @@ func TestEngineDetectsOpenTrace(t *testing.T) {
 	job := prepareRecipe(t, e, pairRecipe(t))
 	good, err := e.Inspect(context.Background(), job(jobOf(1, asJPEG(t, board(false)))))
 	if err != nil || good.Verdict != inspection.Pass || good.Source != inspection.SourceModel {
-		t.Fatalf(
-			"a good board: got %s by %s (%s), %v; want PASS by the model",
-			good.Verdict,
-			good.Source,
-			good.Detail,
-			err,
-		)
+		t.Fatalf("a good board: got %s by %s (%s), %v; want PASS by the model",
+			good.Verdict, good.Source, good.Detail, err)
 	}
 	bad, err := e.Inspect(context.Background(), job(jobOf(2, asJPEG(t, board(true)))))
 	if err != nil || bad.Verdict != inspection.Fail || len(bad.Called()) == 0 {
@@ -233,13 +222,8 @@ func TestEngineAlignsTemplate(t *testing.T) {
 	}
 	distancePx, err := e.Inspect(context.Background(), job(jobOf(3, asJPEG(t, shifted(board(false), 0, 20)))))
 	if err != nil || distancePx.Verdict == inspection.Pass || distancePx.Source != inspection.SourceRule {
-		t.Errorf(
-			"moved beyond the limit: got %s by %s (%s), %v; want no PASS",
-			distancePx.Verdict,
-			distancePx.Source,
-			distancePx.Detail,
-			err,
-		)
+		t.Errorf("moved beyond the limit: got %s by %s (%s), %v; want no PASS",
+			distancePx.Verdict, distancePx.Source, distancePx.Detail, err)
 	}
 }
 
@@ -255,13 +239,8 @@ func TestEngineRejectsInvalidJobs(t *testing.T) {
 	j, err := e.Inspect(context.Background(), another)
 	if err != nil || j.Verdict != inspection.Undetermined || j.Reason != inspection.ReasonReference ||
 		!strings.Contains(j.Detail, `"bottom"`) {
-		t.Errorf(
-			"no template: got %s %s %q, %v; want UNDETERMINED by reference that names it",
-			j.Verdict,
-			j.Reason,
-			j.Detail,
-			err,
-		)
+		t.Errorf("no template: got %s %s %q, %v; want UNDETERMINED by reference that names it",
+			j.Verdict, j.Reason, j.Detail, err)
 	}
 	small := asJPEG(t, board(false).SubImage(image.Rect(0, 0, 600, 640)))
 	stated := job(jobOf(1, good))

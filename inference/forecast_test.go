@@ -63,25 +63,15 @@ func TestForecastAccuracy(t *testing.T) {
 				median := errs[len(errs)/2]
 				p90 := errs[len(errs)*9/10]
 				name := fmt.Sprintf("%s load %.1f bursts of %d", d.Name, load, burst)
-				t.Logf(
-					"%-26s wrong by %.2f of a frame's time in the median, %.2f at p90 | n %d",
-					name,
-					median.Seconds()/frame.Seconds(),
-					p90.Seconds()/frame.Seconds(),
-					len(errs),
-				)
+				t.Logf("%-26s wrong by %.2f of a frame's time in the median, %.2f at p90 | n %d",
+					name, median.Seconds()/frame.Seconds(), p90.Seconds()/frame.Seconds(), len(errs))
 				most := 0.3
 				if burst > 1 {
 					most = 0.5 // those that come at the same moment are not known to each other
 				}
 				if load <= 0.9 && median.Seconds() > most*frame.Seconds() {
-					t.Errorf(
-						"%s: wrong by %v in the median, want at most %.1f of a frame's %v",
-						name,
-						median,
-						most,
-						frame,
-					)
+					t.Errorf("%s: wrong by %v in the median, want at most %.1f of a frame's %v",
+						name, median, most, frame)
 				}
 			}
 		}

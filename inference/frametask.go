@@ -169,13 +169,8 @@ func (l *loadedModel) checkDomain(
 		why = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
 			100*match.Difference, template.Key(), 100*limits.MaxDifference, l.ref.Name)
 	case match.Similarity < limits.MinSimilarity:
-		why = fmt.Sprintf(
-			"the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
-			template.Key(),
-			match.Similarity,
-			limits.MinSimilarity,
-			l.ref.Name,
-		)
+		why = fmt.Sprintf("the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
+			template.Key(), match.Similarity, limits.MinSimilarity, l.ref.Name)
 	}
 	return why, err
 }

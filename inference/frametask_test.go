@@ -47,13 +47,8 @@ func TestAlignmentDisablesScaledDecoding(t *testing.T) {
 			t.Fatal(err)
 		}
 		if th.image.Width() != want || s.facts.Width != 640 || s.facts.Height != 480 {
-			t.Errorf(
-				"align %v: decoded %d px wide, facts %+v; want %d px, and the frame's 640 x 480",
-				align,
-				th.image.Width(),
-				s.facts,
-				want,
-			)
+			t.Errorf("align %v: decoded %d px wide, facts %+v; want %d px, and the frame's 640 x 480",
+				align, th.image.Width(), s.facts, want)
 		}
 	}
 }

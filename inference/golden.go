@@ -60,13 +60,7 @@ func (e *Engine) checkGolden(ctx context.Context, l *loadedModel, r *replica, fu
 	}
 	if len(mismatches) > 0 {
 		return &goldenMismatchError{
-			graph: fmt.Sprintf(
-				"model %s@%s, graph %s on %s",
-				m.Ref.Name,
-				m.Ref.Version,
-				r.graph,
-				r.device.ID,
-			),
+			graph:      fmt.Sprintf("model %s@%s, graph %s on %s", m.Ref.Name, m.Ref.Version, r.graph, r.device.ID),
 			mismatches: mismatches,
 		}
 	}
@@ -82,9 +76,7 @@ type goldenMismatchError struct {
 func (w *goldenMismatchError) Error() string {
 	return fmt.Sprintf(
 		"%v: %s: %s: correct the graph, the library or the driver, or the golden set in a version of its own",
-		inspection.ErrGolden,
-		w.graph,
-		strings.Join(w.mismatches, "; "),
+		inspection.ErrGolden, w.graph, strings.Join(w.mismatches, "; "),
 	)
 }
 
@@ -191,13 +183,11 @@ func fillGoldenSlot(
 	var template *imaging.Template
 	if spec.NeedsReference() {
 		if in.Reference == nil {
-			return inspection.Placement{}, fmt.Errorf(
-				"%w: the model compares an image with its template: name one",
-				inspection.ErrInvalid,
-			)
+			return inspection.Placement{}, fmt.Errorf("%w: the model compares an image with its template: name one",
+				inspection.ErrInvalid)
 		}
 		var err error
-		if template, err = w.NewTemplate(
+		template, err = w.NewTemplate(
 			inspection.Template{
 				Key:    in.Name,
 				Path:   "golden set",
@@ -206,7 +196,8 @@ func fillGoldenSlot(
 			},
 			spec,
 			false,
-		); err != nil {
+		)
+		if err != nil {
 			return inspection.Placement{}, err
 		}
 		defer template.Close()

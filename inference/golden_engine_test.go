@@ -187,14 +187,8 @@ func TestPrepareChecksGoldenSetInEveryMode(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := &goldenRuntime{off: c.off, ran: map[string]int{}}
-			e, err := New(
-				Config{Threads: 2},
-				o,
-				goldenModels(t),
-				"n",
-				slog.New(slog.DiscardHandler),
-				prometheus.NewRegistry(),
-			)
+			e, err := New(Config{Threads: 2}, o, goldenModels(t), "n", slog.New(slog.DiscardHandler),
+				prometheus.NewRegistry())
 			if err != nil {
 				t.Fatal(err)
 			}

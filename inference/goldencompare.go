@@ -46,13 +46,8 @@ func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) 
 				return nil, nil, err
 			}
 			if x.heatmap, err = readHeatmap(data); err != nil {
-				return nil, nil, fmt.Errorf(
-					"model %s@%s: golden set: %s: %w",
-					m.Ref.Name,
-					m.Ref.Version,
-					p.Heatmap.File,
-					err,
-				)
+				return nil, nil, fmt.Errorf("model %s@%s: golden set: %s: %w",
+					m.Ref.Name, m.Ref.Version, p.Heatmap.File, err)
 			}
 		}
 		all = append(all, x)
@@ -68,11 +63,8 @@ func readHeatmap(data []byte) (*image.Gray, error) {
 	header, err := png.DecodeConfig(bytes.NewReader(data))
 	if err != nil || header.ColorModel != color.GrayModel || header.Width > maxHeatmapSide ||
 		header.Height > maxHeatmapSide {
-		return nil, fmt.Errorf(
-			"%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again",
-			inspection.ErrInvalid,
-			maxHeatmapSide,
-		)
+		return nil, fmt.Errorf("%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again",
+			inspection.ErrInvalid, maxHeatmapSide)
 	}
 	decoded, err := png.Decode(bytes.NewReader(data))
 	if err != nil {
@@ -103,36 +95,19 @@ func (x goldenExpectation) compare(set models.Golden, a decode.Answer) []string 
 		taken[at] = true
 		got := a.Candidates[at]
 		if d := math.Abs(got.Score - want.Score); !(d <= set.Tolerance.Score) {
-			report(
-				"%s at %s score %.3f, want %.3f +- %g",
-				want.Class,
-				boxText(want.Box),
-				got.Score,
-				want.Score,
-				set.Tolerance.Score,
-			)
+			report("%s at %s score %.3f, want %.3f +- %g",
+				want.Class, boxText(want.Box), got.Score, want.Score, set.Tolerance.Score)
 		}
 		if distancePx > set.Tolerance.BoxPx {
-			report(
-				"%s at %s, want %s +- %g px: off by %.1f",
-				want.Class,
-				boxText(boxCoordinates(got.Box)),
-				boxText(want.Box),
-				set.Tolerance.BoxPx,
-				distancePx,
-			)
+			report("%s at %s, want %s +- %g px: off by %.1f",
+				want.Class, boxText(boxCoordinates(got.Box)), boxText(want.Box), set.Tolerance.BoxPx, distancePx)
 		}
 		if want.Mask != "" {
 			if iou, err := maskIoU(want.Mask, got.Mask); err != nil {
 				report("mask of %s at %s: %v", want.Class, boxText(want.Box), err)
 			} else if iou < set.Tolerance.MaskIoU {
-				report(
-					"mask of %s at %s overlaps the expected one by %.3f, want %g or more",
-					want.Class,
-					boxText(want.Box),
-					iou,
-					set.Tolerance.MaskIoU,
-				)
+				report("mask of %s at %s overlaps the expected one by %.3f, want %g or more",
+					want.Class, boxText(want.Box), iou, set.Tolerance.MaskIoU)
 			}
 		}
 	}
@@ -232,14 +207,8 @@ func compareHeatmap(x goldenExpectation, tolerance float64, got *decode.Map) str
 	case got == nil:
 		return "there is no heatmap"
 	case got.Width != size.X || got.Height != size.Y:
-		return fmt.Sprintf(
-			"the heatmap is of %dx%d, want %dx%d as in %s",
-			got.Width,
-			got.Height,
-			size.X,
-			size.Y,
-			x.Heatmap.File,
-		)
+		return fmt.Sprintf("the heatmap is of %dx%d, want %dx%d as in %s",
+			got.Width, got.Height, size.X, size.Y, x.Heatmap.File)
 	}
 	sum := 0.0
 	for i, v := range got.Values {

@@ -197,14 +197,7 @@ func (s scenario) checkUniform(t *testing.T, name string, ours st.Result, trace 
 	drop, _ := st.SimulateBest(s.device, st.EarlyDrop, trace)
 	t.Logf(
 		"%-28s of ideal: ours %.3f | FIFO %.3f, reject %.3f, tuned timeout %.3f, naive EDF %.3f, EDF+drop %.3f | n %d",
-		name,
-		share(ours),
-		share(fifo),
-		share(reject),
-		share(timeout),
-		share(edf),
-		share(drop),
-		ours.Total,
+		name, share(ours), share(fifo), share(reject), share(timeout), share(edf), share(drop), ours.Total,
 	)
 	if share(ours) < s.floor {
 		t.Errorf("%s: got %.3f of the ideal goodput, want %.3f", name, share(ours), s.floor)
@@ -221,12 +214,8 @@ func (s scenario) checkUniform(t *testing.T, name string, ours st.Result, trace 
 		}
 	}
 	if s.device.Executors == 1 && s.load == 0.9 && (share(edf) > 0.5 || share(ours) < 0.95) {
-		t.Errorf(
-			"%s: naive EDF has %.3f, ours %.3f: want the trap to be one, and us outside of it",
-			name,
-			share(edf),
-			share(ours),
-		)
+		t.Errorf("%s: naive EDF has %.3f, ours %.3f: want the trap to be one, and us outside of it",
+			name, share(edf), share(ours))
 	}
 }
 
@@ -241,14 +230,8 @@ func (s scenario) checkMixed(t *testing.T, name string, ours st.Result, trace []
 		text += fmt.Sprintf(" %s %.3f (%.3f)", p.name, r.Goodput(), r.TightGoodput())
 		best = max(best, r.Goodput())
 	}
-	t.Logf(
-		"%-28s mixed, all (tight): ours %.3f (%.3f) |%s | n %d",
-		name,
-		ours.Goodput(),
-		ours.TightGoodput(),
-		text,
-		ours.Total,
-	)
+	t.Logf("%-28s mixed, all (tight): ours %.3f (%.3f) |%s | n %d",
+		name, ours.Goodput(), ours.TightGoodput(), text, ours.Total)
 	if ours.Goodput() < s.floor*best {
 		t.Errorf("%s: got goodput %.3f, want %.2f of the best simulated, %.3f", name, ours.Goodput(), s.floor, best)
 	}
@@ -294,13 +277,8 @@ func TestGoodputWithNoisyRunTimes(t *testing.T) {
 	curve := schedule.Curve{{Size: 1, Expected: d.Takes(1), P99: d.Takes(1) * 3 / 2}}
 	for _, c := range []struct{ load, all, tight float64 }{{0.7, 0.96, 0.88}, {0.9, 0.935, 0.79}, {1.1, 0.85, 0.68}, {1.5, 0.64, 0.57}} {
 		rng := rand.New(rand.NewPCG(7, uint64(c.load*100)))
-		trace := st.Mix(
-			rng,
-			st.Poisson(rng, c.load*d.Capacity(), 400*time.Second, 1, 0),
-			0.3,
-			timeScale*21*ms,
-			timeScale*146*ms,
-		)
+		trace := st.Mix(rng, st.Poisson(rng, c.load*d.Capacity(), 400*time.Second, 1, 0), 0.3, timeScale*21*ms,
+			timeScale*146*ms)
 		var r st.Result
 		synctest.Test(t, func(t *testing.T) {
 			play(
@@ -317,14 +295,8 @@ func TestGoodputWithNoisyRunTimes(t *testing.T) {
 		})
 		t.Logf("load %.1f, all (tight): %.3f (%.3f) | n %d", c.load, r.Goodput(), r.TightGoodput(), r.Total)
 		if r.Goodput() < c.all || r.TightGoodput() < c.tight {
-			t.Errorf(
-				"load %.1f: got %.3f of all and %.3f of the tight ones in time, want %.3f and %.3f",
-				c.load,
-				r.Goodput(),
-				r.TightGoodput(),
-				c.all,
-				c.tight,
-			)
+			t.Errorf("load %.1f: got %.3f of all and %.3f of the tight ones in time, want %.3f and %.3f",
+				c.load, r.Goodput(), r.TightGoodput(), c.all, c.tight)
 		}
 	}
 }

@@ -25,12 +25,8 @@ func BenchmarkIdleMode(b *testing.B) {
 	for _, callers := range []int{1, 2, 8} {
 		for _, measure := range []time.Duration{0, 3 * time.Second} {
 			e, err := inference.New(
-				inference.Config{Threads: 2, Queue: 64, Planning: inference.PlanningConfig{Budget: measure}},
-				rt,
-				repo,
-				"n",
-				slog.New(slog.DiscardHandler),
-				prometheus.NewRegistry(),
+				inference.Config{Threads: 2, Queue: 64, Planning: inference.PlanningConfig{Budget: measure}}, rt, repo,
+				"n", slog.New(slog.DiscardHandler), prometheus.NewRegistry(),
 			)
 			if err != nil {
 				b.Fatal(err)
@@ -57,12 +53,8 @@ func BenchmarkIdleMode(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				b.Logf(
-					"all threads on one frame: %v; runs by one thread %+v, by all %+v",
-					p.Plan.Choice.Idle != nil,
-					p.Drift.SingleThread,
-					p.Drift.Parallel,
-				)
+				b.Logf("all threads on one frame: %v; runs by one thread %+v, by all %+v",
+					p.Plan.Choice.Idle != nil, p.Drift.SingleThread, p.Drift.Parallel)
 			}
 			if err := e.Close(); err != nil {
 				b.Fatal(err)

@@ -79,14 +79,8 @@ func (e *Engine) acquireInstance(r *inspection.Recipe, m inspection.ModelRef) (*
 	}
 	in := e.instances[instanceKey{r.Digest, m.Digest}]
 	if in == nil || in.pins == 0 {
-		return nil, fmt.Errorf(
-			"%w: recipe %s (%.12s…) with model %s (%.12s…) was not prepared on this node",
-			inspection.ErrNotReady,
-			r.Name,
-			r.Digest,
-			m.Label(),
-			m.Digest,
-		)
+		return nil, fmt.Errorf("%w: recipe %s (%.12s…) with model %s (%.12s…) was not prepared on this node",
+			inspection.ErrNotReady, r.Name, r.Digest, m.Label(), m.Digest)
 	}
 	in.jobs++
 	return in, nil
@@ -101,9 +95,7 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 	if in == nil || in.pins == 0 {
 		return nil, inspection.ModelRef{}, fmt.Errorf(
 			"%w: the recipe %.12s… with the model %.12s… was not prepared on this node",
-			inspection.ErrNotReady,
-			recipe,
-			model,
+			inspection.ErrNotReady, recipe, model,
 		)
 	}
 	return in.recipe, in.ref, nil

@@ -21,14 +21,8 @@ func TestEngineAppliesEXIFOrientation(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	reg := prometheus.NewRegistry()
-	e, err := inference.New(
-		inference.Config{Threads: 2, Queue: 64},
-		newORT(t),
-		quickModels(t),
-		"node-a",
-		slog.New(slog.DiscardHandler),
-		reg,
-	)
+	e, err := inference.New(inference.Config{Threads: 2, Queue: 64}, newORT(t), quickModels(t), "node-a",
+		slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,10 +41,8 @@ func TestEngineAppliesEXIFOrientation(t *testing.T) {
 		[]byte("\xff\xe1\x00\x22Exif\x00\x00II*\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00\x06"),
 		make([]byte, 7)...)
 	tagged := bytes.Join([][]byte{plain[:2], tag, plain[2:]}, nil)
-	padded := bytes.Join(
-		[][]byte{tagged[:len(tagged)-2], bytes.Repeat([]byte{0xFF, 0}, 9), tagged[len(tagged)-2:]},
-		nil,
-	)
+	padded := bytes.Join([][]byte{tagged[:len(tagged)-2], bytes.Repeat([]byte{0xFF, 0}, 9), tagged[len(tagged)-2:]},
+		nil)
 	for i, data := range [][]byte{tagged, padded, padded} {
 		got, err := e.Inspect(context.Background(), job(jobOf(uint64(i+1), data)))
 		if err != nil || len(got.Called()) == 0 {

@@ -39,9 +39,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Help:    "Time that samples waited for a worker.",
 			Buckets: seconds,
 		}),
-		depth: f.NewGauge(
-			prometheus.GaugeOpts{Name: "assay_queue_depth", Help: "Samples that wait for a worker now."},
-		),
+		depth: f.NewGauge(prometheus.GaugeOpts{Name: "assay_queue_depth", Help: "Samples that wait for a worker now."}),
 		batchSize: f.NewHistogram(prometheus.HistogramOpts{
 			Name:    "assay_batch_size",
 			Help:    "Samples in a tensor batch, padding not counted.",
@@ -124,18 +122,10 @@ func (m *metrics) countRejection(class inspection.Class, err error) {
 }
 
 var (
-	deviceUpDesc = prometheus.NewDesc(
-		"assay_device_up",
-		"1 while a device can run models; 0 while it is unusable, lost or hung.",
-		[]string{"device", "name"},
-		nil,
-	)
-	deviceFallbackDesc = prometheus.NewDesc(
-		"assay_model_device_fallback",
-		"1 for each device that a loaded model should use and cannot.",
-		[]string{"model", "version", "device"},
-		nil,
-	)
+	deviceUpDesc = prometheus.NewDesc("assay_device_up",
+		"1 while a device can run models; 0 while it is unusable, lost or hung.", []string{"device", "name"}, nil)
+	deviceFallbackDesc = prometheus.NewDesc("assay_model_device_fallback",
+		"1 for each device that a loaded model should use and cannot.", []string{"model", "version", "device"}, nil)
 )
 
 // deviceCollector reads the state of devices and models at each scrape, so that no series outlives its subject.

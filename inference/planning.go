@@ -43,11 +43,8 @@ func (e *Engine) openPlanned(ctx context.Context, l *loadedModel, d *device) (*r
 		if !errors.Is(err, inspection.ErrGolden) {
 			return r, err
 		}
-		log.Warn(
-			"the graph of the cached plan no longer gives the golden answers; the model is profiled again",
-			"error",
-			err,
-		)
+		log.Warn("the graph of the cached plan no longer gives the golden answers; the model is profiled again",
+			"error", err)
 	}
 	p, err := e.profileVariants(ctx, l, d)
 	switch {
@@ -140,16 +137,9 @@ func (e *Engine) withDriftMonitor(l *loadedModel, r *replica, p plan.Plan) Sessi
 	d := r.device
 	log := d.log.With("model", l.ref.Name, "version", l.ref.Version)
 	c := p.Choice
-	log.Info(
-		"model runs with its profiled settings",
-		"graph", c.Throughput.Variant,
-		"threads_per_frame", 1,
-		"batch", c.Throughput.Batch,
-		"per_second", c.Throughput.Rate(),
-		"intra_op_when_idle", c.Idle != nil,
-		"cached", p.Cached,
-		"measured", p.Measured,
-	)
+	log.Info("model runs with its profiled settings", "graph", c.Throughput.Variant, "threads_per_frame", 1,
+		"batch", c.Throughput.Batch, "per_second", c.Throughput.Rate(), "intra_op_when_idle", c.Idle != nil,
+		"cached", p.Cached, "measured", p.Measured)
 	gauge := prometheus.NewGauge(prometheus.GaugeOpts{Name: "unreported"})
 	if !l.forTensors {
 		gauge = e.metrics.drift.WithLabelValues(l.ref.Name, l.ref.Version, d.ID)

@@ -84,14 +84,8 @@ func TestBrokenVariantFallsBackToDefaultGraph(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log strings.Builder
-	e, err := inference.New(
-		inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: time.Second}},
-		newORT(t),
-		repo,
-		"n",
-		slog.New(slog.NewTextHandler(&log, nil)),
-		prometheus.NewRegistry(),
-	)
+	e, err := inference.New(inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: time.Second}},
+		newORT(t), repo, "n", slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -224,24 +224,12 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 	e.resident[l] = true
 	running := l.activeReplicas()[0]
 	for _, r := range running.rejected {
-		e.log.Warn(
-			"graph is not used",
-			"model", m.Ref.Name,
-			"version", m.Ref.Version,
-			"graph", r.Variant,
-			"reason", r.Reason,
-			"instead", running.graph,
-		)
+		e.log.Warn("graph is not used", "model", m.Ref.Name, "version", m.Ref.Version, "graph", r.Variant,
+			"reason", r.Reason, "instead", running.graph)
 	}
-	e.log.Info(
-		"model is loaded and warm",
-		"model", m.Ref.Name,
-		"version", m.Ref.Version,
-		"device", running.device.ID,
-		"batch_sizes", running.session.BatchSizes(),
-		"golden_images", len(m.Manifest.Golden.Images),
-		"took", time.Since(start),
-	)
+	e.log.Info("model is loaded and warm", "model", m.Ref.Name, "version", m.Ref.Version, "device", running.device.ID,
+		"batch_sizes", running.session.BatchSizes(), "golden_images", len(m.Manifest.Golden.Images),
+		"took", time.Since(start))
 	return l, nil
 }
 

@@ -54,12 +54,8 @@ func (x profileRunner) runOnce(ctx context.Context, s plan.Setting) (took time.D
 	if parallel {
 		w, ok := batch.(ParallelBatch)
 		if !ok {
-			return 0, fmt.Errorf(
-				"%w: the session of graph %s has no run by %d threads",
-				inspection.ErrInvalid,
-				s.Variant,
-				s.Threads,
-			)
+			return 0, fmt.Errorf("%w: the session of graph %s has no run by %d threads",
+				inspection.ErrInvalid, s.Variant, s.Threads)
 		}
 		run = w.RunParallel
 	}

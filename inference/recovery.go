@@ -44,10 +44,8 @@ func (e *Engine) supervise(d *device) {
 func (d *device) awaitCalls(ctx context.Context) bool {
 	return d.await(ctx.Done(), func() bool {
 		if d.calls == 0 && d.state == inspection.DeviceHung {
-			d.setState(
-				inspection.DeviceLost,
-				"a call took too long, but has returned: its models run on the CPU until it has passed its check",
-			)
+			d.setState(inspection.DeviceLost,
+				"a call took too long, but has returned: its models run on the CPU until it has passed its check")
 		}
 		return d.calls == 0
 	})

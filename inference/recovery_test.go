@@ -72,14 +72,8 @@ func TestSchedulerRecoversFromStall(t *testing.T) {
 			})
 		})
 		if total < 1000 || late > total/100 {
-			t.Errorf(
-				"sizes %v, runs of %v for %v: %d of %d late from a second after it, want at most one of a hundred",
-				c.sizes,
-				c.slow,
-				c.lasts,
-				late,
-				total,
-			)
+			t.Errorf("sizes %v, runs of %v for %v: %d of %d late from a second after it, want at most one of a hundred",
+				c.sizes, c.slow, c.lasts, late, total)
 		}
 	}
 }

@@ -115,15 +115,8 @@ func TestDetectionsMatchPythonReference(t *testing.T) {
 					worstBox = max(worstBox, distancePx)
 					compared = compared + 1
 					if math.Abs(got.Score-want.Score) > c.score || distancePx > c.box {
-						t.Errorf(
-							"%s: want %s %.4f at %v, the nearest is %.4f at %v",
-							p.Path,
-							want.Class,
-							want.Score,
-							want.Box,
-							got.Score,
-							got.Box,
-						)
+						t.Errorf("%s: want %s %.4f at %v, the nearest is %.4f at %v",
+							p.Path, want.Class, want.Score, want.Box, got.Score, got.Box)
 					}
 				}
 				for _, d := range j.Defects {
@@ -135,34 +128,22 @@ func TestDetectionsMatchPythonReference(t *testing.T) {
 						if want.Class == d.Class {
 							best = min(
 								best,
-								distance(
-									d.Box,
-									inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]},
-								),
+								distance(d.Box,
+									inspection.Box{X1: want.Box[0], Y1: want.Box[1], X2: want.Box[2], Y2: want.Box[3]}),
 							)
 						}
 					}
 					if best > c.box {
-						t.Errorf(
-							"%s: got %s %.4f at %v, which the reference does not have",
-							p.Path,
-							d.Class,
-							d.Score,
-							d.Box,
-						)
+						t.Errorf("%s: got %s %.4f at %v, which the reference does not have",
+							p.Path, d.Class, d.Score, d.Box)
 					}
 				}
 			}
 			if compared == 0 {
 				t.Fatal("nothing was compared")
 			}
-			t.Logf(
-				"%d candidates on %d images: scores differ by at most %.5f, boxes by %.3f px",
-				compared,
-				len(ref.Pictures),
-				worstScore,
-				worstBox,
-			)
+			t.Logf("%d candidates on %d images: scores differ by at most %.5f, boxes by %.3f px",
+				compared, len(ref.Pictures), worstScore, worstBox)
 		})
 	}
 }

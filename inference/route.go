@@ -189,9 +189,7 @@ func (t *route) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, 
 	if err == nil && onlyThisSample && r.failures.add(deviceErr) {
 		r.device.log.Warn(
 			"an image failed on the device and was judged on the CPU; the model's status counts further ones",
-			"model", t.model.ref.Name,
-			"version", t.model.ref.Version,
-			"error", deviceErr,
+			"model", t.model.ref.Name, "version", t.model.ref.Version, "error", deviceErr,
 		)
 	}
 	return err

@@ -56,10 +56,7 @@ func specsOf(m models.Manifest) ([]imaging.Spec, error) {
 		if i > 0 && s.Colour.Components() != specs[0].Colour.Components() {
 			return nil, fmt.Errorf(
 				"%w: inputs[%d].color: %s beside %s: a frame is decoded once, so all inputs must be grey or all colour",
-				inspection.ErrInvalid,
-				i,
-				in.Color,
-				m.Inputs[0].Color,
+				inspection.ErrInvalid, i, in.Color, m.Inputs[0].Color,
 			)
 		}
 		specs = append(specs, s)

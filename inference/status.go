@@ -83,9 +83,7 @@ func (l *loadedModel) describe(s *Status) {
 	for _, r := range running.rejected {
 		s.RejectedVariants = append(s.RejectedVariants, fmt.Sprintf(
 			"graph %s is not used, because %s; %s runs instead: correct %[1]s, or take it out of the manifest",
-			r.Variant,
-			r.Reason,
-			running.graph,
+			r.Variant, r.Reason, running.graph,
 		))
 	}
 	s.Aliasing = l.aliasing.warning()

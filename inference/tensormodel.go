@@ -201,11 +201,8 @@ func (s *TensorModel) stack(tasks []tensorTask) ([]inspection.Tensor, error) {
 		out.Data = make([]byte, 0, out.Size())
 		for _, task := range tasks {
 			if !slices.Equal(task.outputs[k].Shape, tasks[0].outputs[k].Shape) {
-				return nil, fmt.Errorf(
-					"%w: output %q differs in size between samples: send them one by one",
-					inspection.ErrInvalid,
-					out.Name,
-				)
+				return nil, fmt.Errorf("%w: output %q differs in size between samples: send them one by one",
+					inspection.ErrInvalid, out.Name)
 			}
 			out.Data, _ = binary.Append(out.Data, binary.LittleEndian, task.outputs[k].Data) // floats cannot fail
 		}

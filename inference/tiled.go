@@ -44,18 +44,12 @@ func (e *Engine) tileGrid(in *instance, ref *reference, im inspection.Image) (ti
 	if err != nil || tiling.Fits(t, h.Width, h.Height) {
 		return tiling.Grid{}, err
 	}
-	letterboxed := !slices.ContainsFunc(
-		in.model.specs,
-		func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox },
-	)
+	letterboxed := !slices.ContainsFunc(in.model.specs,
+		func(s imaging.Spec) bool { return s.Resize != imaging.Letterbox })
 	if (h.Width < t.Width || h.Height < t.Height) && !letterboxed {
 		return tiling.Grid{}, fmt.Errorf(
 			"%w: an image of %d x %d px has no whole tile of %d x %d, and the model takes no other shape",
-			inspection.ErrImage,
-			h.Width,
-			h.Height,
-			t.Width,
-			t.Height,
+			inspection.ErrImage, h.Width, h.Height, t.Width, t.Height,
 		)
 	}
 	return tiling.NewGrid(t, h.Width, h.Height)
@@ -293,10 +287,8 @@ func (t *tileTask) Read(outs []decode.Output, at int, start, end time.Time) erro
 	}
 	f.distributions[t.index] = answer.Distribution
 	f.unlisted[t.index] = answer.TruncatedAt
-	f.logs[t.index] = slices.DeleteFunc(
-		answer.Candidates,
-		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt },
-	)
+	f.logs[t.index] = slices.DeleteFunc(answer.Candidates,
+		func(c inspection.Candidate) bool { return c.Score < f.in.recipe.ReportAt })
 	f.parts[t.index] = slices.DeleteFunc(answer.Fragments, func(p decode.Fragment) bool {
 		return p.Score < f.in.recipe.ReportAt
 	})

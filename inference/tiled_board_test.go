@@ -171,10 +171,8 @@ func evaluateBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole
 	if err != nil {
 		t.Fatal(err)
 	}
-	missed := slices.ContainsFunc(
-		pair.Defects,
-		func(d synthetic.Defect) bool { return countMatches(whole.Defects, d, image.Point{}) == 0 },
-	)
+	missed := slices.ContainsFunc(pair.Defects,
+		func(d synthetic.Defect) bool { return countMatches(whole.Defects, d, image.Point{}) == 0 })
 	f := boardStats{planted: len(pair.Defects)}
 	for i, d := range pair.Defects {
 		n := countMatches(whole.Defects, d, image.Point{})
@@ -202,11 +200,8 @@ func evaluateBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole
 		}
 	}
 	for _, d := range whole.Defects {
-		if d.Score >= callThreshold &&
-			!slices.ContainsFunc(
-				pair.Defects,
-				func(p synthetic.Defect) bool { return countMatches([]inspection.Defect{d}, p, image.Point{}) > 0 },
-			) {
+		matches := func(p synthetic.Defect) bool { return countMatches([]inspection.Defect{d}, p, image.Point{}) > 0 }
+		if d.Score >= callThreshold && !slices.ContainsFunc(pair.Defects, matches) {
 			f.falseCalls++
 			t.Logf("false call: %s %.2f at %v", d.Class, d.Score, d.Box)
 		}
@@ -222,18 +217,13 @@ func (f boardStats) check(t testing.TB) {
 		t.Errorf("%d defects are found twice", f.twice)
 	}
 	if lost := f.inCrops - f.found; float64(lost) > 0.005*float64(f.planted) {
-		t.Errorf(
-			"%d of %d defects are found in crops and not in tiles, want half a point of recall at most",
-			lost,
-			f.planted,
-		)
+		t.Errorf("%d of %d defects are found in crops and not in tiles, want half a point of recall at most",
+			lost, f.planted)
 	}
 	if f.across < f.planted/10 || f.acrossFound < f.acrossInCrops {
 		t.Errorf(
 			"of %d defects across a seam %d are found, %d in crops: want as many, and a tenth of all across a seam",
-			f.across,
-			f.acrossFound,
-			f.acrossInCrops,
+			f.across, f.acrossFound, f.acrossInCrops,
 		)
 	}
 }
@@ -262,12 +252,8 @@ func TestTiledRecallMatchesCrops(t *testing.T) {
 	evaluateBoard(t, e, pair, whole).check(t)
 	fromRaw, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
 	if err != nil || !reflect.DeepEqual(fromRaw.Defects, whole.Defects) {
-		t.Errorf(
-			"the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d",
-			len(fromRaw.Defects),
-			err,
-			len(whole.Defects),
-		)
+		t.Errorf("the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d",
+			len(fromRaw.Defects), err, len(whole.Defects))
 	}
 }
 

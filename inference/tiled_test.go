@@ -120,24 +120,16 @@ func (b *spotBatch) Run() ([]decode.Output, error) {
 // jobs.
 func tiledEngine(t *testing.T, s *spotRuntime, threads int) (*Engine, func(im inspection.Image) inspection.Job) {
 	t.Helper()
-	repo, err := models.Open(
-		models.Root{
-			Name: "test",
-			FS: fstest.MapFS{
-				"spots/1/model.yaml": {Data: []byte(spotsManifest)},
-				"spots/1/model.onnx": {Data: []byte("g")},
-			},
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS: fstest.MapFS{
+			"spots/1/model.yaml": {Data: []byte(spotsManifest)},
+			"spots/1/model.onnx": {Data: []byte("g")},
 		},
-	)
+	})
 	mustSucceed(t, err)
-	e, err := New(
-		Config{Threads: threads, Queue: 20},
-		s,
-		repo,
-		"n",
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	)
+	e, err := New(Config{Threads: threads, Queue: 20}, s, repo, "n", slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry())
 	mustSucceed(t, err)
 	r := &inspection.Recipe{
 		Name:          "r",
@@ -201,10 +193,8 @@ func asPNG(t *testing.T, im inspection.Image) inspection.Image {
 	var b bytes.Buffer
 	mustSucceed(
 		t,
-		png.Encode(
-			&b,
-			&image.Gray{Pix: im.Data.Bytes(), Stride: im.Width, Rect: image.Rect(0, 0, im.Width, im.Height)},
-		),
+		png.Encode(&b,
+			&image.Gray{Pix: im.Data.Bytes(), Stride: im.Width, Rect: image.Rect(0, 0, im.Width, im.Height)}),
 	)
 	return inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, b.Bytes())}
 }
@@ -327,12 +317,8 @@ func TestTileHeatmapsAreStitched(t *testing.T) {
 	mustSucceed(t, e.inspectTiled(context.Background(), TaskOptions{}, smp, g))
 	want := &decode.Map{Width: 50, Height: 40, Values: repeatFloat(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
 	if !reflect.DeepEqual(smp.answer.Heatmap, want) {
-		t.Errorf(
-			"got a map of %d x %d over %v, want 50 x 40 of ones over the frame",
-			smp.answer.Heatmap.Width,
-			smp.answer.Heatmap.Height,
-			smp.answer.Heatmap.Area,
-		)
+		t.Errorf("got a map of %d x %d over %v, want 50 x 40 of ones over the frame",
+			smp.answer.Heatmap.Width, smp.answer.Heatmap.Height, smp.answer.Heatmap.Area)
 	}
 	e.checkIdle(t)
 }
@@ -345,11 +331,8 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.tileSlots.acquire(t.Context(), j.Class, nil))
-	f := newTiledFrame(
-		newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
-		TaskOptions{},
-		g,
-	)
+	f := newTiledFrame(newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
+		TaskOptions{}, g)
 	return f
 }
 
@@ -408,15 +391,8 @@ func TestTileErrorFailsFrame(t *testing.T) {
 			ran := s.ran
 			s.mu.Unlock()
 			if !errors.Is(err, c.want) || j.Verdict == inspection.Pass || ran > c.most {
-				t.Errorf(
-					"%s: got %s, %v after %d samples; want %v after %d at most",
-					c.name,
-					j.Verdict,
-					err,
-					ran,
-					c.want,
-					c.most,
-				)
+				t.Errorf("%s: got %s, %v after %d samples; want %v after %d at most",
+					c.name, j.Verdict, err, ran, c.want, c.most)
 			}
 			if err != nil && errors.Is(err, context.Canceled) {
 				t.Errorf("%s: got %v, want the fault itself and not what it ended", c.name, err)
@@ -459,13 +435,10 @@ func TestInfeasibleTiledFrameIsNotDecoded(t *testing.T) {
 		learn := func() {
 			mustSucceed(
 				t,
-				e.batcher.SetCurve(
-					s,
-					schedule.Curve{
-						{Size: 1, Expected: 10 * ms, P99: 10 * ms},
-						{Size: 2, Expected: 20 * ms, P99: 20 * ms},
-					},
-				),
+				e.batcher.SetCurve(s, schedule.Curve{
+					{Size: 1, Expected: 10 * ms, P99: 10 * ms},
+					{Size: 2, Expected: 20 * ms, P99: 20 * ms},
+				}),
 			)
 		}
 		inspect := func(left time.Duration) error {
@@ -477,12 +450,8 @@ func TestInfeasibleTiledFrameIsNotDecoded(t *testing.T) {
 		learn()
 		start := time.Now()
 		if err := inspect(250 * ms); !errors.Is(err, inspection.ErrDeadline) || s.ran != 0 || time.Since(start) != 0 {
-			t.Errorf(
-				"250 ms for 51 tiles: got %v after %v and %d samples, want ErrDeadline at once",
-				err,
-				time.Since(start),
-				s.ran,
-			)
+			t.Errorf("250 ms for 51 tiles: got %v after %v and %d samples, want ErrDeadline at once",
+				err, time.Since(start), s.ran)
 		}
 		if err := inspect(280 * ms); err != nil || s.ran != 51 {
 			t.Errorf("280 ms for 51 tiles: got %v after %d samples", err, s.ran)
@@ -538,13 +507,8 @@ func TestSmallFramesDoNotStarveBesideTiledFrame(t *testing.T) {
 				from := time.Now()
 				_, err := e.Inspect(context.Background(), due(job(grey(32, 32, image.Rectangle{}, 0, nil)), c.small))
 				if took := time.Since(from); err != nil || took > c.within {
-					t.Errorf(
-						"a small one (due in %v): got %v after %v, want it within %v",
-						c.small,
-						err,
-						took,
-						c.within,
-					)
+					t.Errorf("a small one (due in %v): got %v after %v, want it within %v",
+						c.small, err, took, c.within)
 				}
 				time.Sleep(33 * ms)
 			}
@@ -574,13 +538,8 @@ func TestCancelledFrameDropsItsTiles(t *testing.T) {
 			time.Sleep(50 * ms) // what has begun is finished
 			synctest.Wait()
 			if most := 4 + 2*int(after/(10*ms)); s.ran > most || freed != 1 {
-				t.Errorf(
-					"left after %v: %d samples were run, want %d at most; the bytes were given back %d times",
-					after,
-					s.ran,
-					most,
-					freed,
-				)
+				t.Errorf("left after %v: %d samples were run, want %d at most; the bytes were given back %d times",
+					after, s.ran, most, freed)
 			}
 			e.checkIdle(t)
 		}

@@ -123,10 +123,8 @@ func TestUnfinishedToolNeverPasses(t *testing.T) {
 	mustSucceed(t, err)
 	for name, values := range map[string][]byte{"good": {0, 0, 0, poison}, "review": {0, 0, spot, poison}} {
 		job.Frame.Image = fourRegionsWith(new(int), values...)
-		if j, err := e.Inspect(
-			t.Context(),
-			job,
-		); !errors.Is(err, errBad) ||
+		j, err := e.Inspect(t.Context(), job)
+		if !errors.Is(err, errBad) ||
 			!strings.Contains(err.Error(), "region d") {
 			t.Errorf("%s otherwise: got %v, %v; want the error that gives the fallback", name, j.Verdict, err)
 		}
@@ -173,12 +171,8 @@ func TestToolFrameIsReleasedAtAnyMoment(t *testing.T) {
 				t.Errorf("step %d, after %v: got %v, %v", i, after, j.Verdict, err)
 			}
 			if freed != 1 || e.Load().InFlight != 0 {
-				t.Fatalf(
-					"step %d: the bytes were freed %d times, and %d frames are in flight",
-					i,
-					freed,
-					e.Load().InFlight,
-				)
+				t.Fatalf("step %d: the bytes were freed %d times, and %d frames are in flight",
+					i, freed, e.Load().InFlight)
 			}
 		}
 	})
@@ -200,13 +194,8 @@ func TestRecipeIsReadyOnlyWithAllItsModels(t *testing.T) {
 	if all := e.Models(); len(all) != 2 || len(all[0].Recipes) != 1 || len(all[1].Recipes) != 1 {
 		t.Errorf("got %+v, want two models that know their recipe", all)
 	}
-	if _, _, err := e.Prepared(
-		job.Recipe.Digest,
-		job.Model.Members()[0].Digest,
-	); !errors.Is(
-		err,
-		inspection.ErrNotReady,
-	) {
+	_, _, err = e.Prepared(job.Recipe.Digest, job.Model.Members()[0].Digest)
+	if !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("asked for one of the two models: got %v, want ErrNotReady", err)
 	}
 	e.Release(job.Recipe, job.Model)

@@ -27,14 +27,8 @@ func holdGoldenModel(
 ) (*Engine, *strings.Builder, error) {
 	t.Helper()
 	log := &strings.Builder{}
-	e, err := New(
-		Config{Threads: 1, Planning: p},
-		o,
-		goldenModels(t, variants...),
-		"n",
-		slog.New(slog.NewTextHandler(log, nil)),
-		prometheus.NewRegistry(),
-	)
+	e, err := New(Config{Threads: 1, Planning: p}, o, goldenModels(t, variants...), "n",
+		slog.New(slog.NewTextHandler(log, nil)), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,12 +80,10 @@ func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 					}
 					return
 				}
+				why := "score 0.700, want 0.900 +- 0.02 (and 1 more); " + runs + " runs instead"
 				if len(s.RejectedVariants) != 1 ||
 					!strings.Contains(s.RejectedVariants[0], "graph "+c.wrong[0]+" is not used") ||
-					!strings.Contains(
-						s.RejectedVariants[0],
-						"score 0.700, want 0.900 +- 0.02 (and 1 more); "+runs+" runs instead",
-					) {
+					!strings.Contains(s.RejectedVariants[0], why) {
 					t.Errorf("refused are %q, want %s with the reason", s.RejectedVariants, c.wrong)
 				}
 				if !strings.Contains(log.String(), "level=WARN msg=\"graph is not used") ||
@@ -106,12 +98,8 @@ func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 // What is wrong in the largest batch alone is found out after measuring.
 func TestVariantFailingInLargestBatchIsSkipped(t *testing.T) {
 	o := &goldenRuntime{wrong: []string{"default 4"}, ran: map[string]int{}}
-	if _, _, err := holdGoldenModel(
-		t,
-		o,
-		PlanningConfig{Budget: time.Minute},
-		"int8",
-	); err != nil ||
+	_, _, err := holdGoldenModel(t, o, PlanningConfig{Budget: time.Minute}, "int8")
+	if err != nil ||
 		o.opened[len(o.opened)-1] != "int8" {
 		t.Errorf("got %v after %v, want int8 to run", err, o.opened)
 	}
@@ -156,30 +144,17 @@ func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
 		!strings.Contains(s.RejectedVariants[0], "graph int8 is not used") {
 		t.Errorf("the second start says %q of its graphs, want that int8 is not used", s.RejectedVariants)
 	}
-	if p, err := e.Profile(
-		t.Context(),
-		goldenModel,
-		"",
-		true,
-	); err != nil || len(p.Plan.Refused) != 1 ||
+	p, err := e.Profile(t.Context(), goldenModel, "", true)
+	if err != nil || len(p.Plan.Refused) != 1 ||
 		p.Plan.Choice.Throughput.Variant == "int8" {
 		t.Errorf("measured again: got %+v, %v; want int8 left out", p.Plan, err)
 	}
 
 	other := &goldenRuntime{wrong: []string{"default", "half"}, ran: map[string]int{}}
-	if _, log, err := holdGoldenModel(
-		t,
-		other,
-		kept,
-		"int8",
-		"half",
-	); err != nil || other.opened[len(other.opened)-1] != "int8" ||
+	_, log, err := holdGoldenModel(t, other, kept, "int8", "half")
+	if err != nil || other.opened[len(other.opened)-1] != "int8" ||
 		!strings.Contains(log.String(), "profiled again") {
-		t.Errorf(
-			"the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s",
-			err,
-			other.opened,
-			log,
-		)
+		t.Errorf("the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s",
+			err, other.opened, log)
 	}
 }

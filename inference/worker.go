@@ -24,11 +24,7 @@ func (w *worker) run() {
 	b := w.batcher
 	if b.config.Yield {
 		if err := imaging.LowerThreadPriority(); err != nil {
-			b.log.Warn(
-				"cannot lower the priority of inference threads; replies may be late under load",
-				"error",
-				err,
-			)
+			b.log.Warn("cannot lower the priority of inference threads; replies may be late under load", "error", err)
 		}
 	}
 	quit := b.quit

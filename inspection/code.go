@@ -123,11 +123,8 @@ func (s *CodeSpec) Judge(found []Code, stated Identity, earlier []CodeReading) C
 	text := found[0].Text()
 	for _, other := range found[1:] {
 		if other.Text() != text {
-			return s.judgeSeveral(
-				found,
-				stated,
-				fmt.Sprintf("there are two codes, %.64q and %.64q", text, other.Text()),
-			)
+			return s.judgeSeveral(found, stated,
+				fmt.Sprintf("there are two codes, %.64q and %.64q", text, other.Text()))
 		}
 	}
 	r := CodeReading{Text: CleanName(text)}

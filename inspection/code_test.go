@@ -78,10 +78,8 @@ func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
 	for second, want := range map[string]string{"A": "A", "B": ""} {
 		var j inspection.Judgement
 		for _, text := range []string{"A", second} {
-			j.Codes = append(
-				j.Codes,
-				spec.Judge([]inspection.Code{{Data: []byte(text)}}, inspection.Identity{}, j.Codes),
-			)
+			j.Codes = append(j.Codes,
+				spec.Judge([]inspection.Code{{Data: []byte(text)}}, inspection.Identity{}, j.Codes))
 		}
 		if got := j.ReadIdentity().Serial; got != want || (j.Codes[1].Fault == "") != (want != "") {
 			t.Errorf("A and %s: got serial %q from %+v, want %q", second, got, j.Codes, want)

@@ -71,9 +71,7 @@ func parseCursor(cursor, filter string) (Position, error) {
 	}
 	if err != nil || p.Number == 0 {
 		return Position{}, fmt.Errorf(
-			"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged",
-			ErrInvalid,
-			cursor,
+			"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged", ErrInvalid, cursor,
 		)
 	}
 	if p.Filter != filter {

@@ -71,20 +71,15 @@ func (d Disposition) Validate() error {
 	case !ofDefect && !d.AppliesToWholeFrame() && d.Kind != Escape && d.Kind != Contained:
 		return fmt.Errorf(
 			"%w: kind %q: use real, false_call, escape, inconclusive, judged_good, judged_bad or withdrawn",
-			ErrInvalid,
-			d.Kind,
+			ErrInvalid, d.Kind,
 		)
 	case len(d.Comment) > MaxComment:
 		return fmt.Errorf("%w: comment has %d bytes: write at most %d", ErrInvalid, len(d.Comment), MaxComment)
 	case !ofDefect && d.Kind != Contained && (d.Judgement != 0 || d.DefectID != 0):
 		return fmt.Errorf("%w: %s refers to no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
 	case (d.Kind == Withdrawn) != (d.Of != ""):
-		return fmt.Errorf(
-			"%w: kind %s with withdrawn_id %q: set it for withdrawn, and for no other kind",
-			ErrInvalid,
-			d.Kind,
-			d.Of,
-		)
+		return fmt.Errorf("%w: kind %s with withdrawn_id %q: set it for withdrawn, and for no other kind",
+			ErrInvalid, d.Kind, d.Of)
 	}
 	return d.validateBox()
 }

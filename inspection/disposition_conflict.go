@@ -22,11 +22,7 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 		}
 		return fmt.Errorf(
 			"%w: %s was decided on revision %d, the current one is %d%s: read it again, and ask the person again",
-			ErrStale,
-			d.Kind,
-			d.Revision,
-			revision,
-			latest,
+			ErrStale, d.Kind, d.Revision, revision, latest,
 		)
 	}
 	if !slices.ContainsFunc(recorded, func(other Disposition) bool {

@@ -44,7 +44,7 @@ func TestWithdrawnDispositionHasNoEffect(t *testing.T) {
 		if got, want := undone.effect(), never.effect(); got != want {
 			t.Fatalf("got %v with the disposition withdrawn, %v without it", got, want)
 		}
-		if got, want := NeedsReview(
+		got, want := NeedsReview(
 			undone.js,
 			undone.as,
 			undone.ds,
@@ -52,7 +52,8 @@ func TestWithdrawnDispositionHasNoEffect(t *testing.T) {
 			never.js,
 			never.as,
 			never.ds,
-		); got != want {
+		)
+		if got != want {
 			t.Fatalf("open: got %v with the disposition withdrawn, %v without it", got, want)
 		}
 		if got, want := ActiveDispositions(undone.ds), ActiveDispositions(never.ds); !slices.Equal(got, want) {

@@ -153,10 +153,8 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 				t.Fatalf("got %v over %v of %v", after, j.Verdict, j.Source)
 			}
 			for _, d := range j.Defects {
-				isFalse := slices.ContainsFunc(
-					k.ds,
-					func(w Disposition) bool { return w.Judgement == i && w.DefectID == d.ID },
-				)
+				isFalse := slices.ContainsFunc(k.ds,
+					func(w Disposition) bool { return w.Judgement == i && w.DefectID == d.ID })
 				if d.Called && !isFalse && milder(after, d.Verdict) {
 					t.Fatalf("got %v, a remaining defect asks for %v", after, d.Verdict)
 				}

@@ -506,11 +506,8 @@ func TestEffectiveOfARefusedImage(t *testing.T) {
 	if got := Effective([]Judgement{j}, nil, nil); got.Verdict != Fail {
 		t.Fatalf("a dark image with a short: got %v, want FAIL", got)
 	}
-	if got := Effective(
-		[]Judgement{j},
-		nil,
-		[]Disposition{disposition(1, FalseCall, 0, 1)},
-	); got.Verdict != Undetermined {
+	got := Effective([]Judgement{j}, nil, []Disposition{disposition(1, FalseCall, 0, 1)})
+	if got.Verdict != Undetermined {
 		t.Errorf("the short is a false call, the image stays dark: got %v, want UNDETERMINED", got)
 	}
 }

@@ -101,13 +101,8 @@ func (im Image) Validate() error {
 		return fmt.Errorf("%w: image data is empty", ErrImage)
 	}
 	if im.Width < 0 || im.Height < 0 || im.Stride < 0 {
-		return fmt.Errorf(
-			"%w: image width %d, height %d, stride %d: none may be negative",
-			ErrImage,
-			im.Width,
-			im.Height,
-			im.Stride,
-		)
+		return fmt.Errorf("%w: image width %d, height %d, stride %d: none may be negative",
+			ErrImage, im.Width, im.Height, im.Stride)
 	}
 	switch im.Format {
 	case FormatJPEG, FormatPNG:
@@ -125,31 +120,17 @@ func (im Image) validateRaw() error {
 	case bpp == 0:
 		return fmt.Errorf(
 			"%w: pixel format %#08x is not supported: send Mono8, RGB8, BGR8 or an 8-bit Bayer pattern (PFNC codes)",
-			ErrImage,
-			uint32(im.PixelFormat),
+			ErrImage, uint32(im.PixelFormat),
 		)
 	case im.Width == 0 || im.Height == 0:
 		return fmt.Errorf("%w: a raw image needs width and height", ErrImage)
 	case im.Stride < im.Width*bpp:
-		return fmt.Errorf(
-			"%w: stride %d is less than a row of %d pixels of %d bytes",
-			ErrImage,
-			im.Stride,
-			im.Width,
-			bpp,
-		)
+		return fmt.Errorf("%w: stride %d is less than a row of %d pixels of %d bytes",
+			ErrImage, im.Stride, im.Width, bpp)
 	}
 	if want := im.Stride*(im.Height-1) + im.Width*bpp; im.Data.Len() < want || im.Data.Len() > im.Stride*im.Height {
-		return fmt.Errorf(
-			"%w: raw image has %d bytes: %d x %d at stride %d needs %d to %d",
-			ErrImage,
-			im.Data.Len(),
-			im.Width,
-			im.Height,
-			im.Stride,
-			want,
-			im.Stride*im.Height,
-		)
+		return fmt.Errorf("%w: raw image has %d bytes: %d x %d at stride %d needs %d to %d",
+			ErrImage, im.Data.Len(), im.Width, im.Height, im.Stride, want, im.Stride*im.Height)
 	}
 	return nil
 }

@@ -93,14 +93,11 @@ func genRecipe() *rapid.Generator[*Recipe] {
 			Draw(t, "size")
 		for range rapid.IntRange(0, 2).Draw(t, "regions") {
 			b := genBox().Draw(t, "region")
-			r.Regions = append(
-				r.Regions,
-				Region{
-					Name:    "r",
-					Exclude: rapid.Bool().Draw(t, "exclude"),
-					Polygon: square(b.X1, b.Y1, b.X2+9, b.Y2+9),
-				},
-			)
+			r.Regions = append(r.Regions, Region{
+				Name:    "r",
+				Exclude: rapid.Bool().Draw(t, "exclude"),
+				Polygon: square(b.X1, b.Y1, b.X2+9, b.Y2+9),
+			})
 		}
 		if rapid.Bool().Draw(t, "limits") {
 			r.Image = ImageLimits{

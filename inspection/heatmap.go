@@ -23,13 +23,8 @@ func NewHeatmap(
 ) (*Heatmap, error) {
 	switch {
 	case width < 1 || height < 1 || width > math.MaxInt/height || len(values) != width*height:
-		return nil, fmt.Errorf(
-			"%w: heatmap: %d values for a map of %dx%d: give one for each of its pixels",
-			ErrInvalid,
-			len(values),
-			width,
-			height,
-		)
+		return nil, fmt.Errorf("%w: heatmap: %d values for a map of %dx%d: give one for each of its pixels",
+			ErrInvalid, len(values), width, height)
 	case !finite(area.X1, area.Y1, area.X2, area.Y2):
 		return nil, fmt.Errorf("%w: heatmap: area %v is not finite", ErrInvalid, area)
 	}

@@ -44,13 +44,8 @@ func TestNewHeatmap(t *testing.T) {
 	if want := []uint8{0, 51, 102, 204, 128, 255}; g.Rect.Dx() != 3 || !slices.Equal(g.Pix, want) {
 		t.Errorf("got %v, want %v", g.Pix, want)
 	}
-	if flat, err := NewHeatmap(
-		2,
-		1,
-		[]float32{7, 7},
-		area,
-		encodePNG,
-	); err != nil || flat.Low != 7 || flat.High != 7 ||
+	flat, err := NewHeatmap(2, 1, []float32{7, 7}, area, encodePNG)
+	if err != nil || flat.Low != 7 || flat.High != 7 ||
 		!slices.Equal(grey(t, flat).Pix, []uint8{0, 0}) {
 		t.Errorf("a flat map: got %+v, %v, want grey 0 that stands for 7", flat, err)
 	}
@@ -123,32 +118,22 @@ func TestHeatmapKeepsItsRange(t *testing.T) {
 		if max(gw, gh) != min(max(w, h), maxHeatmapSide) || m.High != float64(values[top]) {
 			t.Fatalf("a map of %dx%d up to %v became %dx%d up to %v", w, h, values[top], gw, gh, m.High)
 		}
-		if x, y := int(
+		x, y := int(
 			(float64(top%w)+0.5)*float64(gw)/float64(w),
 		), int(
 			(float64(top/w)+0.5)*float64(gh)/float64(h),
-		); m.Low < m.High &&
+		)
+		if m.Low < m.High &&
 			g.GrayAt(x, y).Y != 255 {
-			t.Fatalf(
-				"the highest value is at %d, %d of %dx%d: got grey %d at %d, %d, want 255",
-				top%w,
-				top/w,
-				w,
-				h,
-				g.GrayAt(x, y).Y,
-				x,
-				y,
-			)
+			t.Fatalf("the highest value is at %d, %d of %dx%d: got grey %d at %d, %d, want 255",
+				top%w, top/w, w, h, g.GrayAt(x, y).Y, x, y)
 		}
 		if gw != w || gh != h {
 			return
 		}
 		for i, p := range g.Pix {
-			if back := m.Low + float64(
-				p,
-			)/255*(m.High-m.Low); math.Abs(
-				back-float64(values[i]),
-			) > (m.High-m.Low)/255*0.501 {
+			back := m.Low + float64(p)/255*(m.High-m.Low)
+			if math.Abs(back-float64(values[i])) > (m.High-m.Low)/255*0.501 {
 				t.Fatalf("value %d: %v came back as %v", i, values[i], back)
 			}
 		}

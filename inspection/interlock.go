@@ -47,10 +47,8 @@ type InterlockConditions struct {
 func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 	switch {
 	case latest == nil:
-		return refuse(
-			RefusalNotInspected,
-			"the part was not inspected at this station: inspect it, or check that the serial was read correctly",
-		)
+		return refuse(RefusalNotInspected,
+			"the part was not inspected at this station: inspect it, or check that the serial was read correctly")
 	case latest.Setup:
 		return refuse(RefusalSetup, SetupRefusal)
 	case latest.Master:
@@ -117,42 +115,22 @@ func (p *Part) Veto() Veto {
 func resultByConditions(latest *Part, conditions InterlockConditions) InterlockResult {
 	switch {
 	case !conditions.Since.IsZero() && !latest.First.After(conditions.Since):
-		return refuse(
-			RefusalOld,
-			"the part was last inspected at %s, not after %s: measure it again",
-			latest.First.Format(time.RFC3339),
-			conditions.Since.Format(time.RFC3339),
-		)
+		return refuse(RefusalOld, "the part was last inspected at %s, not after %s: measure it again",
+			latest.First.Format(time.RFC3339), conditions.Since.Format(time.RFC3339))
 	case !conditions.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(conditions.Since):
-		return refuse(
-			RefusalOld,
+		return refuse(RefusalOld,
 			"the part was last inspected at %s, by a clock that was set by %v since: measure it again",
-			latest.First.Format(time.RFC3339),
-			latest.ClockSet.Round(time.Second),
-		)
+			latest.First.Format(time.RFC3339), latest.ClockSet.Round(time.Second))
 	case !conditions.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(conditions.Since):
-		return refuse(
-			RefusalOld,
+		return refuse(RefusalOld,
 			"an image of the part came up to %v late, and may be from before %s: measure it again",
-			latest.Order.delay().Round(time.Millisecond),
-			conditions.Since.Format(time.RFC3339),
-		)
+			latest.Order.delay().Round(time.Millisecond), conditions.Since.Format(time.RFC3339))
 	case conditions.Recipe != "" && latest.Recipe != conditions.Recipe:
-		return refuse(
-			RefusalRecipe,
-			"the part was judged by recipe %q, not by %q: %s",
-			latest.Recipe,
-			conditions.Recipe,
-			recipeRemedy,
-		)
+		return refuse(RefusalRecipe, "the part was judged by recipe %q, not by %q: %s",
+			latest.Recipe, conditions.Recipe, recipeRemedy)
 	case conditions.Recipe != "" && latest.OtherRecipe != "":
-		return refuse(
-			RefusalRecipe,
-			"a frame of the part was judged by recipe %q, not by %q: %s",
-			latest.OtherRecipe,
-			conditions.Recipe,
-			recipeRemedy,
-		)
+		return refuse(RefusalRecipe, "a frame of the part was judged by recipe %q, not by %q: %s",
+			latest.OtherRecipe, conditions.Recipe, recipeRemedy)
 	}
 	return resultByVerdict(latest)
 }
@@ -198,11 +176,9 @@ func resultByVerdict(latest *Part) InterlockResult {
 	case len(bad) > 0:
 		return refuse(RefusalVerdict, "the part is %s: %s: measure it again", latest.Verdict, strings.Join(bad, ", "))
 	case !latest.Complete && len(latest.Missing()) > 0:
-		return refuse(
-			RefusalIncomplete,
+		return refuse(RefusalIncomplete,
 			"the part is not complete: view %s is missing: send it, or measure the part again",
-			strings.Join(latest.Missing(), ", "),
-		)
+			strings.Join(latest.Missing(), ", "))
 	case !latest.Complete:
 		return refuse(RefusalIncomplete, "the part is not complete: wait for its images, or measure it again")
 	case latest.Verdict != Pass:
@@ -250,11 +226,8 @@ func (f StandingFinding) remedy() string {
 	case f.Kind.isHold():
 		return "decide it on the review page"
 	case f.Repaired && f.View != "":
-		return fmt.Sprintf(
-			"a repair is recorded, so take a new image of view %s with recipe %q",
-			f.View,
-			f.Recipe,
-		) + ifGone
+		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q",
+			f.View, f.Recipe) + ifGone
 	case f.Repaired:
 		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe) + ifGone
 	case f.Kind == FindingBad:

@@ -113,12 +113,8 @@ func (o JobOrder) Validate() error {
 	}
 	switch {
 	case o.Line == "" || o.Station == "":
-		return fmt.Errorf(
-			"%w: line is %q and station %q: name both, each station has a job order of its own",
-			ErrInvalid,
-			o.Line,
-			o.Station,
-		)
+		return fmt.Errorf("%w: line is %q and station %q: name both, each station has a job order of its own",
+			ErrInvalid, o.Line, o.Station)
 	case o.Expected < 0:
 		return fmt.Errorf("%w: expected is %d: give the number of parts, or leave it out", ErrInvalid, o.Expected)
 	}

@@ -138,15 +138,9 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 		return
 	}
 	if !finite(f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY) {
-		c.refuse(
-			ReasonModelOutput,
+		c.refuse(ReasonModelOutput,
 			"a measurement of the image is not finite: mean %v, contrast %v, sharpness %v, shift %v %v",
-			f.Mean,
-			f.Contrast,
-			f.Sharpness,
-			f.ShiftX,
-			f.ShiftY,
-		)
+			f.Mean, f.Contrast, f.Sharpness, f.ShiftX, f.ShiftY)
 		return
 	}
 	if c.recipe.Reference.Align == AlignTranslation {
@@ -156,12 +150,8 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 		case !f.Aligned:
 			c.refuse(ReasonAlignment, "the shift against the reference could not be measured")
 		case !(shift <= limit):
-			c.refuse(
-				ReasonAlignment,
-				"the image is shifted by %.2f px against the reference, max_shift_px is %g",
-				shift,
-				limit,
-			)
+			c.refuse(ReasonAlignment, "the image is shifted by %.2f px against the reference, max_shift_px is %g",
+				shift, limit)
 		}
 	}
 	if p := f.Pose; c.recipe.Reference.Align == AlignRigid && (p == nil || !finite(p.X, p.Y, p.Angle)) {
@@ -170,10 +160,8 @@ func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 	}
 	l := c.recipe.Image
 	if l.RefuseRepeated && f.Repeated {
-		c.refuse(
-			ReasonRepeatedImage,
-			"the image equals the camera's previous frame: check whether the camera is frozen",
-		)
+		c.refuse(ReasonRepeatedImage,
+			"the image equals the camera's previous frame: check whether the camera is frozen")
 	}
 	c.checkMinimum("mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {
@@ -354,10 +342,8 @@ func (c *evaluation) checkMaxCounts(called []Defect) {
 	}
 	for k, n := range counts {
 		if rule, _ := c.recipe.Tool(k.tool).Rule(k.class); rule.MaxCount > 0 && n > rule.MaxCount {
-			c.exceeded = append(
-				c.exceeded,
-				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, k.class, rule.MaxCount),
-			)
+			c.exceeded = append(c.exceeded,
+				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, k.class, rule.MaxCount))
 		}
 	}
 }
@@ -372,13 +358,8 @@ func (c *evaluation) ruling() Ruling {
 		verdicts = append(verdicts, worst.Verdict)
 		details = append(
 			details,
-			fmt.Sprintf(
-				"%d called, first %s at score %.3f asks for %s",
-				len(c.called),
-				worst.Class,
-				worst.Score,
-				worst.Verdict,
-			),
+			fmt.Sprintf("%d called, first %s at score %.3f asks for %s",
+				len(c.called), worst.Class, worst.Score, worst.Verdict),
 		)
 	}
 	details = append(details, c.notes[:min(len(c.notes), maxRefusalDetails)]...)

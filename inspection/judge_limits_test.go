@@ -46,9 +46,8 @@ func TestJudgeCallsDefectsExactlyAtALimit(t *testing.T) {
 	}
 	r := boardRecipe()
 	r.Classes["scratch"] = ClassRule{ReviewAt: 0.3, RejectAt: 0.9}
-	if got := r.Judge(
-		observationOf(Candidate{Class: "scratch", Score: 0.8999, Box: Box{X2: 9, Y2: 9}}),
-	); got.Verdict != Review {
+	got := r.Judge(observationOf(Candidate{Class: "scratch", Score: 0.8999, Box: Box{X2: 9, Y2: 9}}))
+	if got.Verdict != Review {
 		t.Errorf("a score of 0.8999 where 0.9 rejects: got %v, want REVIEW", got.Verdict)
 	}
 }

@@ -26,22 +26,16 @@ func TestJudgeNeverPassesInvalidOutput(t *testing.T) {
 			o.Candidates = slices.Insert(o.Candidates, rapid.IntRange(0, len(o.Candidates)).Draw(t, "place"), bad)
 		default:
 			class := rapid.StringMatching(`[a-z]{1,3}x`).Draw(t, "class") // none of the recipe's
-			o.Candidates = append(
-				o.Candidates,
-				Candidate{Class: class, Score: rapid.Float64Range(r.ReportAt, 1).Draw(t, "score")},
-			)
+			o.Candidates = append(o.Candidates,
+				Candidate{Class: class, Score: rapid.Float64Range(r.ReportAt, 1).Draw(t, "score")})
 		}
 		got := r.Judge(o)
 		if got.Verdict != Undetermined && got.Verdict != Fail {
 			t.Fatalf("got %v, want UNDETERMINED or FAIL", got.Verdict)
 		}
 		if got.Source != SourceRule || got.Reason == ReasonNone || got.Detail == "" {
-			t.Fatalf(
-				"got source %v, reason %q, detail %q, want a rule with reason and detail",
-				got.Source,
-				got.Reason,
-				got.Detail,
-			)
+			t.Fatalf("got source %v, reason %q, detail %q, want a rule with reason and detail",
+				got.Source, got.Reason, got.Detail)
 		}
 	})
 }
@@ -104,14 +98,8 @@ func TestJudgeDoesNotDependOnOrderOrTruncation(t *testing.T) {
 		wide.MaxCandidates = 100
 		all := wide.Judge(o)
 		if all.Verdict != first.Verdict || all.Reason != first.Reason {
-			t.Fatalf(
-				"max_candidates %d: got %v %q, without a cut %v %q",
-				r.MaxCandidates,
-				first.Verdict,
-				first.Reason,
-				all.Verdict,
-				all.Reason,
-			)
+			t.Fatalf("max_candidates %d: got %v %q, without a cut %v %q",
+				r.MaxCandidates, first.Verdict, first.Reason, all.Verdict, all.Reason)
 		}
 		called := Judgement{Defects: first.Defects}.Called()
 		if kept := len(first.Defects) - len(called); kept > r.MaxCandidates {

@@ -57,10 +57,8 @@ func TestRegionAtBorderExtendsBeyondTemplate(t *testing.T) {
 }
 
 func TestUnitRegionsMoveWithThePanel(t *testing.T) {
-	r := aligningRecipe(
-		Region{Unit: "1", Polygon: square(0, 0, 200, 200)},
-		Region{Unit: "2", Polygon: square(200, 0, 400, 200)},
-	)
+	r := aligningRecipe(Region{Unit: "1", Polygon: square(0, 0, 200, 200)},
+		Region{Unit: "2", Polygon: square(200, 0, 400, 200)})
 	o := shifted(Box{185, 50, 195, 60}, 20, 0)
 	j := r.Judge(o).Judgement(Job{Recipe: r}, "node", o.Facts, Timings{}, time.Time{})
 	frame := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{j}}

@@ -365,15 +365,8 @@ func TestJudgeVerdict(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			got := tt.recipe.Judge(tt.seen)
 			if got.Verdict != tt.verdict || got.Source != tt.source || got.Reason != tt.reason {
-				t.Errorf(
-					"got %v %v %q, want %v %v %q",
-					got.Verdict,
-					got.Source,
-					got.Reason,
-					tt.verdict,
-					tt.source,
-					tt.reason,
-				)
+				t.Errorf("got %v %v %q, want %v %v %q",
+					got.Verdict, got.Source, got.Reason, tt.verdict, tt.source, tt.reason)
 			}
 			if !strings.Contains(got.Detail, tt.detail) || (got.Verdict == Pass) != (got.Detail == "") {
 				t.Errorf("got detail %q, want one that holds %q and is empty only for PASS", got.Detail, tt.detail)
@@ -440,15 +433,8 @@ func TestJudgeCounts(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			got := r.Judge(observationOf(tt.seen...))
 			if got.Verdict != tt.verdict || got.Reason != tt.reason || !strings.Contains(got.Detail, tt.detail) {
-				t.Errorf(
-					"got %v %q %q, want %v %q and a detail with %q",
-					got.Verdict,
-					got.Reason,
-					got.Detail,
-					tt.verdict,
-					tt.reason,
-					tt.detail,
-				)
+				t.Errorf("got %v %q %q, want %v %q and a detail with %q",
+					got.Verdict, got.Reason, got.Detail, tt.verdict, tt.reason, tt.detail)
 			}
 		})
 	}
@@ -585,17 +571,8 @@ func TestJudgeRegions(t *testing.T) {
 			}
 			d := got.Defects[0]
 			if got.Verdict != want || d.Called != tt.called || d.Region != tt.region || d.Unit != tt.unit {
-				t.Errorf(
-					"got %v called %v in %q of unit %q, want %v %v %q %q",
-					got.Verdict,
-					d.Called,
-					d.Region,
-					d.Unit,
-					want,
-					tt.called,
-					tt.region,
-					tt.unit,
-				)
+				t.Errorf("got %v called %v in %q of unit %q, want %v %v %q %q",
+					got.Verdict, d.Called, d.Region, d.Unit, want, tt.called, tt.region, tt.unit)
 			}
 		})
 	}

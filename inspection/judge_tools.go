@@ -261,13 +261,9 @@ func (c *evaluation) checkTruncation(truncationScore float64) {
 			from, matters = rule.PresentAt, rule.Expect.Max != NoMaximum
 		}
 		if matters && reaches(truncationScore, from) {
-			c.refuse(
-				ReasonModelOutput,
+			c.refuse(ReasonModelOutput,
 				"the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g",
-				truncationScore,
-				class,
-				from,
-			)
+				truncationScore, class, from)
 			return
 		}
 	}

@@ -228,10 +228,8 @@ func TestWrongCountMovesWithThePart(t *testing.T) {
 	r.Reference.Align = inspection.AlignRigid
 	o := goodPump("top", outputs{"screw-1": finding(), "screw-2": finding(), "face": finding()})
 	o.Facts.Pose = &inspection.Pose{X: 200, Y: 100, Angle: 180}
-	models := inspection.JoinModels(
-		inspection.ModelRef{Name: "face", Version: "2", Digest: "f"},
-		inspection.ModelRef{Name: "seat", Version: "1", Digest: "s"},
-	)
+	models := inspection.JoinModels(inspection.ModelRef{Name: "face", Version: "2", Digest: "f"},
+		inspection.ModelRef{Name: "seat", Version: "1", Digest: "s"})
 	j := r.Judge(o).Judgement(inspection.Job{Recipe: r, Model: models}, "", o.Facts, inspection.Timings{}, time.Time{})
 	d := j.Called()[slices.IndexFunc(j.Called(), func(d inspection.Defect) bool { return d.Region == "screw-2" })]
 	want := inspection.WrongCount{Class: "seated", Expected: inspection.Count{Min: 1, Max: 1}}

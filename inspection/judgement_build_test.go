@@ -111,16 +111,8 @@ func TestErrorJudgement(t *testing.T) {
 			got := ErrorJudgement(jobOf(boardRecipe()), err, "node-a", epoch)
 			if got.Verdict != tt.want || got.Source != tt.source || got.Reason != tt.reason ||
 				got.Detail != err.Error() {
-				t.Errorf(
-					"got %v %v %q %q, want %v %v %q",
-					got.Verdict,
-					got.Source,
-					got.Reason,
-					got.Detail,
-					tt.want,
-					tt.source,
-					tt.reason,
-				)
+				t.Errorf("got %v %v %q %q, want %v %v %q",
+					got.Verdict, got.Source, got.Reason, got.Detail, tt.want, tt.source, tt.reason)
 			}
 		})
 	}
@@ -132,13 +124,8 @@ func TestRuleReasonsAreUndetermined(t *testing.T) {
 			t.Errorf("%s: got a fallback's reason, want a rule's", reason)
 		}
 		r := boardRecipe()
-		if got := RuleJudgement(
-			jobOf(r),
-			reason,
-			"x",
-			"n",
-			epoch,
-		); got.Verdict != Undetermined ||
+		got := RuleJudgement(jobOf(r), reason, "x", "n", epoch)
+		if got.Verdict != Undetermined ||
 			got.Source != SourceRule {
 			t.Errorf("%s: got %v of %v, want UNDETERMINED of rule", reason, got.Verdict, got.Source)
 		}

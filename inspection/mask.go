@@ -162,13 +162,8 @@ func (e *rleEncoder) write(length int) {
 // ErrInvalid if Counts is malformed or does not cover the frame exactly, or if the size is out of range.
 func (m *Mask) Decode() ([]bool, error) {
 	if m.Width < 1 || m.Height < 1 || m.Height > maxMaskPixels/m.Width {
-		return nil, fmt.Errorf(
-			"%w: mask: size %dx%d: want 1 to %d pixels",
-			ErrInvalid,
-			m.Width,
-			m.Height,
-			maxMaskPixels,
-		)
+		return nil, fmt.Errorf("%w: mask: size %dx%d: want 1 to %d pixels",
+			ErrInvalid, m.Width, m.Height, maxMaskPixels)
 	}
 	lengths, err := m.lengths()
 	if err != nil {
@@ -202,25 +197,15 @@ func (m *Mask) lengths() ([]int, error) {
 			v += lengths[n-2]
 		}
 		if v < 0 || v > size-covered {
-			return nil, fmt.Errorf(
-				"%w: mask: counts: run %d is %d long after %d of %d pixels",
-				ErrInvalid,
-				len(lengths),
-				v,
-				covered,
-				size,
-			)
+			return nil, fmt.Errorf("%w: mask: counts: run %d is %d long after %d of %d pixels",
+				ErrInvalid, len(lengths), v, covered, size)
 		}
 		covered += v
 		lengths = append(lengths, v)
 	}
 	if covered != size {
-		return nil, fmt.Errorf(
-			"%w: mask: counts: %d of %d pixels are covered: send all runs",
-			ErrInvalid,
-			covered,
-			size,
-		)
+		return nil, fmt.Errorf("%w: mask: counts: %d of %d pixels are covered: send all runs",
+			ErrInvalid, covered, size)
 	}
 	return lengths, nil
 }

@@ -26,26 +26,17 @@ func TestJudgeNeverSuppressesCalledDefects(t *testing.T) {
 			MaxDefects:    1,
 			Image:         ImageLimits{Size: map[string]Size{"*": {}}},
 		}
-		got := r.Judge(
-			Observation{
-				Completed:     true,
-				Facts:         &ImageFacts{},
-				Candidates:    []Candidate{logo, scratch},
-				CrossClassIoU: 0.45,
-			},
-		)
+		got := r.Judge(Observation{
+			Completed:     true,
+			Facts:         &ImageFacts{},
+			Candidates:    []Candidate{logo, scratch},
+			CrossClassIoU: 0.45,
+		})
 		if got.Verdict != c.want || got.Reason != ReasonDefect || len(got.Defects) != 1 ||
 			got.Defects[0].Class != c.called ||
 			!got.Defects[0].Called {
-			t.Errorf(
-				"%s: got %v %s %+v, want %v for one %s",
-				c.name,
-				got.Verdict,
-				got.Reason,
-				got.Defects,
-				c.want,
-				c.called,
-			)
+			t.Errorf("%s: got %v %s %+v, want %v for one %s",
+				c.name, got.Verdict, got.Reason, got.Defects, c.want, c.called)
 		}
 	}
 }
@@ -56,14 +47,12 @@ func TestJudgeDoesNotPassATruncatedCandidateList(t *testing.T) {
 		unlisted float64
 		want     Verdict
 	}{{0, Pass}, {0.4, Pass}, {0.5, Undetermined}, {0.8, Undetermined}} {
-		got := r.Judge(
-			Observation{
-				Completed:       true,
-				Facts:           &ImageFacts{},
-				Candidates:      []Candidate{{Class: "logo", Score: 0.9, Box: Box{0, 0, 9, 9}}},
-				TruncationScore: c.unlisted,
-			},
-		)
+		got := r.Judge(Observation{
+			Completed:       true,
+			Facts:           &ImageFacts{},
+			Candidates:      []Candidate{{Class: "logo", Score: 0.9, Box: Box{0, 0, 9, 9}}},
+			TruncationScore: c.unlisted,
+		})
 		if got.Verdict != c.want ||
 			c.want != Pass &&
 				(got.Reason != ReasonModelOutput || !strings.Contains(got.Detail, "scratch may be missing")) {

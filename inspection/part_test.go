@@ -50,10 +50,8 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		if len(frames) > 0 && !slices.Equal(p.Missing(), missing) && len(p.Missing())+len(missing) > 0 {
 			t.Fatalf("missing %v, want %v", p.Missing(), missing)
 		}
-		if other := partFromFrames(
-			spec,
-			rapid.Permutation(frames).Draw(t, "order"),
-		); other.Verdict != p.Verdict ||
+		other := partFromFrames(spec, rapid.Permutation(frames).Draw(t, "order"))
+		if other.Verdict != p.Verdict ||
 			other.Complete != p.Complete {
 			t.Fatalf("got %v, in another order %v", p.Verdict, other.Verdict)
 		}
@@ -67,10 +65,8 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		frames[i] = ViewTally{View: was.View}
 		frames[i].Frames[to] = 1
 		p.Change(was.View, was.Verdict(), was.View, to)
-		if want := partFromFrames(
-			spec,
-			frames,
-		); p.Verdict != want.Verdict || p.Complete != want.Complete ||
+		want := partFromFrames(spec, frames)
+		if p.Verdict != want.Verdict || p.Complete != want.Complete ||
 			p.Frames() != want.Frames() {
 			t.Fatalf("judged again: got %v, want %v", p.Verdict, want.Verdict)
 		}
@@ -84,12 +80,8 @@ func TestPartBoundsItsViews(t *testing.T) {
 	}
 	p.Add(PartSpec{}, "one more", Fail)
 	if len(p.Views) > maxPartViews+1 || p.Frames() != 2*maxPartViews+1 || p.Verdict != Fail {
-		t.Errorf(
-			"got %d views, %d frames, %v; want every frame counted under few views",
-			len(p.Views),
-			p.Frames(),
-			p.Verdict,
-		)
+		t.Errorf("got %d views, %d frames, %v; want every frame counted under few views",
+			len(p.Views), p.Frames(), p.Verdict)
 	}
 }
 

@@ -22,21 +22,15 @@ func (r Release) Validate() error {
 	case r.All == (len(r.Serials) > 0):
 		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", ErrInvalid)
 	case len(r.Serials) > maxReleased:
-		return fmt.Errorf(
-			"%w: there are %d serials: give at most %d at a time",
-			ErrInvalid,
-			len(r.Serials),
-			maxReleased,
-		)
+		return fmt.Errorf("%w: there are %d serials: give at most %d at a time",
+			ErrInvalid, len(r.Serials), maxReleased)
 	case slices.Contains(r.Serials, ""):
 		return fmt.Errorf("%w: a serial is empty: give the one that is on the part", ErrInvalid)
 	case strings.TrimSpace(r.By) == "":
 		return fmt.Errorf("%w: by is empty: say who releases the parts", ErrInvalid)
 	case strings.TrimSpace(r.Reason) == "":
-		return fmt.Errorf(
-			"%w: reason is empty: say how you know that the parts did not fail after the backup",
-			ErrInvalid,
-		)
+		return fmt.Errorf("%w: reason is empty: say how you know that the parts did not fail after the backup",
+			ErrInvalid)
 	}
 	return nil
 }

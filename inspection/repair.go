@@ -88,20 +88,14 @@ func (p *Part) AddRepair(r Repair) (added bool, err error) {
 		return known.ID == r.ID
 	}); i >= 0 {
 		if known := p.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
-			return false, fmt.Errorf(
-				"%w: repair %q has different content: give every repair its own id",
-				ErrExists,
-				r.ID,
-			)
+			return false, fmt.Errorf("%w: repair %q has different content: give every repair its own id",
+				ErrExists, r.ID)
 		}
 		return false, nil
 	}
 	if len(p.Repairs) >= maxRepairs {
-		return false, fmt.Errorf(
-			"%w: the part has %d repairs: measure it before you record more",
-			ErrRefused,
-			maxRepairs,
-		)
+		return false, fmt.Errorf("%w: the part has %d repairs: measure it before you record more",
+			ErrRefused, maxRepairs)
 	}
 	r.After = p.Number
 	p.Repairs = append(slices.Clip(p.Repairs), r)

@@ -38,10 +38,8 @@ func (r *Recipe) PixelSettings(view string) []string {
 	}), "regions")
 	add(r.Scale(view) > 0, "px_per_mm")
 	add(
-		slices.ContainsFunc(
-			slices.Collect(maps.Values(r.Classes)),
-			func(c ClassRule) bool { return c.MinSizePx > 0 && (!c.Ignore || c.Expect != nil) },
-		),
+		slices.ContainsFunc(slices.Collect(maps.Values(r.Classes)),
+			func(c ClassRule) bool { return c.MinSizePx > 0 && (!c.Ignore || c.Expect != nil) }),
 		"min_size_px",
 	)
 	add(r.Tiling != Tiling{}, "tiling")

@@ -31,9 +31,8 @@ func TestStrictnessOrder(t *testing.T) {
 			}
 		}
 	}
-	if bad := Verdict(
-		4,
-	); bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) ||
+	bad := Verdict(4)
+	if bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) ||
 		!bad.StricterThan(Review) {
 		t.Error("a value that is no verdict does not count as UNDETERMINED")
 	}
@@ -95,26 +94,16 @@ func TestEnumsRoundTrip(t *testing.T) {
 			}
 		}
 	}
-	words(
-		[]string{"UNDETERMINED", "PASS", "REVIEW", "FAIL"},
-		func(s string) (fmt.Stringer, error) { return ParseVerdict(s) },
-	)
-	words(
-		[]string{"fallback", "model", "rule", "camera", "operator"},
-		func(s string) (fmt.Stringer, error) { return ParseSource(s) },
-	)
-	words(
-		[]string{"primary", "late", "duplicate", "rejudge"},
-		func(s string) (fmt.Stringer, error) { return ParseRole(s) },
-	)
-	words(
-		[]string{"pending", "kept", "shed", "lost"},
-		func(s string) (fmt.Stringer, error) { return ParseImageState(s) },
-	)
-	words(
-		[]string{"unknown", "jpeg", "png", "raw"},
-		func(s string) (fmt.Stringer, error) { return ParseImageFormat(s) },
-	)
+	words([]string{"UNDETERMINED", "PASS", "REVIEW", "FAIL"},
+		func(s string) (fmt.Stringer, error) { return ParseVerdict(s) })
+	words([]string{"fallback", "model", "rule", "camera", "operator"},
+		func(s string) (fmt.Stringer, error) { return ParseSource(s) })
+	words([]string{"primary", "late", "duplicate", "rejudge"},
+		func(s string) (fmt.Stringer, error) { return ParseRole(s) })
+	words([]string{"pending", "kept", "shed", "lost"},
+		func(s string) (fmt.Stringer, error) { return ParseImageState(s) })
+	words([]string{"unknown", "jpeg", "png", "raw"},
+		func(s string) (fmt.Stringer, error) { return ParseImageFormat(s) })
 	if got := fmt.Sprint(AlignNone, AlignTranslation); got != "none translation" {
 		t.Errorf("got alignments %q, want the names that a recipe writes", got)
 	}

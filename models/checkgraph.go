@@ -92,24 +92,16 @@ func checkVersions(m *onnx.Model) []error {
 	if m.IR > maxIR {
 		errs = append(
 			errs,
-			fmt.Errorf(
-				"ir_version %d: ONNX Runtime 1.31 reads up to %d: export with an older onnx package",
-				m.IR,
-				maxIR,
-			),
+			fmt.Errorf("ir_version %d: ONNX Runtime 1.31 reads up to %d: export with an older onnx package",
+				m.IR, maxIR),
 		)
 	}
 	for _, domain := range slices.Sorted(maps.Keys(maxOpset)) {
 		if got, most := m.Opsets[domain], maxOpset[domain]; got > most {
 			errs = append(
 				errs,
-				fmt.Errorf(
-					"opset %d of %s: ONNX Runtime 1.31 knows up to %d: export with opset_version=%d or lower",
-					got,
-					domainName(domain),
-					most,
-					most,
-				),
+				fmt.Errorf("opset %d of %s: ONNX Runtime 1.31 knows up to %d: export with opset_version=%d or lower",
+					got, domainName(domain), most, most),
 			)
 		}
 	}

@@ -64,21 +64,16 @@ func TestCheckGraphAcceptsValidGraphs(t *testing.T) {
 		"uint8":         append(imports("", 7), graphOf(dataTypeUint8, 4)...),
 		"the format":    append(append(varint(modelIRVersionField, 13), imports("", 25)...), graphOf(dataTypeFloat, 4)...),
 		"ai.onnx.ml":    append(imports("ai.onnx.ml", 5), graphOf(dataTypeFloat, 4, operator("ai.onnx.ml", "Scaler"))...),
-		"contrib": append(
-			imports("com.microsoft", 1), graphOf(dataTypeFloat, 4, operator("com.microsoft", "QLinearAdd"))...,
-		),
-		"its own": append(
-			append(imports("", 18), function("mine", "Fn")...), graphOf(dataTypeFloat, 4, operator("mine", "Fn"))...,
-		),
-		"its own, by a name that ONNX lacks": append(
-			append(imports("", 18), function("", "Fn", "Relu")...), graphOf(dataTypeFloat, 4, operator("", "Fn"))...,
-		),
-		"of old exporters": append(
-			imports("", 7), graphOf(dataTypeFloat, 4, operator("", "ImageScaler"), operator("ai.onnx", "Upsample"))...,
-		),
-		"of the newest opset": append(
-			imports("", 25), graphOf(dataTypeFloat, 4, operator("", "RotaryEmbedding"), operator("", "Attention"))...,
-		),
+		"contrib": append(imports("com.microsoft", 1),
+			graphOf(dataTypeFloat, 4, operator("com.microsoft", "QLinearAdd"))...),
+		"its own": append(append(imports("", 18), function("mine", "Fn")...),
+			graphOf(dataTypeFloat, 4, operator("mine", "Fn"))...),
+		"its own, by a name that ONNX lacks": append(append(imports("", 18), function("", "Fn", "Relu")...),
+			graphOf(dataTypeFloat, 4, operator("", "Fn"))...),
+		"of old exporters": append(imports("", 7),
+			graphOf(dataTypeFloat, 4, operator("", "ImageScaler"), operator("ai.onnx", "Upsample"))...),
+		"of the newest opset": append(imports("", 25),
+			graphOf(dataTypeFloat, 4, operator("", "RotaryEmbedding"), operator("", "Attention"))...),
 		"unused imports": append(append(imports("", 17), imports("org.example", 99)...), graphOf(dataTypeFloat, 4)...),
 	} {
 		if m, err := CheckGraph(graph); err != nil || len(m.Inputs) != 1 {
@@ -132,10 +127,8 @@ func TestCheckGraphRejectsInvalidGraphs(t *testing.T) {
 		},
 		{
 			"the standard domain in a function",
-			append(
-				append(imports("", 18), function("mine", "Fn", "Magic")...),
-				graphOf(dataTypeFloat, 4, operator("mine", "Fn"))...,
-			),
+			append(append(imports("", 18), function("mine", "Fn", "Magic")...),
+				graphOf(dataTypeFloat, 4, operator("mine", "Fn"))...),
 			[]string{`"Magic"`},
 		},
 		{"newer than the opset that is known", append(imports("", 25), graphOf(dataTypeFloat, 4, operator("", "SwiGLU"))...), []string{`"SwiGLU"`}},
@@ -152,10 +145,8 @@ func TestCheckGraphRejectsInvalidGraphs(t *testing.T) {
 			"many",
 			append(
 				imports("", 17),
-				graphOf(
-					dataTypeFloat, 4, operator("x", "A"), operator("x", "B"), operator("x", "C"), operator("x", "D"),
-					operator("x", "E"), operator("x", "F"), operator("x", "G"),
-				)...,
+				graphOf(dataTypeFloat, 4, operator("x", "A"), operator("x", "B"), operator("x", "C"),
+					operator("x", "D"), operator("x", "E"), operator("x", "F"), operator("x", "G"))...,
 			),
 			[]string{`"x.E", 2 more`},
 		},
@@ -176,9 +167,8 @@ func TestCheckGraphRejectsInvalidGraphs(t *testing.T) {
 			}
 		}
 	}
-	if err := CheckGraphSize(
-		MaxGraphBytes + 1,
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	err := CheckGraphSize(MaxGraphBytes + 1)
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		CheckGraphSize(MaxGraphBytes) != nil {
 		t.Errorf("one byte above MaxGraph: got %v, want ErrInvalid; MaxGraph itself: none", err)
 	}

@@ -149,19 +149,11 @@ func (d *manifestParser) validateTask(m *Manifest) {
 	suitable := decodersOf(m.Task)
 	switch {
 	case !slices.Contains(suitable, m.Output.Decoder):
-		d.errorf(
-			"output.decoder",
-			"%s does not suit task: %s: use %s, or correct the task",
-			m.Output.Decoder,
-			m.Task,
-			joinNames(suitable),
-		)
+		d.errorf("output.decoder", "%s does not suit task: %s: use %s, or correct the task",
+			m.Output.Decoder, m.Task, joinNames(suitable))
 	case m.Task == TaskSegment && m.Output.Decoder != DecoderSegmentation && m.Output.Tensors[RolePrototypes] == "":
-		d.errorf(
-			"output.tensors."+RolePrototypes,
-			"required by task: segment: without it %s gives boxes alone, which is task: detect",
-			m.Output.Decoder,
-		)
+		d.errorf("output.tensors."+RolePrototypes,
+			"required by task: segment: without it %s gives boxes alone, which is task: detect", m.Output.Decoder)
 	}
 }
 
@@ -261,11 +253,9 @@ func (d *manifestParser) validateRoles(m *Manifest) {
 			d.errorf("output.tensors", "scores name the regions of a map: name the map too")
 		}
 		if len(m.Labels) > 1 && !named(RoleScores) {
-			d.errorf(
-				"labels",
+			d.errorf("labels",
 				"%d labels: without scores an anomaly model has no defect classes: give one, such as [anomaly]",
-				len(m.Labels),
-			)
+				len(m.Labels))
 		}
 	}
 }
@@ -305,13 +295,8 @@ func (d *manifestParser) validateNormalization(n Normalization, hasMap bool) {
 			}
 		}
 		if high.value <= low.value {
-			d.errorf(
-				joinField(fieldNormalization, high.name),
-				"%v is not above %s %v: copy both from metadata.json",
-				high.value,
-				low.name,
-				low.value,
-			)
+			d.errorf(joinField(fieldNormalization, high.name), "%v is not above %s %v: copy both from metadata.json",
+				high.value, low.name, low.value)
 		}
 	}
 	check(

@@ -56,14 +56,8 @@ func TestExampleRecipesFitTheirManifests(t *testing.T) {
 		name := filepath.Base(filepath.Dir(file))
 		m := parseFile(t, filepath.Join("examples", name, "1", ManifestFile))
 		if r.Model.Name != name || r.ReportAt < m.Output.ScoreFloor {
-			t.Errorf(
-				"%s: got model %s, report_at %v; want %s, not below %v",
-				file,
-				r.Model.Name,
-				r.ReportAt,
-				name,
-				m.Output.ScoreFloor,
-			)
+			t.Errorf("%s: got model %s, report_at %v; want %s, not below %v",
+				file, r.Model.Name, r.ReportAt, name, m.Output.ScoreFloor)
 		}
 		labels := map[string]bool{"*": true}
 		for _, l := range m.Labels {

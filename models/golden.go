@@ -197,12 +197,8 @@ func (d *manifestParser) validateGoldenFile(field, name string, extensions ...st
 	case name == "":
 		d.errorf(field, "required: name an image beside %s, such as golden/a%s", GraphFile, extensions[0])
 	case !ValidFile(name):
-		d.errorf(
-			field,
-			"%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s",
-			name,
-			extensions[0],
-		)
+		d.errorf(field, "%.80q: want a path within the version's folder, at most one folder deep, such as golden/a%s",
+			name, extensions[0])
 	case !slices.Contains(extensions, strings.ToLower(path.Ext(name))):
 		d.errorf(field, "%.80q: want a name that ends in %s", name, strings.Join(extensions, ", "))
 	}
@@ -229,15 +225,9 @@ func ValidFile(name string) bool {
 func (g Golden) Text() string {
 	var b strings.Builder
 	t := g.Tolerance
-	fmt.Fprintf(
-		&b,
+	fmt.Fprintf(&b,
 		"golden:\n  report_at: %v\n  tolerance: {score: %v, box_px: %v, mask_iou: %v, heatmap: %v}\n  images:\n",
-		g.ReportAt,
-		t.Score,
-		t.BoxPx,
-		t.MaskIoU,
-		t.Heatmap,
-	)
+		g.ReportAt, t.Score, t.BoxPx, t.MaskIoU, t.Heatmap)
 	for _, p := range g.Images {
 		fmt.Fprintf(&b, "    - image: %s\n", p.Image)
 		if p.Reference != "" {
@@ -256,17 +246,8 @@ func (g Golden) Text() string {
 			if c.Mask != "" {
 				mask = fmt.Sprintf(", mask: %s", quoted(c.Mask))
 			}
-			fmt.Fprintf(
-				&b,
-				"        - {class: %s, score: %v, box: [%v, %v, %v, %v]%s}\n",
-				quoted(c.Class),
-				c.Score,
-				c.Box[0],
-				c.Box[1],
-				c.Box[2],
-				c.Box[3],
-				mask,
-			)
+			fmt.Fprintf(&b, "        - {class: %s, score: %v, box: [%v, %v, %v, %v]%s}\n",
+				quoted(c.Class), c.Score, c.Box[0], c.Box[1], c.Box[2], c.Box[3], mask)
 		}
 	}
 	return b.String()

@@ -48,12 +48,8 @@ func TestGoldenDefaults(t *testing.T) {
 }
 
 func TestGoldenErrors(t *testing.T) {
-	pair := strings.Replace(
-		minimal,
-		"    resize: letterbox\n",
-		"    resize: letterbox\n    sources: [frame, reference]\n",
-		1,
-	)
+	pair := strings.Replace(minimal, "    resize: letterbox\n",
+		"    resize: letterbox\n    sources: [frame, reference]\n", 1)
 	withImage := func(fields string) string { return "golden: {images: [{" + fields + "}]}\n" }
 	for _, c := range []struct{ name, manifest, golden, want string }{
 		{"no image", minimal, "golden: {report_at: 0.5}\n", "golden.images: 0 images: list 1 to 16"},
@@ -122,10 +118,8 @@ func TestDigestCoversGoldenSet(t *testing.T) {
 		t.Errorf("the image changed: got %v, want an error that says so", err)
 	}
 	fsys["pair/1/golden/a.png"].Data = make([]byte, MaxGoldenFileBytes+1)
-	if _, err := open(
-		t,
-		Root{"here", fsys},
-	).Get("pair", ""); err == nil ||
+	_, err = open(t, Root{"here", fsys}).Get("pair", "")
+	if err == nil ||
 		!strings.Contains(err.Error(), "more than the 8388608") {
 		t.Errorf("an image of %d bytes: got %v, want a refusal", MaxGoldenFileBytes+1, err)
 	}

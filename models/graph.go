@@ -69,12 +69,9 @@ func (m Manifest) Check(g GraphInfo) error {
 	}
 	for _, t := range g.Inputs {
 		if !m.feeds(t.Name) {
-			c.errorf(
-				"inputs",
+			c.errorf("inputs",
 				"the manifest has no entry for the graph's input %q %v: add one, or one of constants if it is no image",
-				t.Name,
-				t.Shape,
-			)
+				t.Name, t.Shape)
 		}
 	}
 	axes := m.OutputAxes()
@@ -174,24 +171,13 @@ func (c *graphCheck) input(m Manifest, field string, in Input, g GraphInfo) {
 	case 3: // one image, and no batch
 		axes, fields = axes[1:], fields[1:]
 	default:
-		c.errorf(
-			field+".name",
-			"the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v",
-			t.Name,
-			len(t.Shape),
-			t.Shape,
-		)
+		c.errorf(field+".name", "the manifest asks for 4 axes, or 3 without a batch, the graph's input %q has %d: %v",
+			t.Name, len(t.Shape), t.Shape)
 		return
 	}
 	if o := other.axes()[4-len(axes):]; !shapesCompatible(axes, t.Shape) && shapesCompatible(o, t.Shape) {
-		c.errorf(
-			field+".layout",
-			"the manifest says %s, the graph's input %q %v is %s",
-			in.Layout,
-			t.Name,
-			t.Shape,
-			other.Layout,
-		)
+		c.errorf(field+".layout", "the manifest says %s, the graph's input %q %v is %s",
+			in.Layout, t.Name, t.Shape, other.Layout)
 		return
 	}
 	for i, want := range axes {
@@ -210,13 +196,9 @@ func (c *graphCheck) constant(m Manifest, field string, k Constant, all []Tensor
 		c.batch(m, t)
 	case 1:
 	default:
-		c.errorf(
-			field+".name",
+		c.errorf(field+".name",
 			"a constant has 1 axis, or 2 with the batch, the graph's input %q has %d: %v: fix its value in the graph",
-			t.Name,
-			len(t.Shape),
-			t.Shape,
-		)
+			t.Name, len(t.Shape), t.Shape)
 		return
 	}
 	c.axis(Axis{Size: int64(len(k.Values)), Field: field + ".values"}, "input", t, len(t.Shape)-1)
@@ -260,27 +242,16 @@ func (c *graphCheck) output(m Manifest, role string, axes []Axis, all []TensorIn
 		return
 	}
 	if !slices.Contains(readableTypes(), TensorType(t.Type)) {
-		c.errorf(
-			field,
-			"the graph's output %q is %s: cast it to one of %s in the graph",
-			t.Name,
-			t.Type,
-			joinNames(readableTypes()),
-		)
+		c.errorf(field, "the graph's output %q is %s: cast it to one of %s in the graph",
+			t.Name, t.Type, joinNames(readableTypes()))
 	}
 	if t.Shape == nil {
 		return
 	}
 	of, ok := AxesOfRank(axes, len(t.Shape))
 	if !ok {
-		c.errorf(
-			field,
-			"the manifest asks for %s axes, the graph's output %q has %d: %v",
-			describeRanks(axes),
-			t.Name,
-			len(t.Shape),
-			t.Shape,
-		)
+		c.errorf(field, "the manifest asks for %s axes, the graph's output %q has %d: %v",
+			describeRanks(axes), t.Name, len(t.Shape), t.Shape)
 		return
 	}
 	for i, a := range of {
@@ -330,12 +301,9 @@ func (c *graphCheck) masks(m Manifest, all []TensorInfo) {
 		return
 	}
 	find := func(role string, rank int) TensorInfo {
-		i := slices.IndexFunc(
-			all,
-			func(t TensorInfo) bool {
-				return t.Name == m.Output.Tensors[role] && len(t.Shape) == rank
-			},
-		)
+		i := slices.IndexFunc(all, func(t TensorInfo) bool {
+			return t.Name == m.Output.Tensors[role] && len(t.Shape) == rank
+		})
 		if i < 0 {
 			return TensorInfo{Shape: make([]int64, rank)}
 		}
@@ -348,31 +316,16 @@ func (c *graphCheck) masks(m Manifest, all []TensorInfo) {
 		row = out.Shape[1]
 	}
 	if n := protos.Shape[1]; row > 0 && n > 0 && row != int64(m.RowSize())+n {
-		c.errorf(
-			"labels",
-			"the manifest and %d prototypes make rows of %d numbers, the graph's output %q has %d: %v",
-			n,
-			int64(m.RowSize())+n,
-			out.Name,
-			row,
-			out.Shape,
-		)
+		c.errorf("labels", "the manifest and %d prototypes make rows of %d numbers, the graph's output %q has %d: %v",
+			n, int64(m.RowSize())+n, out.Name, row, out.Shape)
 	}
 }
 
 // axis compares one axis where both sides fix it.
 func (c *graphCheck) axis(want Axis, kind string, t TensorInfo, i int) {
 	if got := t.Shape[i]; want.Size > 0 && got > 0 && want.Size != got {
-		c.errorf(
-			want.Field,
-			"the manifest makes axis %d of the graph's %s %q %d long, the graph %d: %v",
-			i,
-			kind,
-			t.Name,
-			want.Size,
-			got,
-			t.Shape,
-		)
+		c.errorf(want.Field, "the manifest makes axis %d of the graph's %s %q %d long, the graph %d: %v",
+			i, kind, t.Name, want.Size, got, t.Shape)
 	}
 }
 
@@ -383,13 +336,7 @@ func (c *graphCheck) batch(m Manifest, t TensorInfo) {
 	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool {
 		return int64(b) != n
 	}) {
-		c.errorf(
-			"batch_sizes",
-			"the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]",
-			m.BatchSizes,
-			t.Name,
-			n,
-			n,
-		)
+		c.errorf("batch_sizes", "the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]",
+			m.BatchSizes, t.Name, n, n)
 	}
 }

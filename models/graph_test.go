@@ -291,11 +291,8 @@ func TestCheckCountsRows(t *testing.T) {
 		{DecoderYOLOv5, nil, ""},
 	} {
 		g := graph()
-		g.Outputs = append(
-			g.Outputs,
-			TensorInfo{"o", "float32", c.output},
-			TensorInfo{"p", "float32", []int64{1, 32, 40, 80}},
-		)
+		g.Outputs = append(g.Outputs, TensorInfo{"o", "float32", c.output},
+			TensorInfo{"p", "float32", []int64{1, 32, 40, 80}})
 		err := parse(t, withOutput("{decoder: "+c.decoder+", tensors: {output: o, prototypes: p}}")).Check(g)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s %v: got %v, want %q", c.decoder, c.output, err, c.want)

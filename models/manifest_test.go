@@ -434,12 +434,8 @@ func FuzzManifest(f *testing.F) {
 	)
 	f.Add(
 		[]byte(
-			strings.Replace(
-				minimal,
-				"ssd\n  tensors: {scores: s, boxes: b}",
-				"yolov8\n  tensors: {output: o, prototypes: p}",
-				1,
-			),
+			strings.Replace(minimal, "ssd\n  tensors: {scores: s, boxes: b}",
+				"yolov8\n  tensors: {output: o, prototypes: p}", 1),
 		),
 	)
 	f.Add([]byte("a: &a [*a]"))

@@ -42,17 +42,11 @@ func loadFolder(root Root, dir, name, version string) (*Model, error) {
 	for _, f := range files {
 		switch {
 		case f.name == ManifestFile && !bytes.Equal(f.data, m.text):
-			return nil, fmt.Errorf(
-				"%w: %s changed while it was read: start again",
-				inspection.ErrInvalid,
-				path.Join(root.Name, m.dir, f.name),
-			)
+			return nil, fmt.Errorf("%w: %s changed while it was read: start again",
+				inspection.ErrInvalid, path.Join(root.Name, m.dir, f.name))
 		case len(f.data) == 0:
-			return nil, fmt.Errorf(
-				"%w: %s is empty: copy it again",
-				inspection.ErrInvalid,
-				path.Join(root.Name, m.dir, f.name),
-			)
+			return nil, fmt.Errorf("%w: %s is empty: copy it again",
+				inspection.ErrInvalid, path.Join(root.Name, m.dir, f.name))
 		}
 	}
 	m.Ref = inspection.ModelRef{
@@ -82,14 +76,8 @@ func (m *Model) VariantGraph(variant string) ([]byte, error) {
 			return v.Name == variant
 		})
 		if i < 0 {
-			return nil, fmt.Errorf(
-				"%w: model %s@%s has no variant %q; it has %s",
-				inspection.ErrInvalid,
-				m.Ref.Name,
-				m.Ref.Version,
-				variant,
-				strings.Join(m.Manifest.VariantNames(), ", "),
-			)
+			return nil, fmt.Errorf("%w: model %s@%s has no variant %q; it has %s", inspection.ErrInvalid, m.Ref.Name,
+				m.Ref.Version, variant, strings.Join(m.Manifest.VariantNames(), ", "))
 		}
 		want = m.Manifest.Variants[i].File
 	}
@@ -105,13 +93,8 @@ func (m *Model) File(name string) ([]byte, error) {
 	}
 	i := slices.IndexFunc(files, func(f file) bool { return f.name == name })
 	if i < 0 {
-		return nil, fmt.Errorf(
-			"%w: the manifest of model %s@%s lists no file %q",
-			inspection.ErrInvalid,
-			m.Ref.Name,
-			m.Ref.Version,
-			name,
-		)
+		return nil, fmt.Errorf("%w: the manifest of model %s@%s lists no file %q",
+			inspection.ErrInvalid, m.Ref.Name, m.Ref.Version, name)
 	}
 	return files[i].data, nil
 }
@@ -169,10 +152,7 @@ func (m *Model) readFile(name string) ([]byte, error) {
 	if info, err := fs.Stat(m.root.FS, at); err == nil && info.Size() > MaxGoldenFileBytes {
 		return nil, fmt.Errorf(
 			"%w: %s has %d bytes, more than the %d that a file of a golden set may have: take a smaller image",
-			inspection.ErrInvalid,
-			path.Join(m.root.Name, at),
-			info.Size(),
-			MaxGoldenFileBytes,
+			inspection.ErrInvalid, path.Join(m.root.Name, at), info.Size(), MaxGoldenFileBytes,
 		)
 	}
 	return m.read(at)
@@ -183,11 +163,7 @@ func (m *Model) read(at string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf(
 			"%w: model folder %s: %w: it must hold %s, %s, and the variants and golden images that the manifest lists",
-			inspection.ErrInvalid,
-			path.Join(m.root.Name, m.dir),
-			err,
-			GraphFile,
-			ManifestFile,
+			inspection.ErrInvalid, path.Join(m.root.Name, m.dir), err, GraphFile, ManifestFile,
 		)
 	}
 	return b, nil

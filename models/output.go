@@ -288,11 +288,8 @@ func (d *manifestParser) validateOutput(m *Manifest) {
 		out.ScoreFloor = 0.01
 	}
 	if !(out.ScoreFloor > 0 && out.ScoreFloor < 1) {
-		d.errorf(
-			"output.score_floor",
-			"%v: want a score above 0 (which would keep every cell) and below 1",
-			out.ScoreFloor,
-		)
+		d.errorf("output.score_floor", "%v: want a score above 0 (which would keep every cell) and below 1",
+			out.ScoreFloor)
 	}
 	if !oneOf(d, "output.decoder", out.Decoder, decoders()...) {
 		return
@@ -337,20 +334,13 @@ func (d *manifestParser) validateStrides(m *Manifest, rule strideRule) {
 		return
 	case oneStride:
 		if len(strides) != 1 {
-			d.errorf(
-				field,
-				"%d strides: %s has one level: give its pixels per cell, as in [4]",
-				len(strides),
-				m.Output.Decoder,
-			)
+			d.errorf(field, "%d strides: %s has one level: give its pixels per cell, as in [4]",
+				len(strides), m.Output.Decoder)
 		}
 	case strideForEachLevel:
 		if len(strides) == 0 {
-			d.errorf(
-				field,
-				"required by %s: give the pixels per cell of each level, as in [8, 16, 32]",
-				m.Output.Decoder,
-			)
+			d.errorf(field, "required by %s: give the pixels per cell of each level, as in [8, 16, 32]",
+				m.Output.Decoder)
 		}
 	}
 	for i, s := range strides {
@@ -359,13 +349,8 @@ func (d *manifestParser) validateStrides(m *Manifest, rule strideRule) {
 		case s < 1:
 			d.errorf(f, "%d: want 1 px or more", s)
 		case len(m.Inputs) > 0 && (m.Inputs[0].Width%s != 0 || m.Inputs[0].Height%s != 0):
-			d.errorf(
-				f,
-				"%d does not divide the input's %dx%d: correct the stride or the size",
-				s,
-				m.Inputs[0].Width,
-				m.Inputs[0].Height,
-			)
+			d.errorf(f, "%d does not divide the input's %dx%d: correct the stride or the size",
+				s, m.Inputs[0].Width, m.Inputs[0].Height)
 		case slices.Contains(strides[:i], s):
 			d.errorf(f, "%d is listed twice: remove one", s)
 		}

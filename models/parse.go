@@ -154,12 +154,8 @@ func (d *manifestParser) readStruct(n *yaml.Node, v reflect.Value, field string)
 		}
 		i, ok := fields[key]
 		if !ok {
-			d.errorAt(
-				value.Line,
-				joinField(field, key),
-				"unknown field: remove it, or use one of %s",
-				strings.Join(names, ", "),
-			)
+			d.errorAt(value.Line, joinField(field, key), "unknown field: remove it, or use one of %s",
+				strings.Join(names, ", "))
 			return
 		}
 		d.read(value, v.Field(i), joinField(field, key))

@@ -175,22 +175,11 @@ func loadEntry(root Root, name, version string) Entry {
 	e := Entry{Name: name, Version: version, Root: root.Name}
 	switch {
 	case !validName(name):
-		e.Err = fmt.Errorf(
-			"%w: model folder %s/%s: name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
-			inspection.ErrInvalid,
-			root.Name,
-			name,
-			name,
-		)
+		e.Err = fmt.Errorf("%w: model folder %s/%s: name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid, root.Name, name, name)
 	case versionNumber(version) < 1:
-		e.Err = fmt.Errorf(
-			"%w: model folder %s/%s/%s: version %q: use a whole number from 1 on, without leading zeros",
-			inspection.ErrInvalid,
-			root.Name,
-			name,
-			version,
-			version,
-		)
+		e.Err = fmt.Errorf("%w: model folder %s/%s/%s: version %q: use a whole number from 1 on, without leading zeros",
+			inspection.ErrInvalid, root.Name, name, version, version)
 	default:
 		e.Model, e.Err = loadFolder(root, path.Join(name, version), name, version)
 	}
@@ -218,13 +207,8 @@ func (s *snapshot) resolveActive(name string, roots []Root) {
 	case best >= 0:
 		s.entries[best].Active = true
 	case from != "":
-		s.broken[name] = fmt.Errorf(
-			"%w: %s says %q, and there is no such version: write one of %s",
-			inspection.ErrInvalid,
-			from,
-			want,
-			strings.Join(s.versions(name), ", "),
-		)
+		s.broken[name] = fmt.Errorf("%w: %s says %q, and there is no such version: write one of %s",
+			inspection.ErrInvalid, from, want, strings.Join(s.versions(name), ", "))
 	}
 }
 
@@ -263,13 +247,8 @@ func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
 			inspection.ErrUnknownModel, name, strings.Join(vs, ", "))
 	}
 	if len(vs) > 0 {
-		return fmt.Errorf(
-			"%w: %s has no version %q; it has %s",
-			inspection.ErrUnknownModel,
-			name,
-			version,
-			strings.Join(vs, ", "),
-		)
+		return fmt.Errorf("%w: %s has no version %q; it has %s",
+			inspection.ErrUnknownModel, name, version, strings.Join(vs, ", "))
 	}
 	names := strings.Join(s.names(), ", ")
 	if names == "" {
@@ -282,13 +261,8 @@ func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
 	for _, root := range roots {
 		in = append(in, root.Name)
 	}
-	return fmt.Errorf(
-		"%w: %q; the models in %s are: %s",
-		inspection.ErrUnknownModel,
-		name,
-		strings.Join(in, ", "),
-		names,
-	)
+	return fmt.Errorf("%w: %q; the models in %s are: %s",
+		inspection.ErrUnknownModel, name, strings.Join(in, ", "), names)
 }
 
 func (s *snapshot) find(name, version string) int {

@@ -117,10 +117,8 @@ func TestRepositoryBrokenVersionHidesNone(t *testing.T) {
 		t.Errorf("List lacks %s", v)
 	}
 	// The newest version is damaged: judging with an older one in its place would be a silent change of model.
-	if _, err := r.Get(
-		"pair",
-		"",
-	); !errors.Is(err, inspection.ErrUnknownModel) ||
+	_, err := r.Get("pair", "")
+	if !errors.Is(err, inspection.ErrUnknownModel) ||
 		!strings.Contains(err.Error(), "pair@2 is broken") {
 		t.Errorf("Get(pair): got %v, want an error that says that version 2 is broken", err)
 	}
@@ -138,10 +136,8 @@ func TestRepositoryUnknown(t *testing.T) {
 		{"pear", "", `"pear"; the models in here are: coco, pair`},
 		{"pair", "9", `pair has no version "9"; it has 1`},
 	} {
-		if _, err := r.Get(
-			c.name,
-			c.version,
-		); !errors.Is(err, inspection.ErrUnknownModel) ||
+		_, err := r.Get(c.name, c.version)
+		if !errors.Is(err, inspection.ErrUnknownModel) ||
 			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("Get(%s, %q): got %v, want ErrUnknownModel with %s", c.name, c.version, err, c.want)
 		}
@@ -149,9 +145,8 @@ func TestRepositoryUnknown(t *testing.T) {
 	if _, err := open(t).Get("pair", ""); !errors.Is(err, inspection.ErrUnknownModel) {
 		t.Errorf("no roots: got %v, want ErrUnknownModel", err)
 	}
-	if _, err := Open(
-		Dir(filepath.Join(t.TempDir(), "nowhere")),
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	_, err := Open(Dir(filepath.Join(t.TempDir(), "nowhere")))
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "nowhere") {
 		t.Errorf("missing folder: got %v, want ErrInvalid that names it", err)
 	}
@@ -172,11 +167,7 @@ func TestRepositoryFirstRootWins(t *testing.T) {
 		t.Errorf("got %s@%s %q from %s, want version 1 of mine", m.Ref.Name, m.Ref.Version, g, m.GraphPath())
 	}
 	mine["pair/active"] = &fstest.MapFile{Data: []byte("2")}
-	if m, err := open(
-		t,
-		Root{"mine", mine},
-		Root{"theirs", theirs},
-	).Get("pair", ""); err != nil ||
+	if m, err := open(t, Root{"mine", mine}, Root{"theirs", theirs}).Get("pair", ""); err != nil ||
 		m.Ref.Version != "2" {
 		t.Errorf("my active file says 2: got %v, %v", m, err)
 	}

@@ -27,30 +27,23 @@ func TestReadSelfContained(t *testing.T) {
 			"constant attribute": field(modelGraphField, field(graphNodeField, field(nodeAttributeField, field(attributeTensorField, tensor)))),
 			"sparse attribute": field(
 				modelGraphField,
-				field(
-					graphNodeField,
-					field(nodeAttributeField, field(attributeSparseTensorField, field(sparseValuesField, tensor))),
-				),
+				field(graphNodeField,
+					field(nodeAttributeField, field(attributeSparseTensorField, field(sparseValuesField, tensor)))),
 			),
 			"list attribute": field(modelGraphField, field(graphNodeField, field(nodeAttributeField, field(attributeTensorsField, tensor)))),
 			"subgraph": field(
 				modelGraphField,
-				field(
-					graphNodeField,
-					field(nodeAttributeField, field(attributeGraphField, field(graphInitializerField, tensor))),
-				),
+				field(graphNodeField,
+					field(nodeAttributeField, field(attributeGraphField, field(graphInitializerField, tensor)))),
 			),
-			"function": field(
-				modelFunctionsField,
-				field(functionNodeField, field(nodeAttributeField, field(attributeTensorField, tensor))),
-			),
+			"function": field(modelFunctionsField,
+				field(functionNodeField, field(nodeAttributeField, field(attributeTensorField, tensor)))),
 			"function's attribute":  field(modelFunctionsField, field(functionAttributeProtoField, field(attributeTensorField, tensor))),
 			"training":              field(modelTrainingInfoField, field(trainingInitializationField, field(graphInitializerField, tensor))),
 			"second graph to merge": append(field(modelGraphField, nil), field(modelGraphField, field(graphInitializerField, tensor))...),
 		} {
-			if _, err := ReadSelfContained(
-				append(graph, rest...),
-			); !errors.Is(err, inspection.ErrInvalid) ||
+			_, err := ReadSelfContained(append(graph, rest...))
+			if !errors.Is(err, inspection.ErrInvalid) ||
 				!strings.Contains(err.Error(), "lie in other files") {
 				t.Errorf("%s in %s: got %v, want ErrInvalid for tensors elsewhere", what, name, err)
 			}
@@ -63,10 +56,11 @@ func TestReadSelfContained(t *testing.T) {
 	if _, err := ReadSelfContained(graph); err != nil {
 		t.Errorf("the shipped model: %v", err)
 	}
-	if _, err := ReadSelfContained(append(
+	_, err = ReadSelfContained(append(
 		field(modelGraphField, field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationDefault})),
 		rest...,
-	)); err != nil {
+	))
+	if err != nil {
 		t.Errorf("a tensor that says it lies here: %v", err)
 	}
 	deep := []byte{}
@@ -85,10 +79,8 @@ func field(number uint64, body []byte) []byte {
 
 func FuzzReadOneFile(f *testing.F) {
 	f.Add(
-		field(
-			modelGraphField,
-			field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal}),
-		),
+		field(modelGraphField,
+			field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal})),
 	)
 	f.Add([]byte{0xFF, 0xFF, 0xFF})
 	f.Fuzz(func(t *testing.T, graph []byte) {

@@ -192,11 +192,8 @@ func writeError(doing string, err error) error {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%s: %w: %w: free some space", doing, inspection.ErrDiskFull, err)
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		return fmt.Errorf(
-			"%s: %w: the node may not write there: let its user write into the data directory",
-			doing,
-			inspection.ErrRefused,
-		)
+		return fmt.Errorf("%s: %w: the node may not write there: let its user write into the data directory",
+			doing, inspection.ErrRefused)
 	}
 	return fmt.Errorf("%s: %w", doing, err)
 }

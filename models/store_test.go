@@ -46,8 +46,7 @@ func (s *testRepo) reopen() {
 
 // validGraph returns a graph that CheckGraph accepts. salt changes its digest.
 func validGraph(salt string) []byte {
-	return append(
-		append(imports("", 17), message(modelProducerNameField, []byte(salt))...),
+	return append(append(imports("", 17), message(modelProducerNameField, []byte(salt))...),
 		graphOf(dataTypeFloat, 4)...)
 }
 

@@ -45,26 +45,17 @@ type incomingFile struct {
 func (s *Store) BeginUpload(name, version string) (*Upload, error) {
 	switch {
 	case !validName(name) || len(name) > inspection.MaxName:
-		return nil, fmt.Errorf(
-			"%w: name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
-			inspection.ErrInvalid,
-			name,
-		)
+		return nil, fmt.Errorf("%w: name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid, name)
 	case versionNumber(version) < 1:
-		return nil, fmt.Errorf(
-			"%w: version %.40q: use a whole number from 1 on, without leading zeros",
-			inspection.ErrInvalid,
-			version,
-		)
+		return nil, fmt.Errorf("%w: version %.40q: use a whole number from 1 on, without leading zeros",
+			inspection.ErrInvalid, version)
 	}
 	select {
 	case s.uploads <- struct{}{}:
 	default:
-		return nil, fmt.Errorf(
-			"%w: %d versions are being uploaded: wait for one to end",
-			inspection.ErrOverloaded,
-			maxUploads,
-		)
+		return nil, fmt.Errorf("%w: %d versions are being uploaded: wait for one to end",
+			inspection.ErrOverloaded, maxUploads)
 	}
 	u := &Upload{
 		store:     s,
@@ -104,14 +95,8 @@ func (u *Upload) File(name string, size int64, sha string) error {
 	case u.has(name):
 		return fmt.Errorf("%w: file %s is sent twice", inspection.ErrInvalid, name)
 	case size < 1 || size > u.remaining:
-		return fmt.Errorf(
-			"%w: file %s has %d bytes: want 1 to %d, for a version may have %d (models.upload_bytes)",
-			inspection.ErrInvalid,
-			name,
-			size,
-			u.remaining,
-			u.store.cfg.MaxBytes,
-		)
+		return fmt.Errorf("%w: file %s has %d bytes: want 1 to %d, for a version may have %d (models.upload_bytes)",
+			inspection.ErrInvalid, name, size, u.remaining, u.store.cfg.MaxBytes)
 	case len(u.files) >= maxFiles:
 		return fmt.Errorf("%w: file %s is one too many: no version has so many files", inspection.ErrInvalid, name)
 	}
@@ -177,20 +162,11 @@ func (u *Upload) finish() error {
 	case err != nil:
 		return writeError("write "+f.name, err)
 	case f.remaining > 0:
-		return fmt.Errorf(
-			"%w: file %s: %d bytes are missing: send it again",
-			inspection.ErrInvalid,
-			f.name,
-			f.remaining,
-		)
+		return fmt.Errorf("%w: file %s: %d bytes are missing: send it again",
+			inspection.ErrInvalid, f.name, f.remaining)
 	case got != f.want:
-		return fmt.Errorf(
-			"%w: file %s: SHA-256 is %s, want %.64q: it was damaged on its way: send it again",
-			inspection.ErrInvalid,
-			f.name,
-			got,
-			f.want,
-		)
+		return fmt.Errorf("%w: file %s: SHA-256 is %s, want %.64q: it was damaged on its way: send it again",
+			inspection.ErrInvalid, f.name, got, f.want)
 	}
 	return nil
 }
@@ -211,13 +187,8 @@ func (u *Upload) Check() (inspection.ModelRef, error) {
 func (u *Upload) check() (*Model, error) {
 	for _, name := range []string{ManifestFile, GraphFile} {
 		if !u.has(name) {
-			return nil, fmt.Errorf(
-				"%w: %s was not sent: a version needs %s and %s",
-				inspection.ErrInvalid,
-				name,
-				GraphFile,
-				ManifestFile,
-			)
+			return nil, fmt.Errorf("%w: %s was not sent: a version needs %s and %s",
+				inspection.ErrInvalid, name, GraphFile, ManifestFile)
 		}
 	}
 	text, err := os.ReadFile(filepath.Join(u.dir, ManifestFile))

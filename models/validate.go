@@ -32,12 +32,8 @@ func (d *manifestParser) validate(m *Manifest) {
 			d.errorf(field+".name", "%q is named twice: give each input of the graph one entry", m.Inputs[i].Name)
 		}
 		if in := m.Inputs[i]; in.Decode != m.Inputs[0].Decode {
-			d.errorf(
-				field+".decode",
-				"%s beside %s: a frame is decoded once: write the same for all inputs",
-				in.Decode,
-				m.Inputs[0].Decode,
-			)
+			d.errorf(field+".decode", "%s beside %s: a frame is decoded once: write the same for all inputs",
+				in.Decode, m.Inputs[0].Decode)
 		}
 	}
 	for i := range m.Constants {
@@ -272,12 +268,8 @@ func (d *manifestParser) validateLabels(labels []string) {
 		field := fmt.Sprintf("labels[%d]", i)
 		switch {
 		case l == "" || l != strings.TrimSpace(l) || inspection.ValidName(field, l) != nil:
-			d.errorf(
-				field,
-				"%.40q: want a name of at most %d printable bytes, without blanks around it",
-				l,
-				inspection.MaxName,
-			)
+			d.errorf(field, "%.40q: want a name of at most %d printable bytes, without blanks around it",
+				l, inspection.MaxName)
 		case l == "*":
 			d.errorf(field, "\"*\" stands for every other class in recipes: choose another name")
 		case seen[l]:
@@ -297,12 +289,8 @@ func (d *manifestParser) validateBatches(m *Manifest) {
 	before := 0
 	for i, n := range m.BatchSizes {
 		if n <= before || n > maxBatch {
-			d.errorf(
-				fmt.Sprintf("batch_sizes[%d]", i),
-				"%d: want ascending sizes of 1..%d, such as [1, 2, 4, 8]",
-				n,
-				maxBatch,
-			)
+			d.errorf(fmt.Sprintf("batch_sizes[%d]", i), "%d: want ascending sizes of 1..%d, such as [1, 2, 4, 8]",
+				n, maxBatch)
 		}
 		before = n
 	}
@@ -320,22 +308,13 @@ func (d *manifestParser) validateVariants(vs []Variant) {
 		case !validName(v.Name):
 			d.errorf(field+".name", "%.40q: use a-z, 0-9, _ and -, and begin with a letter or digit", v.Name)
 		case slices.Contains(names, v.Name):
-			d.errorf(
-				field+".name",
-				"%q is taken: %s is %q, and each other graph needs a name of its own",
-				v.Name,
-				GraphFile,
-				DefaultVariant,
-			)
+			d.errorf(field+".name", "%q is taken: %s is %q, and each other graph needs a name of its own",
+				v.Name, GraphFile, DefaultVariant)
 		}
 		switch {
 		case !strings.HasSuffix(v.File, ".onnx") || strings.ContainsAny(v.File, `/\`) || strings.HasPrefix(v.File, "."):
-			d.errorf(
-				field+".file",
-				"%.40q: want the name of a graph beside %s, such as model.int8.onnx",
-				v.File,
-				GraphFile,
-			)
+			d.errorf(field+".file", "%.40q: want the name of a graph beside %s, such as model.int8.onnx",
+				v.File, GraphFile)
 		case slices.Contains(files, v.File):
 			d.errorf(field+".file", "%s is listed already: name another graph, or remove this", v.File)
 		}

@@ -31,9 +31,8 @@ func TestVariantGraph(t *testing.T) {
 			t.Errorf("variant %q: got %q, %v; want %q", variant, got, err, want)
 		}
 	}
-	if _, err := m.VariantGraph(
-		"int4",
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	_, err = m.VariantGraph("int4")
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "it has default, int8") {
 		t.Errorf("a variant that is not listed: got %v, want ErrInvalid that names the others", err)
 	}

@@ -82,8 +82,7 @@ func start(
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(lis) }()
 	dial := proto.DialOptions()
-	conn, err := grpc.NewClient(
-		lis.Addr().String(),
+	conn, err := grpc.NewClient(lis.Addr().String(),
 		append(dial, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)
@@ -140,13 +139,8 @@ func TestCodecOnTheWire(t *testing.T) {
 				t.Fatal(err)
 			}
 			if resp.GetAnswer().GetSeq() != seq || !bytes.Equal(got, image) {
-				t.Fatalf(
-					"server upstream %v, seq %d: got seq %d and %d bytes that are not the image",
-					upstream,
-					seq,
-					resp.GetAnswer().GetSeq(),
-					len(got),
-				)
+				t.Fatalf("server upstream %v, seq %d: got seq %d and %d bytes that are not the image",
+					upstream, seq, resp.GetAnswer().GetSeq(), len(got))
 			}
 			if seq%2 == 1 {
 				poll.UntilTrue(t, "the sent image is released", freed.Load)

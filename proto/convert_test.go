@@ -102,12 +102,8 @@ func roundTrip[W any](t *testing.T, trim func(*W), thereAndBack func(W) W) {
 		if trim != nil {
 			trim(&w)
 		}
-		if diff := cmp.Diff(
-			w,
-			thereAndBack(w),
-			cmp.AllowUnexported(inspection.Buffer{}),
-			cmpopts.EquateNaNs(),
-		); diff != "" {
+		diff := cmp.Diff(w, thereAndBack(w), cmp.AllowUnexported(inspection.Buffer{}), cmpopts.EquateNaNs())
+		if diff != "" {
 			t.Fatalf("sent (-) and received (+) differ:\n%s", diff)
 		}
 	})
@@ -147,11 +143,8 @@ func TestRoundTrips(t *testing.T) {
 			j.Frame.Budget = max(j.Frame.Budget, 0)
 			j.Class %= 3
 		}, func(j job) job {
-			back := proto.ToJob(
-				wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)),
-				nil,
-				time.Time{},
-			)
+			back := proto.ToJob(wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)), nil,
+				time.Time{})
 			return job{back.Frame, back.Class}
 		})
 	})
@@ -225,48 +218,20 @@ func TestEnumsAgree(t *testing.T) {
 			t.Errorf("the wire knows %s, which package inspection does not", got)
 		}
 	}
-	compare(
-		"verdict",
-		4,
-		func(i int) string { return inspection.Verdict(i).String() },
-		func(i int) string { return assayv1.Verdict(i).String() },
-	)
-	compare(
-		"source",
-		5,
-		func(i int) string { return inspection.Source(i).String() },
-		func(i int) string { return assayv1.Source(i).String() },
-	)
-	compare(
-		"job_class",
-		3,
-		func(i int) string { return inspection.Class(i).String() },
-		func(i int) string { return assayv1.JobClass(i).String() },
-	)
-	compare(
-		"role",
-		4,
-		func(i int) string { return inspection.Role(i).String() },
-		func(i int) string { return assayv1.Role(i).String() },
-	)
-	compare(
-		"image_format",
-		4,
-		func(i int) string { return inspection.ImageFormat(i).String() },
-		func(i int) string { return assayv1.ImageFormat(i).String() },
-	)
-	compare(
-		"image_state",
-		4,
-		func(i int) string { return inspection.ImageState(i).String() },
-		func(i int) string { return assayv1.ImageState(i).String() },
-	)
-	compare(
-		"device_state",
-		5,
-		func(i int) string { return inspection.DeviceState(i).String() },
-		func(i int) string { return assayv1.DeviceState(i).String() },
-	)
+	compare("verdict", 4, func(i int) string { return inspection.Verdict(i).String() },
+		func(i int) string { return assayv1.Verdict(i).String() })
+	compare("source", 5, func(i int) string { return inspection.Source(i).String() },
+		func(i int) string { return assayv1.Source(i).String() })
+	compare("job_class", 3, func(i int) string { return inspection.Class(i).String() },
+		func(i int) string { return assayv1.JobClass(i).String() })
+	compare("role", 4, func(i int) string { return inspection.Role(i).String() },
+		func(i int) string { return assayv1.Role(i).String() })
+	compare("image_format", 4, func(i int) string { return inspection.ImageFormat(i).String() },
+		func(i int) string { return assayv1.ImageFormat(i).String() })
+	compare("image_state", 4, func(i int) string { return inspection.ImageState(i).String() },
+		func(i int) string { return assayv1.ImageState(i).String() })
+	compare("device_state", 5, func(i int) string { return inspection.DeviceState(i).String() },
+		func(i int) string { return assayv1.DeviceState(i).String() })
 }
 
 // A number that this side does not know is the safe one.
@@ -322,11 +287,8 @@ func TestBudgetOfZeroIsNoTimeLeft(t *testing.T) {
 		{&durationpb.Duration{Seconds: math.MaxInt64}, time.Nanosecond},
 		{durationpb.New(time.Second), time.Second},
 	} {
-		if got := proto.ToFrame(
-			inspection.FrameKey{},
-			&assayv1.FrameHeader{Budget: tc.budget},
-			nil,
-		).Budget; got != tc.want {
+		got := proto.ToFrame(inspection.FrameKey{}, &assayv1.FrameHeader{Budget: tc.budget}, nil).Budget
+		if got != tc.want {
 			t.Errorf("budget %v: got %v, want %v", tc.budget, got, tc.want)
 		}
 	}

@@ -55,11 +55,8 @@ func ReadCredential(path string) (*Credential, error) {
 	}
 	c := &Credential{}
 	if err := json.Unmarshal(inspection.PlainText(text), c); err != nil || c.Key == "" || len(c.Addresses) == 0 {
-		return nil, fmt.Errorf(
-			"%w: %s is not a credential file: create one with 'assay keys create'",
-			inspection.ErrInvalid,
-			path,
-		)
+		return nil, fmt.Errorf("%w: %s is not a credential file: create one with 'assay keys create'",
+			inspection.ErrInvalid, path)
 	}
 	return c, nil
 }
@@ -73,8 +70,7 @@ func (c *Credential) DialOptions() ([]grpc.DialOption, error) {
 	if !trusted.AppendCertsFromPEM([]byte(c.CA)) {
 		return nil, fmt.Errorf(
 			"%w: the credential of %s holds no certificate to trust: make another one with 'assay keys create'",
-			inspection.ErrInvalid,
-			c.Name,
+			inspection.ErrInvalid, c.Name,
 		)
 	}
 	return []grpc.DialOption{

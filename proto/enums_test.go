@@ -42,17 +42,9 @@ func TestStringSetsMatchTheirEnums(t *testing.T) {
 	outcome := func(o inspection.LearningOutcome) assayv1.LearningOutcome {
 		return proto.FromLearningReport(inspection.LearningReport{Outcome: o}).GetOutcome()
 	}
-	checkEnum(
-		t,
-		outcome,
-		inspection.OutcomeBetter,
-		inspection.OutcomeCorrected,
-		inspection.OutcomeNotBetter,
-		inspection.OutcomeLosesDefects,
-		inspection.OutcomeTooFew,
-		inspection.OutcomeTradeOff,
-		inspection.OutcomeExtended,
-	)
+	checkEnum(t, outcome, inspection.OutcomeBetter, inspection.OutcomeCorrected, inspection.OutcomeNotBetter,
+		inspection.OutcomeLosesDefects, inspection.OutcomeTooFew, inspection.OutcomeTradeOff,
+		inspection.OutcomeExtended)
 
 	warning := func(w inspection.ImageWarning) assayv1.ImageWarning {
 		images := []inspection.ScreenedImage{{Warnings: []inspection.ImageWarning{w}}}

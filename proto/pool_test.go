@@ -19,13 +19,8 @@ func TestBufferPoolReturnsRequestedLength(t *testing.T) {
 		*b = (*b)[:n/2] // gRPC gives back a prefix
 		p.Put(b)
 		if again := p.Get(n); len(*again) != n || cap(*again) < whole && n <= 1<<maxBufferLog2 {
-			t.Errorf(
-				"asked again for %d bytes, got %d with room for %d, want room for %d",
-				n,
-				len(*again),
-				cap(*again),
-				whole,
-			)
+			t.Errorf("asked again for %d bytes, got %d with room for %d, want room for %d",
+				n, len(*again), cap(*again), whole)
 		}
 	}
 }

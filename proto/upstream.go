@@ -37,11 +37,8 @@ const (
 )
 
 // errHeader reports a message that exceeds MaxHeaderBytes.
-var errHeader = fmt.Errorf(
-	"%w: an InspectRequest without its image has more than %d bytes",
-	inspection.ErrInvalid,
-	MaxHeaderBytes,
-)
+var errHeader = fmt.Errorf("%w: an InspectRequest without its image has more than %d bytes",
+	inspection.ErrInvalid, MaxHeaderBytes)
 
 // marshal encodes the message without copying the image.
 func (u *Upstream) marshal() (mem.BufferSlice, error) {
@@ -59,10 +56,8 @@ func (u *Upstream) marshal() (mem.BufferSlice, error) {
 	size := u.Image.Len()
 	head := make([]byte, 0, len(header)+4*10)
 	head = protowire.AppendTag(head, requestFrameField, protowire.BytesType)
-	head = protowire.AppendVarint(
-		head,
-		uint64(len(header)+protowire.SizeTag(frameImageField)+protowire.SizeBytes(size)),
-	)
+	head = protowire.AppendVarint(head,
+		uint64(len(header)+protowire.SizeTag(frameImageField)+protowire.SizeBytes(size)))
 	head = append(head, header...)
 	head = protowire.AppendTag(head, frameImageField, protowire.BytesType)
 	head = protowire.AppendVarint(head, uint64(size))

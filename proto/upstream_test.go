@@ -63,8 +63,7 @@ func seeds(t testing.TB) map[string][]byte {
 	image := field(15, []byte("first"))
 	header := field(1, marshal(&assayv1.FrameHeader{Seq: 7}))
 	join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
-	group := append(
-		protowire.AppendTag(nil, 40, protowire.StartGroupType),
+	group := append(protowire.AppendTag(nil, 40, protowire.StartGroupType),
 		protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 300)...)
 	group = protowire.AppendTag(group, 40, protowire.EndGroupType)
 	return map[string][]byte{
@@ -180,11 +179,8 @@ func TestUpstreamFieldNumbersMatchDescriptors(t *testing.T) {
 	}
 	members := request.Oneofs().ByName("message").Fields()
 	if members.Len() != 5 || members.Len() != request.Fields().Len() {
-		t.Errorf(
-			"InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5",
-			request.Fields().Len(),
-			members.Len(),
-		)
+		t.Errorf("InspectRequest has %d fields, %d of them in the oneof: isRequestMember counts on 1 to 5",
+			request.Fields().Len(), members.Len())
 	}
 }
 
@@ -208,28 +204,18 @@ func TestCodecLimits(t *testing.T) {
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a header of %d bytes: got %v, want ErrInvalid", len(header), err)
 	}
-	numbers := bytes.Repeat(
-		protowire.AppendVarint(protowire.AppendTag(nil, 50, protowire.VarintType), 1),
-		proto.MaxHeaderBytes,
-	)
+	numbers := bytes.Repeat(protowire.AppendVarint(protowire.AppendTag(nil, 50, protowire.VarintType), 1),
+		proto.MaxHeaderBytes)
 	for name, b := range map[string][]byte{"message": numbers, "frame": field(2, numbers)} {
-		if err := proto.NewCodec(0).
-			Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, &proto.Upstream{}); !errors.Is(
-			err,
-			inspection.ErrInvalid,
-		) {
+		wire := mem.BufferSlice{mem.SliceBuffer(b)}
+		if err := proto.NewCodec(0).Unmarshal(wire, &proto.Upstream{}); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("a %s of %d bytes of numbers: got %v, want ErrInvalid", name, len(b), err)
 		}
 	}
 	small := proto.NewCodec(100)
 	name := field(1, make([]byte, 101))
-	if err := small.Unmarshal(
-		mem.BufferSlice{mem.SliceBuffer(name)},
-		&assayv1.GetModelRequest{},
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	err = small.Unmarshal(mem.BufferSlice{mem.SliceBuffer(name)}, &assayv1.GetModelRequest{})
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a message over the limit: got %v, want ErrInvalid", err)
 	}
 	image := field(2, field(15, make([]byte, 1000)))

@@ -42,19 +42,14 @@ func ParseSecrets(file []byte) (secrets [][]byte, err error) {
 		}
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(line, "whsec_"))
 		if err != nil || len(secret) < 24 || len(secret) > 64 {
-			return nil, fmt.Errorf(
-				"%w: line %d is not a valid secret: write one with `openssl rand -base64 32`",
-				inspection.ErrInvalid,
-				number,
-			)
+			return nil, fmt.Errorf("%w: line %d is not a valid secret: write one with `openssl rand -base64 32`",
+				inspection.ErrInvalid, number)
 		}
 		secrets = append(secrets, secret)
 	}
 	if len(secrets) == 0 {
-		return nil, fmt.Errorf(
-			"%w: the file holds no secret: write one with `openssl rand -base64 32`",
-			inspection.ErrInvalid,
-		)
+		return nil, fmt.Errorf("%w: the file holds no secret: write one with `openssl rand -base64 32`",
+			inspection.ErrInvalid)
 	}
 	return secrets, nil
 }
@@ -90,11 +85,8 @@ func VerifyWebhook(secrets [][]byte, header map[string][]string, now time.Time, 
 	case err != nil || id == "":
 		return fmt.Errorf("%w: %s or %s is missing", inspection.ErrInvalid, WebhookID, WebhookTimestamp)
 	case age > maxWebhookAge || age < -maxWebhookAge:
-		return fmt.Errorf(
-			"%w: the message was signed at %s: set the clocks of both machines",
-			inspection.ErrInvalid,
-			time.Unix(seconds, 0).UTC().Format(time.RFC3339),
-		)
+		return fmt.Errorf("%w: the message was signed at %s: set the clocks of both machines",
+			inspection.ErrInvalid, time.Unix(seconds, 0).UTC().Format(time.RFC3339))
 	}
 	for _, signed := range strings.Fields(get(WebhookSignature)) {
 		version, text, _ := strings.Cut(signed, ",")

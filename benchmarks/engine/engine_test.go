@@ -169,12 +169,8 @@ func BenchmarkSmallFramesBesideLargeBoard(b *testing.B) {
 			slowdown := float64(p99(beside)) / float64(p99(alone))
 			b.ReportMetric(slowdown, "p99-slowdown")
 			if slowdown > maxSlowdown {
-				b.Errorf(
-					"p99 is %v alone and %v beside the board, want %d times at most",
-					p99(alone),
-					p99(beside),
-					maxSlowdown,
-				)
+				b.Errorf("p99 is %v alone and %v beside the board, want %d times at most",
+					p99(alone), p99(beside), maxSlowdown)
 			}
 		})
 	}

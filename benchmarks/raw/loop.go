@@ -59,12 +59,8 @@ type Loop struct {
 // Loop makes a loop ready. samples, each of SampleBytes, fill the inputs; they are taken round and round.
 func (m *Model) Loop(s Setting, samples [][]byte) (*Loop, error) {
 	if s.Callers < 1 || s.Threads < 1 || s.Batch < 1 || len(samples) == 0 {
-		return nil, fmt.Errorf(
-			"%w: raw loop %+v on %d samples: give at least 1 of each",
-			inspection.ErrInvalid,
-			s,
-			len(samples),
-		)
+		return nil, fmt.Errorf("%w: raw loop %+v on %d samples: give at least 1 of each",
+			inspection.ErrInvalid, s, len(samples))
 	}
 	session, err := m.session(s.Threads, s.Spin)
 	if err != nil {

@@ -36,12 +36,8 @@ func Open(dir, name string) (*Model, error) {
 	}
 	m := &Model{Name: name, manifest: found.Manifest}
 	if len(m.manifest.Inputs) != 1 {
-		return nil, fmt.Errorf(
-			"%w: %s has %d inputs: the raw loop feeds one",
-			inspection.ErrInvalid,
-			name,
-			len(m.manifest.Inputs),
-		)
+		return nil, fmt.Errorf("%w: %s has %d inputs: the raw loop feeds one",
+			inspection.ErrInvalid, name, len(m.manifest.Inputs))
 	}
 	for _, v := range found.Manifest.VariantNames() {
 		graph, err := found.VariantGraph(v)

@@ -90,10 +90,7 @@ func withLocalRefs(j inspection.Judgement, job inspection.Job) (inspection.Judge
 	if j.Recipe.Digest != job.Recipe.Digest || j.Model.Digest != job.Model.Digest {
 		return inspection.Judgement{}, fmt.Errorf(
 			"judged by recipe %.12s… and model %.12s…, asked for %.12s… and %.12s…",
-			j.Recipe.Digest,
-			j.Model.Digest,
-			job.Recipe.Digest,
-			job.Model.Digest,
+			j.Recipe.Digest, j.Model.Digest, job.Recipe.Digest, job.Model.Digest,
 		)
 	}
 	// The peer's revision numbers and clock may differ from this node's.

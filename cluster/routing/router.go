@@ -91,12 +91,10 @@ func NewRouter(
 			},
 			[]string{"outcome"},
 		),
-		hedged: f.NewCounter(
-			prometheus.CounterOpts{
-				Name: "assay_cluster_silent_total",
-				Help: "Forwarded frames that were also started here, because the other node stopped responding.",
-			},
-		),
+		hedged: f.NewCounter(prometheus.CounterOpts{
+			Name: "assay_cluster_silent_total",
+			Help: "Forwarded frames that were also started here, because the other node stopped responding.",
+		}),
 	}
 	for _, outcome := range []string{outcomeJudged, outcomeRefused, outcomeBroken, outcomeAbandoned} {
 		r.frames.WithLabelValues(outcome)

@@ -56,10 +56,8 @@ func (n *fakeNode) counts() (frames, questions int) {
 }
 
 func (n *fakeNode) earliestThread() int {
-	return slices.IndexFunc(
-		n.free,
-		func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) },
-	)
+	return slices.IndexFunc(n.free,
+		func(t time.Time) bool { return t.Equal(slices.MinFunc(n.free, time.Time.Compare)) })
 }
 
 func (n *fakeNode) Forecast(inspection.Job) inspection.Forecast {

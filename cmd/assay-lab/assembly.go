@@ -106,16 +106,8 @@ func writeAssemblyRecipe(dir string) (text string, _ error) {
 	var regions strings.Builder
 	for _, r := range assembly.Regions() {
 		b := r.Box
-		fmt.Fprintf(
-			&regions,
-			"  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n",
-			r.Name,
-			r.Tool,
-			b.X1,
-			b.Y1,
-			b.X2,
-			b.Y2,
-		)
+		fmt.Fprintf(&regions, "  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n",
+			r.Name, r.Tool, b.X1, b.Y1, b.X2, b.Y2)
 	}
 	text = fmt.Sprintf(assemblyRecipe, regions.String(), assembly.SerialPattern)
 	upright, err := assembly.Template().Draw()
@@ -123,11 +115,8 @@ func writeAssemblyRecipe(dir string) (text string, _ error) {
 		return "", err
 	}
 	template, err := synthetic.PNG(upright)
-	return text, errors.Join(
-		err,
-		writeInFolder(filepath.Join(dir, "templates"), assemblyProduct+".png", template),
-		writeInFolder(dir, assemblyProduct+".yaml", []byte(text)),
-	)
+	return text, errors.Join(err, writeInFolder(filepath.Join(dir, "templates"), assemblyProduct+".png", template),
+		writeInFolder(dir, assemblyProduct+".yaml", []byte(text)))
 }
 
 // writeLabelledHousings sorts images into good/ and CLASS/REGION/, as `assayd teach --recipe` reads them.
@@ -138,20 +127,15 @@ func writeLabelledHousings(dir string, first uint64) error {
 		assembly.MissingSeal:  "missing",
 		assembly.Scratch:      "scratch",
 	}
-	faults := slices.Concat(
-		slices.Repeat([]assembly.Fault{assembly.Good}, taughtGood),
-		slices.Repeat([]assembly.Fault{assembly.MissingScrew, assembly.MissingSeal, assembly.Scratch}, taughtPerFault),
-	)
+	faults := slices.Concat(slices.Repeat([]assembly.Fault{assembly.Good}, taughtGood),
+		slices.Repeat([]assembly.Fault{assembly.MissingScrew, assembly.MissingSeal, assembly.Scratch}, taughtPerFault))
 	for _, p := range housings(first, faults) {
 		data, err := p.JPEG()
 		if err != nil {
 			return err
 		}
-		if err := writeInFolder(
-			filepath.Join(dir, classes[p.Fault], p.FaultyRegion()),
-			p.Code+".jpg",
-			data,
-		); err != nil {
+		err = writeInFolder(filepath.Join(dir, classes[p.Fault], p.FaultyRegion()), p.Code+".jpg", data)
+		if err != nil {
 			return err
 		}
 	}

@@ -88,10 +88,8 @@ func (s *housingScore) add(p assembly.Part, j inspection.Judgement, serial strin
 	row.parts++
 	row.verdicts[j.Verdict]++
 	fail := func(format string, args ...any) {
-		s.failures = append(
-			s.failures,
-			fmt.Sprintf("%s (%s) ", p.Code, faultName(p.Fault))+fmt.Sprintf(format, args...),
-		)
+		s.failures = append(s.failures,
+			fmt.Sprintf("%s (%s) ", p.Code, faultName(p.Fault))+fmt.Sprintf(format, args...))
 	}
 	if p.Fault == assembly.Absent {
 		if j.Verdict != inspection.Undetermined {

@@ -85,12 +85,8 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	if err := printClusterSummary(a, sum, nodes); err != nil {
 		return err
 	}
-	fmt.Fprintf(
-		a.Out,
-		"Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
-		len(latencies),
-		cli.FormatMillis(slices.Max(latencies)),
-	)
+	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
+		len(latencies), cli.FormatMillis(slices.Max(latencies)))
 	if err := sum.check(); err != nil {
 		return err
 	}
@@ -355,10 +351,8 @@ func newClusterSummary() clusterSummary {
 func (s *clusterSummary) add(node string, r inspection.Result) {
 	s.listed[r.Frame.Key]++
 	s.recorded[node]++
-	first := slices.IndexFunc(
-		r.Judgements,
-		func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel },
-	)
+	first := slices.IndexFunc(r.Judgements,
+		func(j inspection.Judgement) bool { return j.Source == inspection.SourceModel })
 	switch {
 	case first >= 0:
 		s.judged[r.Judgements[first].Node]++
@@ -390,11 +384,7 @@ func (s *clusterSummary) check() error {
 		return &cli.CheckError{
 			Reason: fmt.Sprintf(
 				"of %d frames %d are lost, %d are listed twice, %d were judged by a model, and %d passed without one",
-				s.frames,
-				s.lost,
-				s.duplicated,
-				judged,
-				s.unjudgedPasses,
+				s.frames, s.lost, s.duplicated, judged, s.unjudgedPasses,
 			),
 		}
 	}
@@ -418,12 +408,7 @@ func printClusterSummary(a *cli.App, sum clusterSummary, nodes childNodes) error
 	if sum.consistent {
 		fmt.Fprintf(a.Out, "\n'assay results' shows the same %d results on each node.\n", sum.frames)
 	}
-	_, err = fmt.Fprintf(
-		a.Out,
-		"\nlost %d  twice %d  PASS without a model %d\n",
-		sum.lost,
-		sum.duplicated,
-		sum.unjudgedPasses,
-	)
+	_, err = fmt.Fprintf(a.Out, "\nlost %d  twice %d  PASS without a model %d\n",
+		sum.lost, sum.duplicated, sum.unjudgedPasses)
 	return err
 }

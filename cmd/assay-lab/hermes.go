@@ -130,11 +130,8 @@ func runHermes(ctx context.Context, a *cli.App, opts demo.Options) (err error) {
 	}
 	l.unloader = hermessim.NewDownstream(l.hop.Addr())
 	defer l.unloader.Close()
-	fmt.Fprintf(
-		a.Out,
-		"A node is up at %s: a Hermes hop stands between a simulated oven and a simulated unloader.\n",
-		l.node.GRPC,
-	)
+	fmt.Fprintf(a.Out, "A node is up at %s: a Hermes hop stands between a simulated oven and a simulated unloader.\n",
+		l.node.GRPC)
 	ctx, stop := context.WithTimeout(ctx, 4*demo.FrameTimeout+l.operatorTime())
 	defer stop()
 	g, ctx := errgroup.WithContext(ctx)
@@ -200,17 +197,12 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 			magazine = "good"
 		}
 		l.printStep("It leaves with FailedBoard=%d, into the %s magazine.", offer.Quality(), magazine)
-		magazines[hermes.Failed] = slices.DeleteFunc(
-			magazines[hermes.Failed],
-			func(s string) bool { return s == l.serial },
-		)
+		magazines[hermes.Failed] = slices.DeleteFunc(magazines[hermes.Failed],
+			func(s string) bool { return s == l.serial })
 		magazines[offer.Quality()] = append(magazines[offer.Quality()], offer.Serial())
-		cleared := slices.ContainsFunc(
-			l.unloader.Offers()[earlier:],
-			func(o hermessim.Offer) bool {
-				return o.Serial() == l.serial && o.Quality() != hermes.Failed
-			},
-		)
+		cleared := slices.ContainsFunc(l.unloader.Offers()[earlier:], func(o hermessim.Offer) bool {
+			return o.Serial() == l.serial && o.Quality() != hermes.Failed
+		})
 		if b.bad() && cleared || !b.bad() && offer.Quality() != hermes.Good {
 			return &cli.CheckError{Reason: fmt.Sprintf("%s %s, and was offered otherwise", l.serial, b.description)}
 		}
@@ -280,15 +272,12 @@ func (l *smtLine) takeImage(ctx context.Context, index int) (err error) {
 	}()
 	image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
 	defer image.Data.Release()
-	t, err := s.Send(
-		ctx,
-		inspection.Frame{
-			View:      board.View,
-			Reference: board.Reference,
-			Budget:    demo.FrameTimeout,
-			Image:     image,
-		},
-	)
+	t, err := s.Send(ctx, inspection.Frame{
+		View:      board.View,
+		Reference: board.Reference,
+		Budget:    demo.FrameTimeout,
+		Image:     image,
+	})
 	if err != nil {
 		return err
 	}
@@ -352,11 +341,8 @@ func (l *smtLine) resolveFalseCall(ctx context.Context) error {
 		return false
 	})
 	if limit := l.operatorTime(); limit > 0 {
-		l.printStep(
-			"Open this page within %v, click \"Show board\", and press F for each false call:\n    http://%s/",
-			limit,
-			l.node.HTTP,
-		)
+		l.printStep("Open this page within %v, click \"Show board\", and press F for each false call:\n    http://%s/",
+			limit, l.node.HTTP)
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if l.waitUntil(ctx, func() bool { return l.hop.Waiting().Reason == "" }) {

@@ -87,10 +87,8 @@ func runMES(ctx context.Context, a *cli.App, opts demo.Options) error {
 			return err
 		}
 	}
-	fmt.Fprintln(
-		a.Out,
-		"\nAs expected: only good boards moved on, and each system has every result and both alarm events.",
-	)
+	fmt.Fprintln(a.Out,
+		"\nAs expected: only good boards moved on, and each system has every result and both alarm events.")
 	if opts.Stay != 0 {
 		self := assayPath() + " --addr " + l.node.GRPC
 		demo.PrintHints(a, "Where to look next, while the node is up:", demo.Hints{
@@ -151,17 +149,10 @@ func (l *mesLine) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.settings = append(
-		l.settings,
-		"arming.stations=demo/"+hermesStation,
-		"arming.timeout="+demo.FrameTimeout.String(),
-		"plc.allow=127.0.0.1",
-		"plc.modbus.listen="+modbus[0],
+	l.settings = append(l.settings, "arming.stations=demo/"+hermesStation, "arming.timeout="+demo.FrameTimeout.String(),
+		"plc.allow=127.0.0.1", "plc.modbus.listen="+modbus[0],
 		"plc.modbus.stations=[{unit: 1, line: demo, station: "+plcStation+"}]",
-		"alarms.rules=[{kind: consecutive_defects, count: 3}]",
-		"alarms.clear_after=0",
-		"inference.measure=0",
-	)
+		"alarms.rules=[{kind: consecutive_defects, count: 3}]", "alarms.clear_after=0", "inference.measure=0")
 	if l.node, err = childnode.Start(ctx, program, l.dir, demo.ReportWaiting, l.settings...); err != nil {
 		return err
 	}
@@ -216,13 +207,8 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 	return func(ctx context.Context, serial string) error {
 		sides := []int{0, 2}
 		retests := int(l.retests.Load())
-		if retests == 0 &&
-			slices.ContainsFunc(
-				mesBoards,
-				func(b mesBoard) bool {
-					return b.serial == serial && b.failsAt == station
-				},
-			) {
+		failsHere := func(b mesBoard) bool { return b.serial == serial && b.failsAt == station }
+		if retests == 0 && slices.ContainsFunc(mesBoards, failsHere) {
 			sides[1] = 1
 		}
 		for i, view := range []string{"top", "bottom"} {
@@ -235,15 +221,12 @@ func (l *mesLine) openStation(ctx context.Context, station string) (linesim.Trig
 				return err
 			}
 			image := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
-			_, err = s.Send(
-				ctx,
-				inspection.Frame{
-					View:      view,
-					Reference: board.Reference,
-					Budget:    demo.FrameTimeout,
-					Image:     image,
-				},
-			)
+			_, err = s.Send(ctx, inspection.Frame{
+				View:      view,
+				Reference: board.Reference,
+				Budget:    demo.FrameTimeout,
+				Image:     image,
+			})
 			if err != nil {
 				return err
 			}

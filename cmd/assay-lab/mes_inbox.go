@@ -121,13 +121,8 @@ func (l *mesLine) checkInboxes(ctx context.Context) error {
 		if err := in.await(ctx, want); err != nil {
 			return err
 		}
-		fmt.Fprintf(
-			l.Out,
-			"  %-20s%d passed, %d failed, 1 repair, alarm raised and cleared\n",
-			in.name,
-			len(want.passed)-failed,
-			failed,
-		)
+		fmt.Fprintf(l.Out, "  %-20s%d passed, %d failed, 1 repair, alarm raised and cleared\n",
+			in.name, len(want.passed)-failed, failed)
 	}
 	return nil
 }

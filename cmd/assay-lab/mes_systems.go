@@ -34,11 +34,8 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 	secret := []byte(rand.Text())
 	file := filepath.Join(l.dir, "mes.secret")
 	at, err := childnode.FreeAddrs(1) // the node must know the URL while the receiver is still down
-	err = errors.Join(
-		err,
-		os.MkdirAll(l.dir, 0o750),
-		os.WriteFile(file, base64.StdEncoding.AppendEncode(nil, secret), 0o600),
-	)
+	err = errors.Join(err, os.MkdirAll(l.dir, 0o750),
+		os.WriteFile(file, base64.StdEncoding.AppendEncode(nil, secret), 0o600))
 	if err != nil {
 		return nil, err
 	}
@@ -54,12 +51,8 @@ func (l *mesLine) addWebhook() (start func(context.Context) error, err error) {
 		var receiver sync.WaitGroup
 		receiver.Go(func() {
 			stop(deliveries.Receive(ctx, lis, [][]byte{secret}, func(_ string, p *assayv1.Part) error {
-				in.addPart(
-					p.GetStation(),
-					p.GetSerial(),
-					int(p.GetRun()),
-					p.GetVerdict() == assayv1.Verdict_VERDICT_PASS,
-				)
+				in.addPart(p.GetStation(), p.GetSerial(), int(p.GetRun()),
+					p.GetVerdict() == assayv1.Verdict_VERDICT_PASS)
 				if len(p.GetRepairs()) > 0 {
 					in.addRepair(p.GetSerial())
 				}
@@ -121,11 +114,8 @@ func (l *mesLine) addCFX(ctx context.Context) error {
 	if err := errors.Join(err, os.WriteFile(file, []byte(password), 0o600)); err != nil {
 		return err
 	}
-	broker, err := rabbitmq.Start(
-		filepath.Join(l.dir, "rabbitmq"),
-		fmt.Sprintf(cfxDefinitions, password),
-		"listeners.tcp.1 = "+at[0],
-	)
+	broker, err := rabbitmq.Start(filepath.Join(l.dir, "rabbitmq"), fmt.Sprintf(cfxDefinitions, password),
+		"listeners.tcp.1 = "+at[0])
 	if errors.Is(err, rabbitmq.ErrNotInstalled) {
 		fmt.Fprintln(l.Out, "IPC-CFX is left out, because", err)
 		return nil
@@ -151,8 +141,7 @@ func (l *mesLine) addCFX(ctx context.Context) error {
 	}
 	l.addSetting(
 		"delivery.cfx=[{name: cfx, url: %q, user: assay, password_file: %q, address: /queues/cfx, alarms: true}]",
-		"amqp://"+at[0],
-		file,
+		"amqp://"+at[0], file,
 	)
 	in := l.newInbox("IPC-CFX (RabbitMQ)")
 	in.poll = func(ctx context.Context) error {

@@ -80,10 +80,8 @@ func runRelease(ctx context.Context, a *cli.App, o demo.Options) error {
 }
 
 func (p *releasePlant) runLine(ctx context.Context) {
-	p.createKeys(
-		ctx,
-		[][2]string{{"camera", "camera"}, {"wang", "reviewer"}, {"anna", "engineer"}, {"bert", "engineer"}},
-	)
+	p.createKeys(ctx,
+		[][2]string{{"camera", "camera"}, {"wang", "reviewer"}, {"anna", "engineer"}, {"bert", "engineer"}})
 	p.say("Wang is the operator. Anna and Bert are engineers. The recipe has this rule:\n  %s", releaseRule)
 	p.stream(ctx, firstLot)
 	p.wantRefused(ctx, firstLot, slices.Concat(firstLot.defective, firstLot.dusty))

@@ -182,12 +182,8 @@ func (p *releasePlant) wantRefused(ctx context.Context, lot boardLot, want []int
 		return nil
 	})
 	want = slices.Sorted(slices.Values(want))
-	p.check(
-		slices.Equal(refused, want),
-		"the interlock refuses %v, and should refuse %v",
-		serials(refused),
-		serials(want),
-	)
+	p.check(slices.Equal(refused, want), "the interlock refuses %v, and should refuse %v",
+		serials(refused), serials(want))
 }
 
 // decide records Wang's dispositions on a board's result.
@@ -197,10 +193,8 @@ func (p *releasePlant) decide(ctx context.Context, board int, of func(*assayv1.R
 		filter := &assayv1.ResultFilter{Serial: boardSerial(board)}
 		list, err := results.ListResults(ctx, &assayv1.ListResultsRequest{Filter: filter})
 		for _, r := range list.GetResults() {
-			_, err = results.RecordDispositions(
-				ctx,
-				&assayv1.RecordDispositionsRequest{Id: r.GetId(), Dispositions: of(r)},
-			)
+			_, err = results.RecordDispositions(ctx,
+				&assayv1.RecordDispositionsRequest{Id: r.GetId(), Dispositions: of(r)})
 		}
 		if err != nil {
 			return p.app.WrapError("decide on "+boardSerial(board), err)

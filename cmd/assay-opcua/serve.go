@@ -47,12 +47,8 @@ func newServe(folder *pki.Folder) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(
-		&o.credential,
-		"as",
-		"",
-		"the credential `file` of a key with the role mes, from 'assay keys create'",
-	)
+	flags.StringVar(&o.credential, "as", "",
+		"the credential `file` of a key with the role mes, from 'assay keys create'")
 	flags.StringSliceVar(&o.nodes, "node", nil,
 		"the gRPC `addresses` of the nodes (default those of the credential, else 127.0.0.1:7070)")
 	flags.StringVar(&o.listen, "listen", "127.0.0.1:4840", "the `address` for OPC UA clients")

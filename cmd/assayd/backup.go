@@ -33,12 +33,9 @@ func backupCommand(load func() (config.Config, error)) *cobra.Command {
 			if err := node.Backup(cmd.Context(), cfg, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(
-				cmd.OutOrStdout(),
+			fmt.Fprintf(cmd.OutOrStdout(),
 				"Backed up %s to %s.\nBack up the configuration and models.dir separately.\n",
-				cfg.Node.DataDir,
-				args[0],
-			)
+				cfg.Node.DataDir, args[0])
 			return nil
 		},
 	}
@@ -65,13 +62,8 @@ func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 			if err := node.Restore(cmd.Context(), cfg, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(
-				cmd.OutOrStdout(),
-				"Restored %s to %s. Start the node.\n%s\n",
-				args[0],
-				cfg.Node.DataDir,
-				restoreWarning,
-			)
+			fmt.Fprintf(cmd.OutOrStdout(), "Restored %s to %s. Start the node.\n%s\n",
+				args[0], cfg.Node.DataDir, restoreWarning)
 			return nil
 		},
 	}

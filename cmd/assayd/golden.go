@@ -57,18 +57,10 @@ func goldenCommand(load func() (config.Config, error)) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&g.images, "image", nil, "a PNG or JPEG; may be repeated")
-	f.StringArrayVar(
-		&g.references,
-		"reference",
-		nil,
-		"template for the corresponding --image, if the model needs one; may be repeated",
-	)
-	f.IntVar(
-		&g.rendered,
-		"rendered",
-		0,
-		"use this many rendered boards with defects, and a good one, instead of image files",
-	)
+	f.StringArrayVar(&g.references, "reference", nil,
+		"template for the corresponding --image, if the model needs one; may be repeated")
+	f.IntVar(&g.rendered, "rendered", 0,
+		"use this many rendered boards with defects, and a good one, instead of image files")
 	f.Float64Var(&g.reportAt, "report-at", 0.3, "minimum score of an expected candidate")
 	f.BoolVar(&g.write, "write", false, "write into the folder")
 	return cmd
@@ -108,12 +100,8 @@ func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 	case len(g.images) == 0:
 		return nil, fmt.Errorf("%w: no image: give --image FILE, once for each", usage.Err)
 	case len(g.references) != 0 && len(g.references) != len(g.images):
-		return nil, fmt.Errorf(
-			"%w: %d --reference for %d --image: give one for each, or none",
-			usage.Err,
-			len(g.references),
-			len(g.images),
-		)
+		return nil, fmt.Errorf("%w: %d --reference for %d --image: give one for each, or none",
+			usage.Err, len(g.references), len(g.images))
 	}
 	var out []teach.GoldenImage
 	for i, file := range g.images {

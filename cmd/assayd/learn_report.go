@@ -81,10 +81,8 @@ func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome inspection.L
 		fmt.Fprintln(out, "Next: check these decisions, and those on good parts that look like them. "+
 			"If all are right, confirm more such defects.")
 		if slices.ContainsFunc(r.GetLost(), func(l *assayv1.ImageLabel) bool { return l.GetResult() == "" }) {
-			fmt.Fprintln(
-				out,
-				"If a file has the wrong label, move it. If the active version has learned it, teach again.",
-			)
+			fmt.Fprintln(out,
+				"If a file has the wrong label, move it. If the active version has learned it, teach again.")
 		}
 	}
 }
@@ -101,11 +99,9 @@ func printCandidate(out io.Writer, r *assayv1.LearningReport) {
 	if len(r.GetClasses()) > 0 {
 		fmt.Fprintf(out, ", and names %s", strings.Join(r.GetClasses(), ", "))
 	}
-	fmt.Fprintf(
-		out,
+	fmt.Fprintf(out,
 		".\nThe threshold is %.2f on the scale of training. It is built in: the version calls from 0.5.\n\n",
-		r.GetThreshold(),
-	)
+		r.GetThreshold())
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, "EXPECTED, FROM ALL HELD-OUT IMAGES\tRATE\t95 % INTERVAL\tSEEN")
 	printErrorRates(w, r.GetExpected(), func(r *assayv1.Rate) string {

@@ -82,12 +82,8 @@ func runtimeInstallCommand(locate locator) *cobra.Command {
 	f.StringVar(&flags.from, "from", "", "take the wheels from this `folder`, without a network")
 	f.StringVar(&flags.index, "index-url", "", "`address` of a PyPI mirror (default $PIP_INDEX_URL)")
 	f.StringVar(&flags.downloadTo, "download-only", "", "only put the wheels into this `folder`, for --from")
-	f.BoolVar(
-		&flags.printURLs,
-		"print-urls",
-		false,
-		"only print the wheels' addresses, to download them by other means",
-	)
+	f.BoolVar(&flags.printURLs, "print-urls", false,
+		"only print the wheels' addresses, to download them by other means")
 	cmd.MarkFlagsMutuallyExclusive("from", "download-only", "print-urls")
 	cmd.MarkFlagsMutuallyExclusive("from", "index-url", "print-urls")
 	return cmd
@@ -151,14 +147,9 @@ func wheelProgress(out io.Writer) func(cudalibs.Wheel) io.WriteCloser {
 			first = false
 		}
 		fmt.Fprintf(out, "%-20s %7s\n", w.Project(), humanize.Bytes(uint64(w.Size)))
-		return progressbar.NewOptions64(
-			w.Size,
-			progressbar.OptionSetWriter(os.Stderr),
-			progressbar.OptionSetVisibility(term.IsTerminal(int(os.Stderr.Fd()))),
-			progressbar.OptionShowBytes(true),
-			progressbar.OptionThrottle(100*time.Millisecond),
-			progressbar.OptionClearOnFinish(),
-		)
+		return progressbar.NewOptions64(w.Size, progressbar.OptionSetWriter(os.Stderr),
+			progressbar.OptionSetVisibility(term.IsTerminal(int(os.Stderr.Fd()))), progressbar.OptionShowBytes(true),
+			progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	}
 }
 

@@ -84,25 +84,13 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	t.registerRecipeFlags(cmd)
 	f.StringVar(&t.align, "align", "auto", alignHelp)
 	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
-	f.StringVar(
-		&t.levels,
-		"levels",
-		"",
-		"sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits",
-	)
+	f.StringVar(&t.levels, "levels", "",
+		"sample values of black and white for images of more than 8 bits, such as 0:4095 for a camera of 12 bits")
 	f.StringVar(&t.models, "models", "my-models", "folder for the model, created if missing")
-	f.StringVar(
-		&t.recipes,
-		"recipes",
-		"my-recipes",
-		"folder for the recipe, created if missing; an existing recipe is kept",
-	)
-	f.StringVar(
-		&t.grade,
-		"grade",
-		"",
-		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard)",
-	)
+	f.StringVar(&t.recipes, "recipes", "my-recipes",
+		"folder for the recipe, created if missing; an existing recipe is kept")
+	f.StringVar(&t.grade, "grade", "",
+		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard)")
 	f.IntVar(
 		&t.size,
 		"size",
@@ -116,12 +104,8 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			taught.Fine.DefaultSide(),
 		),
 	)
-	f.IntVar(
-		&t.randomBank,
-		"random-bank",
-		0,
-		"random patches in place of the coreset: the baseline of 'make eval SUITE=taught'",
-	)
+	f.IntVar(&t.randomBank, "random-bank", 0,
+		"random patches in place of the coreset: the baseline of 'make eval SUITE=taught'")
 	f.Lookup("random-bank").Hidden = true
 	return cmd
 }
@@ -156,14 +140,9 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err := t.writeVersion(ctx, cfg, version, model); err != nil {
 		return err
 	}
-	fmt.Fprintf(
-		out,
-		"%s is the model, after %.1f s. It sees images at %d x %d px.\n",
-		filepath.Join(t.modelDir(), strconv.Itoa(version)),
-		time.Since(start).Seconds(),
-		model.Size.Width,
-		model.Size.Height,
-	)
+	fmt.Fprintf(out, "%s is the model, after %.1f s. It sees images at %d x %d px.\n",
+		filepath.Join(t.modelDir(), strconv.Itoa(version)), time.Since(start).Seconds(), model.Size.Width,
+		model.Size.Height)
 	printSpeedNotes(out, model)
 	if err := t.writeRecipe(out, model, alignment); err != nil {
 		return err
@@ -255,11 +234,8 @@ func (t teachFlags) newestVersion() (newest int, err error) {
 	case t.name == "":
 		return 0, fmt.Errorf("%w: the product has no name: give one, such as --name bottle", usage.Err)
 	case !models.ValidName(t.name):
-		return 0, fmt.Errorf(
-			"%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
-			usage.Err,
-			t.name,
-		)
+		return 0, fmt.Errorf("%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			usage.Err, t.name)
 	}
 	if _, err := fs.Stat(models.Shipped().FS, t.name); err == nil {
 		return 0, fmt.Errorf(
@@ -283,11 +259,8 @@ func (t teachFlags) newestVersion() (newest int, err error) {
 	}
 	good := filepath.Join(t.modelDir(), strconv.Itoa(newest), goodFolder)
 	if _, err := os.Stat(good); err != nil {
-		return 0, fmt.Errorf(
-			"%w: %s was not made by teach, for it keeps no good images: choose another --name",
-			usage.Err,
-			filepath.Dir(good),
-		)
+		return 0, fmt.Errorf("%w: %s was not made by teach, for it keeps no good images: choose another --name",
+			usage.Err, filepath.Dir(good))
 	}
 	return newest, nil
 }
@@ -318,11 +291,9 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model, alignment tea
 	if err != nil {
 		return fmt.Errorf("write the recipe: %w", err)
 	}
-	fmt.Fprintf(
-		out,
+	fmt.Fprintf(out,
 		"%s is the recipe. What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n",
-		file,
-	)
+		file)
 	return nil
 }
 
@@ -343,15 +314,9 @@ func (t teachFlags) printNextSteps(out io.Writer, version int) {
 			t.name,
 		)
 	}
-	fmt.Fprintf(
-		out,
+	fmt.Fprintf(out,
 		"\nA node that runs already takes the model with:\n  %s models push %s\n  %s models activate %s@%d\n",
-		assay,
-		shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))),
-		assay,
-		t.name,
-		version,
-	)
+		assay, shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))), assay, t.name, version)
 }
 
 // shellQuote quotes a path for a POSIX shell, if it needs that.

@@ -83,11 +83,8 @@ func (s *cropSet) readFolder(ctx context.Context, cfg files.FolderConfig, class 
 	}
 	defer folder.Close()
 	if s.frames += folder.Len(); s.frames > maxTrainingImages {
-		return fmt.Errorf(
-			"%w: more than %d images: some hundred that differ teach as much",
-			usage.Err,
-			maxTrainingImages,
-		)
+		return fmt.Errorf("%w: more than %d images: some hundred that differ teach as much",
+			usage.Err, maxTrainingImages)
 	}
 	for _, f := range folder.Skipped() {
 		s.skipped = append(s.skipped, files.SkippedFile{Name: filepath.Join(cfg.Dir, f.Name), Reason: f.Reason})
@@ -152,10 +149,8 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		if to := s.cropsOf(g); class == "" {
 			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part, File: data})
 		} else {
-			to.defects = append(
-				to.defects,
-				teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part, File: data},
-			)
+			to.defects = append(to.defects,
+				teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part, File: data})
 		}
 	}
 	return nil

@@ -99,10 +99,8 @@ func TestFoldersAreLabels(t *testing.T) {
 
 func TestTeachNamesKnownDefectsThatPass(t *testing.T) {
 	var out strings.Builder
-	teachFlags{}.warnAboutMissedDefects(
-		&out,
-		&teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}},
-	)
+	teachFlags{}.warnAboutMissedDefects(&out,
+		&teach.Model{Defects: []teach.LearnedDefect{{Name: "faint", Score: 0.49}, {Name: "deep", Score: 0.5}}})
 	if !strings.Contains(out.String(), "faint") || strings.Contains(out.String(), "deep") {
 		t.Errorf("got %q, want only the faint defect", out.String())
 	}

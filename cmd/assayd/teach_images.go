@@ -58,12 +58,8 @@ func (t teachFlags) listImages(paths []string) (goodImages, error) {
 		}
 	}
 	if g.count > maxTrainingImages {
-		return g, fmt.Errorf(
-			"%w: %d images: give at most %d: some hundred that differ teach as much",
-			usage.Err,
-			g.count,
-			maxTrainingImages,
-		)
+		return g, fmt.Errorf("%w: %d images: give at most %d: some hundred that differ teach as much",
+			usage.Err, g.count, maxTrainingImages)
 	}
 	return g, nil
 }

@@ -203,22 +203,13 @@ func printValidation(out io.Writer, model *teach.Model) {
 	if v.Defective == 0 {
 		return
 	}
-	fmt.Fprintf(
-		out,
+	fmt.Fprintf(out,
 		"\nOn parts that it had not seen, the model called %d of %d good ones, and missed %d of %d bad ones.\n",
-		v.FalseCalls,
-		v.Good,
-		v.Escapes,
-		v.Defective,
-	)
+		v.FalseCalls, v.Good, v.Escapes, v.Defective)
 	switch {
 	case v.Classifier:
-		fmt.Fprintf(
-			out,
-			"It has a classifier. The AUROC is %.1f without it, and %.1f with it.\n",
-			100*v.NearestAUROC,
-			100*v.AUROC,
-		)
+		fmt.Fprintf(out, "It has a classifier. The AUROC is %.1f without it, and %.1f with it.\n",
+			100*v.NearestAUROC, 100*v.AUROC)
 	case !v.Balanced:
 		fmt.Fprintf(out, "It has learned nothing from the bad parts: that takes %d or more.\n", teach.MinDefects)
 	default:

@@ -38,8 +38,7 @@ func noisyCopies(t *testing.T, n int, d parts.Defect, rows int) string {
 
 func teachIn(t *testing.T, home string, args ...string) string {
 	t.Helper()
-	out, err := runCommand(
-		t,
+	out, err := runCommand(t,
 		append([]string{"teach", "--name", "cover", "--models", home, "--recipes", home}, args...)...)
 	if err != nil {
 		t.Fatal(err)
@@ -74,10 +73,8 @@ func TestTeachWarnsAboutNearDuplicates(t *testing.T) {
 
 func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
-	warnAboutTrainingSet(
-		&out,
-		&teach.Model{Images: []teach.ScoredImage{{Excluded: true, Score: 0.48}, {Excluded: true, Score: 0.9}, {}}},
-	)
+	warnAboutTrainingSet(&out,
+		&teach.Model{Images: []teach.ScoredImage{{Excluded: true, Score: 0.48}, {Excluded: true, Score: 0.9}, {}}})
 	if !strings.Contains(out.String(), "1 of the images that were left out score below 0.5") {
 		t.Errorf("got %q, want a warning", out.String())
 	}

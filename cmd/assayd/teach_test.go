@@ -54,8 +54,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	models := filepath.Join(home, "models")
 	recipes := filepath.Join(home, "recipes")
 	teach := func(args ...string) string {
-		out, err := runCommand(
-			t,
+		out, err := runCommand(t,
 			append([]string{"teach", "--name", "cover", "--models", models, "--recipes", recipes}, args...)...)
 		if err != nil {
 			t.Fatal(err)
@@ -108,18 +107,8 @@ func TestTeachExcludesOutlierImage(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(good, "stripes.png"), data.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := runCommand(
-		t,
-		"teach",
-		"--name",
-		"cover",
-		"--models",
-		t.TempDir(),
-		"--recipes",
-		t.TempDir(),
-		"--size=256",
-		good,
-	)
+	out, err := runCommand(t, "teach", "--name", "cover", "--models", t.TempDir(), "--recipes", t.TempDir(),
+		"--size=256", good)
 	if err != nil {
 		t.Fatal(err)
 	}

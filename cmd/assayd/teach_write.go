@@ -64,12 +64,9 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw the outliers: %w", err)
 	}
-	called := slices.DeleteFunc(
-		slices.Clone(model.Images),
-		func(p teach.ScoredImage) bool {
-			return p.Score < reviewScore && !p.Excluded && !p.KeptOutlier
-		},
-	)
+	called := slices.DeleteFunc(slices.Clone(model.Images), func(p teach.ScoredImage) bool {
+		return p.Score < reviewScore && !p.Excluded && !p.KeptOutlier
+	})
 	if len(called) == 0 {
 		return nil
 	}

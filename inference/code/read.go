@@ -21,12 +21,8 @@ const minSide = 8
 // The error wraps inspection.ErrNotReady if the library is missing, and inspection.ErrInvalid for an invalid spec.
 func Read(im *image.Gray, spec *inspection.CodeSpec) ([]inspection.Code, error) {
 	if _, known := formats[spec.Format]; !known || spec.Dotted && (spec.ModulePx < 1 || math.IsNaN(spec.ModulePx)) {
-		return nil, fmt.Errorf(
-			"%w: code format %s with module size %g",
-			inspection.ErrInvalid,
-			spec.Format,
-			spec.ModulePx,
-		)
+		return nil, fmt.Errorf("%w: code format %s with module size %g",
+			inspection.ErrInvalid, spec.Format, spec.ModulePx)
 	}
 	l, err := load()
 	if err != nil || isTooSmall(im) {
@@ -58,10 +54,8 @@ func (l *library) decodeAll(
 			return nil, fmt.Errorf("read %s: %w", format, err)
 		}
 		for _, c := range codes {
-			if !slices.ContainsFunc(
-				distinct,
-				func(known inspection.Code) bool { return bytes.Equal(known.Data, c.Data) },
-			) {
+			same := func(known inspection.Code) bool { return bytes.Equal(known.Data, c.Data) }
+			if !slices.ContainsFunc(distinct, same) {
 				distinct = append(distinct, c)
 			}
 		}

@@ -90,16 +90,8 @@ func (d *anomaly) read(outs []Output, sample int) (in anomalyOutputs, err error)
 		}
 		w, h := d.mapSize(*in.anomalyMap)
 		if mw, mh := d.mapSize(*other); mw != w || mh != h {
-			return anomalyOutputs{}, fmt.Errorf(
-				"%w: output %q is a map of %dx%d, output %q a mask of %dx%d",
-				inspection.ErrModelOutput,
-				in.anomalyMap.name,
-				w,
-				h,
-				other.name,
-				mw,
-				mh,
-			)
+			return anomalyOutputs{}, fmt.Errorf("%w: output %q is a map of %dx%d, output %q a mask of %dx%d",
+				inspection.ErrModelOutput, in.anomalyMap.name, w, h, other.name, mw, mh)
 		}
 	}
 	return in, nil

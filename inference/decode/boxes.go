@@ -36,11 +36,8 @@ func newBoxReader(m models.Manifest) (boxReader, error) {
 			return boxFromCenter(b[0], b[1], b[2], b[3])
 		}
 	default:
-		return boxReader{}, fmt.Errorf(
-			"%w: output.box_format: no format is called %q",
-			inspection.ErrInvalid,
-			m.Output.BoxFormat,
-		)
+		return boxReader{}, fmt.Errorf("%w: output.box_format: no format is called %q",
+			inspection.ErrInvalid, m.Output.BoxFormat)
 	}
 	return r, nil
 }

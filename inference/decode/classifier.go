@@ -48,10 +48,8 @@ func (d *classifier) Decode(outs []Output, sample int, p inspection.Placement) (
 			answer.Distribution = append(answer.Distribution, candidate)
 		}
 	}
-	slices.SortStableFunc(
-		answer.Candidates,
-		func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) },
-	)
+	slices.SortStableFunc(answer.Candidates,
+		func(a, b inspection.Candidate) int { return cmp.Compare(b.Score, a.Score) })
 	return answer, nil
 }
 

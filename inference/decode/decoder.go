@@ -154,14 +154,8 @@ func (b *baseDecoder) tensor(outs []Output, role string, sample int) (tensor, er
 	o := outs[i]
 	axes, ok := models.AxesOfRank(b.axes[role], len(o.Shape))
 	if !ok || !o.fits(axes) {
-		return tensor{}, fmt.Errorf(
-			"%w: output %q has shape %v and %d values, want %s",
-			inspection.ErrModelOutput,
-			name,
-			o.Shape,
-			len(o.Data),
-			shapeText(b.axes[role]),
-		)
+		return tensor{}, fmt.Errorf("%w: output %q has shape %v and %d values, want %s",
+			inspection.ErrModelOutput, name, o.Shape, len(o.Data), shapeText(b.axes[role]))
 	}
 	batch, shape := 1, o.Shape
 	if models.Batched(b.axes[role], len(o.Shape)) {
@@ -169,26 +163,15 @@ func (b *baseDecoder) tensor(outs []Output, role string, sample int) (tensor, er
 		shape = o.Shape[1:]
 	}
 	if sample < 0 || sample >= batch {
-		return tensor{}, fmt.Errorf(
-			"%w: output %q has a batch of %d, sample %d is asked for",
-			inspection.ErrModelOutput,
-			name,
-			batch,
-			sample,
-		)
+		return tensor{}, fmt.Errorf("%w: output %q has a batch of %d, sample %d is asked for",
+			inspection.ErrModelOutput, name, batch, sample)
 	}
 	n := len(o.Data) / batch
 	data := o.Data[sample*n : (sample+1)*n]
 	for i, v := range data {
 		if v-v != 0 { // NaN and both infinities, and nothing else
-			return tensor{}, fmt.Errorf(
-				"%w: output %q: value %d of sample %d is %v",
-				inspection.ErrModelOutput,
-				name,
-				i,
-				sample,
-				v,
-			)
+			return tensor{}, fmt.Errorf("%w: output %q: value %d of sample %d is %v",
+				inspection.ErrModelOutput, name, i, sample, v)
 		}
 	}
 	return tensor{
@@ -219,15 +202,8 @@ func (o Output) fits(axes []models.Axis) bool {
 // checkSameRows checks that two outputs have as many rows.
 func checkSameRows(a, b tensor, rows string) error {
 	if a.shape[0] != b.shape[0] {
-		return fmt.Errorf(
-			"%w: output %q speaks of %d %s, output %q of %d",
-			inspection.ErrModelOutput,
-			a.name,
-			a.shape[0],
-			rows,
-			b.name,
-			b.shape[0],
-		)
+		return fmt.Errorf("%w: output %q speaks of %d %s, output %q of %d",
+			inspection.ErrModelOutput, a.name, a.shape[0], rows, b.name, b.shape[0])
 	}
 	return nil
 }
@@ -295,13 +271,8 @@ func float32Threshold(threshold float64) float64 {
 func roundScoreUp(s float64) float64 { return max(s, math.Round(s*1e7)/1e7) }
 
 func (t tensor) scoreRangeError(i int) error {
-	return fmt.Errorf(
-		"%w: output %q: value %d is %v, want a score of 0..1",
-		inspection.ErrModelOutput,
-		t.name,
-		i,
-		t.data[i],
-	)
+	return fmt.Errorf("%w: output %q: value %d is %v, want a score of 0..1",
+		inspection.ErrModelOutput, t.name, i, t.data[i])
 }
 
 func nameList(outs []Output) string {

@@ -647,13 +647,8 @@ func TestDecodeIgnoresPaddingRows(t *testing.T) {
 
 // TestDecodeWithoutBatchAxis: outputs without a batch axis are those of one sample, and may have no rows at all.
 func TestDecodeWithoutBatchAxis(t *testing.T) {
-	m := manifest(
-		t,
-		"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}, box_unit: pixel}",
-		"{}",
-		"a",
-		"b",
-	)
+	m := manifest(t, "{decoder: detections, tensors: {scores: s, boxes: b, labels: l}, box_unit: pixel}",
+		"{}", "a", "b")
 	d := decoder(t, m)
 	outs := []Output{
 		{Name: "s", Shape: []int64{2}, Data: []float32{0.5, 0.25}},
@@ -758,14 +753,11 @@ func TestDecodeMatchesPythonReference(t *testing.T) {
 			}
 			var want []inspection.Candidate
 			for _, w := range c.Candidates {
-				want = append(
-					want,
-					inspection.Candidate{
-						Class: w.Class,
-						Score: w.Score,
-						Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
-					},
-				)
+				want = append(want, inspection.Candidate{
+					Class: w.Class,
+					Score: w.Score,
+					Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
+				})
 			}
 			p := inspection.Placement(c.Placement)
 			got, err := decoder(t, m).Decode(c.Outputs, c.Sample, p)

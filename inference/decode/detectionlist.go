@@ -40,11 +40,8 @@ func checkPlacement(p inspection.Placement) error {
 		bad = bad || !(v > 0) || math.IsInf(v, 0)
 	}
 	if bad || !finite(p.OffsetX) || !finite(p.OffsetY) {
-		return fmt.Errorf(
-			"%w: placement %+v: want a frame of 1 pixel or more and scales above 0",
-			inspection.ErrInvalid,
-			p,
-		)
+		return fmt.Errorf("%w: placement %+v: want a frame of 1 pixel or more and scales above 0",
+			inspection.ErrInvalid, p)
 	}
 	return nil
 }
@@ -77,13 +74,8 @@ func (l *detectionList) add(class int, score float64, box inspection.Box) error 
 // that it cannot suppress one inside the frame.
 func (l *detectionList) addRow(row, class int, score float64, box inspection.Box) error {
 	if !(box.X2 > box.X1 && box.Y2 > box.Y1) || !finite(box.X1+box.Y1+box.X2+box.Y2) {
-		return fmt.Errorf(
-			"%w: %s with score %.4f has a box without area or end: %v",
-			inspection.ErrModelOutput,
-			l.base.labels[class],
-			score,
-			box,
-		)
+		return fmt.Errorf("%w: %s with score %.4f has a box without area or end: %v",
+			inspection.ErrModelOutput, l.base.labels[class], score, box)
 	}
 	box = l.place.ToFrame(box)
 	if c := l.place.Clip(box); c.W() <= 0 || c.H() <= 0 {

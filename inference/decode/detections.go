@@ -85,13 +85,8 @@ func (d *detections) count(outs []Output, sample, rows int) (int, error) {
 	}
 	n := int(t.data[0])
 	if float32(n) != t.data[0] || n < 0 || n > rows {
-		return 0, fmt.Errorf(
-			"%w: output %q counts %v detections, of %d",
-			inspection.ErrModelOutput,
-			t.name,
-			t.data[0],
-			rows,
-		)
+		return 0, fmt.Errorf("%w: output %q counts %v detections, of %d",
+			inspection.ErrModelOutput, t.name, t.data[0], rows)
 	}
 	return n, nil
 }

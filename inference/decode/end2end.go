@@ -56,10 +56,6 @@ func (d *end2end) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 		}
 	}
 	answer := l.finishRows(out)
-	l.addMasks(
-		answer.Candidates,
-		protos,
-		func(r int, dst []float32) { copy(dst, out.data[r*width+size:(r+1)*width]) },
-	)
+	l.addMasks(answer.Candidates, protos, func(r int, dst []float32) { copy(dst, out.data[r*width+size:(r+1)*width]) })
 	return answer, nil
 }

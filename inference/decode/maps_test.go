@@ -115,14 +115,11 @@ func TestMapDecodersMatchPythonReference(t *testing.T) {
 			}
 			var want []inspection.Candidate
 			for _, w := range c.Candidates {
-				want = append(
-					want,
-					inspection.Candidate{
-						Class: w.Class,
-						Score: w.Score,
-						Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
-					},
-				)
+				want = append(want, inspection.Candidate{
+					Class: w.Class,
+					Score: w.Score,
+					Box:   box(w.Box[0], w.Box[1], w.Box[2], w.Box[3]),
+				})
 			}
 			compare(t, got.Candidates, want, 1e-6, 0)
 			for i, w := range c.Candidates {
@@ -130,14 +127,8 @@ func TestMapDecodersMatchPythonReference(t *testing.T) {
 				case (mask == nil) != (w.Runs == nil):
 					t.Errorf("candidate %d: got mask %v, want %v", i, mask, w.Runs)
 				case mask != nil && (mask.Width != c.Placement.Width || mask.Height != c.Placement.Height || !slices.Equal(maskRuns(t, mask), w.Runs)):
-					t.Errorf(
-						"candidate %d: got a mask of %dx%d %v, want %v",
-						i,
-						mask.Width,
-						mask.Height,
-						maskRuns(t, mask),
-						w.Runs,
-					)
+					t.Errorf("candidate %d: got a mask of %dx%d %v, want %v",
+						i, mask.Width, mask.Height, maskRuns(t, mask), w.Runs)
 				}
 			}
 			switch h, w := got.Heatmap, c.Heatmap; {
@@ -271,13 +262,9 @@ func TestMapDecodersRejectInvalidOutputs(t *testing.T) {
 func TestFirstClassWinsTies(t *testing.T) {
 	even := []Output{{Name: "s", Shape: []int64{1, 3, 1, 2}, Data: []float32{0.25, 0.25, 0.25, 0.25, 0.25, 0.25}}}
 	for background, want := range []int{0, 1, 1} {
-		_, d := newTaskDecoder(
-			t,
-			"segment",
+		_, d := newTaskDecoder(t, "segment",
 			fmt.Sprintf("{decoder: segmentation, tensors: {scores: s}, activation: none, background: %d}", background),
-			"a",
-			"b",
-		)
+			"a", "b")
 		got, err := d.Decode(even, 0, identityPlacement)
 		if err != nil || len(got.Candidates) != want || want == 1 && got.Candidates[0].Class != "a" {
 			t.Errorf("background %d: got %v, %v, want %d of class a", background, got.Candidates, err, want)
@@ -300,11 +287,8 @@ func TestTooManyRegionsIsAnError(t *testing.T) {
 		}
 	}
 	p := inspection.Placement{ScaleX: 64. / side, ScaleY: 32. / side, Width: side, Height: side}
-	if got, err := d.Decode(
-		outs,
-		0,
-		p,
-	); !errors.Is(err, inspection.ErrModelOutput) ||
+	got, err := d.Decode(outs, 0, p)
+	if !errors.Is(err, inspection.ErrModelOutput) ||
 		!strings.Contains(err.Error(), "output.min_region") {
 		t.Errorf("got %d candidates, %v, want ErrModelOutput with a remedy", len(got.Candidates), err)
 	}
@@ -486,38 +470,21 @@ func TestMapCandidatesAreInsideFrame(t *testing.T) {
 				last = c.Score
 				if c.Mask == nil {
 					if c.Box != frame || layout.task == "segment" {
-						t.Fatalf(
-							"a candidate without a mask has the box %v of a frame of %dx%d",
-							c.Box,
-							p.Width,
-							p.Height,
-						)
+						t.Fatalf("a candidate without a mask has the box %v of a frame of %dx%d",
+							c.Box, p.Width, p.Height)
 					}
 					continue
 				}
 				if tight := bounds(t, c.Mask); c.Mask.Width != p.Width || c.Mask.Height != p.Height || tight != c.Box {
-					t.Fatalf(
-						"box %v, mask of %dx%d with the bounds %v, frame of %dx%d",
-						c.Box,
-						c.Mask.Width,
-						c.Mask.Height,
-						tight,
-						p.Width,
-						p.Height,
-					)
+					t.Fatalf("box %v, mask of %dx%d with the bounds %v, frame of %dx%d",
+						c.Box, c.Mask.Width, c.Mask.Height, tight, p.Width, p.Height)
 				}
 			}
 			if h := got.Heatmap; (h != nil) != (layout.task == "anomaly") {
 				t.Fatalf("got heatmap %v", h)
 			} else if h != nil && (len(h.Values) != h.Width*h.Height || !(h.Area.X1 < frame.X2 && h.Area.X2 > 0 && h.Area.Y1 < frame.Y2 && h.Area.Y2 > 0)) {
-				t.Fatalf(
-					"a heatmap of %dx%d with %d values covers %v of %v",
-					h.Width,
-					h.Height,
-					len(h.Values),
-					h.Area,
-					frame,
-				)
+				t.Fatalf("a heatmap of %dx%d with %d values covers %v of %v",
+					h.Width, h.Height, len(h.Values), h.Area, frame)
 			}
 			if _, err := inspectionHeatmap(got.Heatmap); err != nil {
 				t.Fatal(err)
@@ -566,11 +533,8 @@ func TestMapDecodersRejectNonFiniteValues(t *testing.T) {
 			for _, name := range m.Output.Tensors {
 				read = read || name == damaged.Name
 			}
-			if got, err := d.Decode(
-				outs,
-				1,
-				identityPlacement,
-			); read &&
+			got, err := d.Decode(outs, 1, identityPlacement)
+			if read &&
 				(!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
 				t.Fatalf("got %+v, %v, want ErrModelOutput", got, err)
 			}
@@ -618,16 +582,13 @@ func TestMapLetterboxIsUndone(t *testing.T) {
 		if tolerance < 1 {
 			tolerance = 1
 		}
-		if want := box(
+		want := box(
 			float64(x1),
 			float64(y1),
 			float64(x2),
 			float64(y2),
-		); !sameBox(
-			got.Candidates[0].Box,
-			want,
-			tolerance,
-		) {
+		)
+		if !sameBox(got.Candidates[0].Box, want, tolerance) {
 			t.Fatalf("got %v, want %v to within %v px", got.Candidates[0].Box, want, tolerance)
 		}
 	})
@@ -657,11 +618,8 @@ func TestAnomalyRegionsAreNamedAtTheirPeak(t *testing.T) {
 		"pit crack ": {0.6, 0.9, 0, 0.7},
 		"pit ":       {0.1, 0.3, 0, 0.2}, // no region: the whole frame
 	} {
-		answer, err := d.Decode(
-			[]Output{{Name: "m", Shape: []int64{1, 1, 4}, Data: values}, classes},
-			0,
-			identityPlacement,
-		)
+		answer, err := d.Decode([]Output{{Name: "m", Shape: []int64{1, 1, 4}, Data: values}, classes}, 0,
+			identityPlacement)
 		got := ""
 		for _, c := range answer.Candidates {
 			got += c.Class + " "
@@ -723,11 +681,8 @@ func TestSegmentationKeepsOccludedClassWithoutSoftmax(t *testing.T) {
 		},
 	} {
 		_, d := newTaskDecoder(t, "segment", c.output, "logo", "scratch")
-		got, err := d.Decode(
-			[]Output{{Name: "s", Shape: []int64{1, int64(len(c.data) / 8), 1, 8}, Data: c.data}},
-			0,
-			inspection.Placement{ScaleX: 8, ScaleY: 32, Width: 8, Height: 1},
-		)
+		got, err := d.Decode([]Output{{Name: "s", Shape: []int64{1, int64(len(c.data) / 8), 1, 8}, Data: c.data}}, 0,
+			inspection.Placement{ScaleX: 8, ScaleY: 32, Width: 8, Height: 1})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,11 +32,7 @@ func (p prototypes) checkRowWidth(out tensor, width, size int) error {
 	if want := size + p.count(); width != want {
 		return fmt.Errorf(
 			"%w: output %q has %d numbers for each box, want %d and one for each of %d prototypes: correct labels",
-			inspection.ErrModelOutput,
-			out.name,
-			width,
-			size,
-			p.count(),
+			inspection.ErrModelOutput, out.name, width, size, p.count(),
 		)
 	}
 	return nil

@@ -85,15 +85,8 @@ func TestMaskMatchesBilinearReference(t *testing.T) {
 				inside := cx >= c.Box.X1 && cx < c.Box.X2 && cy >= c.Box.Y1 && cy < c.Box.Y2
 				v := referenceLogit(p, coefficients, place, column, line)
 				if want := inside && v >= 0; bit != want && !(inside && math.Abs(v) < 1e-5) {
-					t.Fatalf(
-						"pixel %d, %d: got %v, want %v: value %v, inside the box: %v",
-						column,
-						line,
-						bit,
-						want,
-						v,
-						inside,
-					)
+					t.Fatalf("pixel %d, %d: got %v, want %v: value %v, inside the box: %v",
+						column, line, bit, want, v, inside)
 				}
 			}
 		}
@@ -147,17 +140,8 @@ func TestMasksFollowSuppression(t *testing.T) {
 			l = layout{
 				output: "{decoder: yolo-end2end, tensors: {output: o, prototypes: p}, score_floor: 0.25}",
 				put: func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
-					write(
-						part(outs, "o", sample),
-						row*(6+prototypesOfBlank),
-						1,
-						b.X1,
-						b.Y1,
-						b.X2,
-						b.Y2,
-						score,
-						float64(class),
-					)
+					write(part(outs, "o", sample), row*(6+prototypesOfBlank), 1, b.X1, b.Y1, b.X2, b.Y2, score,
+						float64(class))
 				},
 			}
 		}

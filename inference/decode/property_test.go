@@ -56,16 +56,8 @@ var layouts = map[string]layout{
 			c = cell{float64(row - 8), 0, 32}
 		}
 		at := centre(b)
-		write(
-			part(outs, "o", sample),
-			row*7,
-			1,
-			at[0]/c.stride-c.x,
-			at[1]/c.stride-c.y,
-			math.Log(at[2]/c.stride),
-			math.Log(at[3]/c.stride),
-			1,
-		)
+		write(part(outs, "o", sample), row*7, 1, at[0]/c.stride-c.x, at[1]/c.stride-c.y, math.Log(at[2]/c.stride),
+			math.Log(at[3]/c.stride), 1)
 		write(part(outs, "o", sample), row*7+5+class, 1, score)
 	}},
 	"ssd": {ssdOutput, 7, 1, func(outs []Output, sample, row, class int, score float64, b inspection.Box) {
@@ -135,12 +127,8 @@ func drawOutputs(t *rapid.T, m models.Manifest, l layout) []Output {
 		for row := range l.rows {
 			x := 64 * rapid.Float64Range(-0.5, 1.2).Draw(t, "x")
 			y := 32 * rapid.Float64Range(-0.5, 1.2).Draw(t, "y")
-			b := box(
-				x,
-				y,
-				x+64*rapid.Float64Range(0.01, 0.8).Draw(t, "w"),
-				y+32*rapid.Float64Range(0.01, 0.8).Draw(t, "h"),
-			)
+			b := box(x, y, x+64*rapid.Float64Range(0.01, 0.8).Draw(t, "w"),
+				y+32*rapid.Float64Range(0.01, 0.8).Draw(t, "h"))
 			first := rapid.IntRange(0, 1).Draw(t, "class")
 			for _, class := range []int{first, 1 - first} {
 				l.put(outs, sample, row, class, fraction.Draw(t, "score"), b)
@@ -225,11 +213,8 @@ func TestDecodersRejectNonFiniteValues(t *testing.T) {
 			o.Data[half+rapid.IntRange(0, half-1).Draw(t, "value")] = float32(
 				rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"),
 			)
-			if got, err := d.Decode(
-				outs,
-				1,
-				identityPlacement,
-			); !errors.Is(err, inspection.ErrModelOutput) ||
+			got, err := d.Decode(outs, 1, identityPlacement)
+			if !errors.Is(err, inspection.ErrModelOutput) ||
 				got != nil {
 				t.Fatalf("got %v, %v, want ErrModelOutput", got, err)
 			}
@@ -263,14 +248,8 @@ func TestLetterboxIsUndone(t *testing.T) {
 			want := box(x1, y1, x1+0.1*float64(w), y1+0.1*float64(h))
 			outs := blank(m, 2, int64(l.rows))
 			row := rapid.IntRange(0, l.rows-1).Draw(t, "row")
-			l.put(
-				outs,
-				1,
-				row,
-				1,
-				0.5,
-				box(want.X1*r+p.OffsetX, want.Y1*r+p.OffsetY, want.X2*r+p.OffsetX, want.Y2*r+p.OffsetY),
-			)
+			l.put(outs, 1, row, 1, 0.5,
+				box(want.X1*r+p.OffsetX, want.Y1*r+p.OffsetY, want.X2*r+p.OffsetX, want.Y2*r+p.OffsetY))
 			got, err := d.Decode(outs, 1, p)
 			if err != nil || len(got) != 1 || got[0].Class != "b" || !near(got[0].Score, 0.5, 1e-6) {
 				t.Fatalf("%s: got %v, %v, want one candidate of class b and score 0.5", name, got, err)
@@ -289,10 +268,8 @@ func TestPaddingDetectionSuppressesNothing(t *testing.T) {
 	outs := blank(m, 1, 2)
 	copy(output(outs, "s").Data, []float32{0.9, 0.4})
 	copy(output(outs, "b").Data, []float32{0, 0, 10, 8, 0, 0, 10, 12})
-	got, err := decoder(
-		t,
-		m,
-	).Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, OffsetY: 8, Width: 64, Height: 16})
+	got, err := decoder(t,
+		m).Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, OffsetY: 8, Width: 64, Height: 16})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -445,11 +422,8 @@ func BenchmarkYOLOX8400x80(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := d.Decode(
-			outs,
-			0,
-			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 640, Height: 640},
-		); err != nil {
+		_, err := d.Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 640, Height: 640})
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

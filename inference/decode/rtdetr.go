@@ -35,11 +35,8 @@ func (d *rtdetr) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 			if s < d.floor {
 				continue
 			}
-			if err := l.add(
-				class,
-				s,
-				scaleBox(boxFromCenter(row[0], row[1], row[2], row[3]), d.width, d.height),
-			); err != nil {
+			err := l.add(class, s, scaleBox(boxFromCenter(row[0], row[1], row[2], row[3]), d.width, d.height))
+			if err != nil {
 				return Answer{}, err
 			}
 		}

@@ -72,12 +72,9 @@ func (d *segmentation) Decode(outs []Output, sample int, p inspection.Placement)
 		answer.Fragments = append(answer.Fragments, more.Fragments...)
 	}
 	if len(weaker) > 0 {
-		slices.SortStableFunc(
-			answer.Candidates,
-			func(a, b inspection.Candidate) int {
-				return cmp.Compare(b.Score, a.Score)
-			},
-		)
+		slices.SortStableFunc(answer.Candidates, func(a, b inspection.Candidate) int {
+			return cmp.Compare(b.Score, a.Score)
+		})
 	}
 	return answer, err
 }
@@ -197,14 +194,8 @@ func (d *segmentation) readLabels(s *mapScratch, out tensor) error {
 	for i, v := range out.data {
 		class := int32(v)
 		if float32(class) != v || class < 0 || int(class) >= d.classes {
-			return fmt.Errorf(
-				"%w: output %q: value %d is %v, want the number of a class, 0..%d",
-				inspection.ErrModelOutput,
-				out.name,
-				i,
-				v,
-				d.classes-1,
-			)
+			return fmt.Errorf("%w: output %q: value %d is %v, want the number of a class, 0..%d",
+				inspection.ErrModelOutput, out.name, i, v, d.classes-1)
 		}
 		s.class[i] = d.label(s, i, class)
 		s.value[i] = 1

@@ -34,13 +34,9 @@ func (d *yolov5) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 		}
 	}
 	answer := l.finish()
-	l.addMasks(
-		answer.Candidates,
-		protos,
-		func(row int, dst []float32) {
-			copy(dst, out.data[row*width+size:(row+1)*width])
-		},
-	)
+	l.addMasks(answer.Candidates, protos, func(row int, dst []float32) {
+		copy(dst, out.data[row*width+size:(row+1)*width])
+	})
 	return answer, nil
 }
 

@@ -69,15 +69,8 @@ func shiftedCopy(t *testing.T, p *Image, dx, dy float64, seed uint64) *Image {
 		m.SetDoubleAt(i/3, i%3, v)
 	}
 	err := out.applyOpenCV(p, func(s gocv.Mat, d *gocv.Mat) error {
-		return gocv.WarpAffineWithParams(
-			s,
-			d,
-			m,
-			image.Pt(p.w, p.h),
-			gocv.InterpolationLinear,
-			gocv.BorderReplicate,
-			color.RGBA{},
-		)
+		return gocv.WarpAffineWithParams(s, d, m, image.Pt(p.w, p.h), gocv.InterpolationLinear, gocv.BorderReplicate,
+			color.RGBA{})
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -106,15 +99,8 @@ func checkAlign(t *testing.T, w *Worker, tpl *Template, name string, dx, dy floa
 	if err != nil || !ok {
 		t.Errorf("%s moved by (%.2f, %.2f): got ok %v, %v", name, dx, dy, ok, err)
 	} else if off := math.Hypot(s.X-dx, s.Y-dy); off > 0.5 {
-		t.Errorf(
-			"%s moved by (%.2f, %.2f): got (%.2f, %.2f), off by %.2f px, want at most 0.5",
-			name,
-			dx,
-			dy,
-			s.X,
-			s.Y,
-			off,
-		)
+		t.Errorf("%s moved by (%.2f, %.2f): got (%.2f, %.2f), off by %.2f px, want at most 0.5",
+			name, dx, dy, s.X, s.Y, off)
 	}
 }
 
@@ -173,11 +159,8 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		tpl, err := w.NewTemplate(
-			inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: temp},
-			pairSpec,
-			true,
-		)
+		tpl, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: temp}, pairSpec,
+			true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -222,8 +205,7 @@ func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 			t.Fatal(err)
 		}
 		tpl, err := w.NewTemplate(
-			inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, pair.Template)},
-			pairSpec,
+			inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, pair.Template)}, pairSpec,
 			true,
 		)
 		if err != nil {
@@ -235,17 +217,8 @@ func TestAlignFindsTheShiftOfDrawnBoards(t *testing.T) {
 		s, ok, err := w.Align(tpl, p)
 		off := math.Hypot(s.X-pair.ShiftX, s.Y-pair.ShiftY)
 		if err != nil || !ok || off > 0.5 {
-			t.Errorf(
-				"board %d moved by (%.2f, %.2f): got (%.2f, %.2f), %v, %v, off by %.2f px",
-				seed,
-				pair.ShiftX,
-				pair.ShiftY,
-				s.X,
-				s.Y,
-				ok,
-				err,
-				off,
-			)
+			t.Errorf("board %d moved by (%.2f, %.2f): got (%.2f, %.2f), %v, %v, off by %.2f px",
+				seed, pair.ShiftX, pair.ShiftY, s.X, s.Y, ok, err, off)
 		}
 		worst = max(worst, off)
 		tpl.Close()
@@ -257,8 +230,7 @@ func TestAlignRejectsFlatImageAndWrongSize(t *testing.T) {
 	w := newTestWorker(t)
 	p := newTestImage(t)
 	tpl, err := w.NewTemplate(
-		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(200, 200, 1))},
-		pairSpec,
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(200, 200, 1))}, pairSpec,
 		true,
 	)
 	if err != nil {

@@ -17,8 +17,7 @@ func BenchmarkPair(b *testing.B) {
 	p := newTestImage(b)
 	im := jpegImage(encodeJPEG(b, board(640, 640, 1), 90))
 	tpl, err := w.NewTemplate(
-		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, board(640, 640, 1))},
-		pairSpec,
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, board(640, 640, 1))}, pairSpec,
 		true,
 	)
 	if err != nil {
@@ -230,10 +229,8 @@ func BenchmarkJPEG(b *testing.B) {
 	for _, side := range []int{324, 648, 1296, 2592} { // an eighth, a quarter, a half, all
 		for _, colour := range []Colour{RGB, Gray} {
 			spec := Spec{Width: side, Height: side, Colour: colour, Scaled: true}
-			step(
-				fmt.Sprintf("size-%d-%d", side, colour.Components()),
-				func() error { return w.DecodeFor(im, []Spec{spec}, false, p) },
-			)
+			step(fmt.Sprintf("size-%d-%d", side, colour.Components()),
+				func() error { return w.DecodeFor(im, []Spec{spec}, false, p) })
 		}
 	}
 }

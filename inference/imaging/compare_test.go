@@ -58,9 +58,7 @@ func TestCompareDifference(t *testing.T) {
 				Scale:   1,
 			}
 			template, err := w.NewTemplate(
-				inspection.Template{Key: "a", Format: inspection.FormatPNG, Data: c.template},
-				spec,
-				false,
+				inspection.Template{Key: "a", Format: inspection.FormatPNG, Data: c.template}, spec, false,
 			)
 			if err != nil {
 				t.Fatal(err)
@@ -68,24 +66,15 @@ func TestCompareDifference(t *testing.T) {
 			t.Cleanup(func() { template.Close() })
 			p := NewImage()
 			t.Cleanup(func() { p.Close() })
-			if err := w.Decode(
-				inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)},
-				colour,
-				p,
-			); err != nil {
+			err = w.Decode(inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, c.frame)},
+				colour, p)
+			if err != nil {
 				t.Fatal(err)
 			}
 			got, err := w.Compare(template, p, c.shift)
 			if err != nil || math.Abs(got.Difference-c.want) > 1e-9 || math.Abs(template.Contrast()-c.contrast) > 1e-9 {
-				t.Errorf(
-					"%s: got %v and contrast %v, %v; want %v and %v",
-					c.name,
-					got,
-					template.Contrast(),
-					err,
-					c.want,
-					c.contrast,
-				)
+				t.Errorf("%s: got %v and contrast %v, %v; want %v and %v",
+					c.name, got, template.Contrast(), err, c.want, c.contrast)
 			}
 		}
 	}

@@ -191,11 +191,8 @@ func TestGrayOfAPNGDoesNotDependOnItsGamma(t *testing.T) {
 			if err := w.Decode(pngImage(data), Gray, p); err != nil || !bytes.Equal(p.Bytes(), want) {
 				t.Errorf("%s, %s: another grey than of the same raw pixels (%v)", name, chunk, err)
 			}
-			tm, err := w.NewTemplate(
-				inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: data},
-				bytesSpec(width, height, Gray, Stretch),
-				false,
-			)
+			tm, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: data},
+				bytesSpec(width, height, Gray, Stretch), false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -474,14 +471,8 @@ func TestDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 			cut := im
 			cut.Data = inspection.NewBuffer(nil, data[:n])
 			if err := w.Decode(cut, Gray, p); !errors.Is(err, inspection.ErrImage) || len(p.Bytes()) != 0 {
-				t.Errorf(
-					"%s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
-					name,
-					n,
-					len(data),
-					err,
-					len(p.Bytes()),
-				)
+				t.Errorf("%s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
+					name, n, len(data), err, len(p.Bytes()))
 			}
 		}
 	}

@@ -37,14 +37,8 @@ func (w *Worker) DecodeForDisplay(im inspection.Image, dst *Image) error {
 // the part is outside p.
 func (w *Worker) EncodeJPEG(p *Image, part image.Rectangle, size image.Point) ([]byte, error) {
 	if part.Empty() || !part.In(image.Rect(0, 0, p.w, p.h)) || min(size.X, size.Y) < 1 {
-		return nil, fmt.Errorf(
-			"%w: part %v at %v px of an image of %d x %d px",
-			inspection.ErrInvalid,
-			part,
-			size,
-			p.w,
-			p.h,
-		)
+		return nil, fmt.Errorf("%w: part %v at %v px of an image of %d x %d px",
+			inspection.ErrInvalid, part, size, p.w, p.h)
 	}
 	if size = image.Pt(min(size.X, part.Dx()), min(size.Y, part.Dy())); size == part.Size() {
 		return writeJPEG(p, part)

@@ -17,13 +17,8 @@ import (
 // call is an error; one that wraps inspection.ErrImage when the sizes do not fit.
 func (w *Worker) Fill(dst []byte, spec Spec, p *Image, t *Template, shift Shift) (inspection.Placement, error) {
 	if len(dst) != spec.SampleBytes() || !p.serves(spec) {
-		return inspection.Placement{}, fmt.Errorf(
-			"fill sample: slot of %d bytes and %d channels, want %d and %d",
-			len(dst),
-			p.c,
-			spec.SampleBytes(),
-			spec.Colour.Components(),
-		)
+		return inspection.Placement{}, fmt.Errorf("fill sample: slot of %d bytes and %d channels, want %d and %d",
+			len(dst), p.c, spec.SampleBytes(), spec.Colour.Components())
 	}
 	place, err := spec.Place(p.frameW, p.frameH)
 	if err != nil {

@@ -36,10 +36,9 @@ func TestMeasureAgreesWithOpenCV(t *testing.T) {
 		lap := gocv.NewMat()
 		mean := gocv.NewMat()
 		dev := gocv.NewMat()
-		if err := errors.Join(
-			gocv.Laplacian(m, &lap, gocv.MatTypeCV64F, 1, 1, 0, gocv.BorderReflect101),
-			gocv.MeanStdDev(m, &mean, &dev),
-		); err != nil {
+		err = errors.Join(gocv.Laplacian(m, &lap, gocv.MatTypeCV64F, 1, 1, 0, gocv.BorderReflect101),
+			gocv.MeanStdDev(m, &mean, &dev))
+		if err != nil {
 			t.Fatal(err)
 		}
 		wantMean := mean.GetDoubleAt(0, 0)
@@ -50,16 +49,8 @@ func TestMeasureAgreesWithOpenCV(t *testing.T) {
 		wantSharp := dev.GetDoubleAt(0, 0) * dev.GetDoubleAt(0, 0)
 		if math.Abs(got.Mean-wantMean) > 1e-6 || math.Abs(got.Contrast-wantDev) > 1e-6 ||
 			math.Abs(got.Sharpness-wantSharp) > 1e-6*(1+wantSharp) {
-			t.Errorf(
-				"%v: got mean %v, contrast %v, sharpness %v; want %v, %v, %v",
-				size,
-				got.Mean,
-				got.Contrast,
-				got.Sharpness,
-				wantMean,
-				wantDev,
-				wantSharp,
-			)
+			t.Errorf("%v: got mean %v, contrast %v, sharpness %v; want %v, %v, %v",
+				size, got.Mean, got.Contrast, got.Sharpness, wantMean, wantDev, wantSharp)
 		}
 		if got.Width != size.X || got.Height != size.Y {
 			t.Errorf("got %d x %d, want %v", got.Width, got.Height, size)
@@ -74,8 +65,7 @@ func TestFillPair(t *testing.T) {
 	w := newTestWorker(t)
 	p := newTestImage(t)
 	tpl, err := w.NewTemplate(
-		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(640, 640, 1))},
-		pairSpec,
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(640, 640, 1))}, pairSpec,
 		false,
 	)
 	if err != nil {
@@ -115,17 +105,8 @@ func TestFillPair(t *testing.T) {
 				r := area(&tpl.full, x-int(shift.X)/2, y-int(shift.Y)/2)
 				if math.Abs(float64(got[i])-f) > 0.5/255+1e-6 || math.Abs(float64(got[n+i])-r) > 0.5/255+1e-6 ||
 					math.Abs(float64(got[2*n+i]-(got[i]-got[n+i]))) > 1e-6 {
-					t.Fatalf(
-						"shift %v, pixel (%d, %d): got %v, %v, %v; want %v, %v and their difference",
-						shift,
-						x,
-						y,
-						got[i],
-						got[n+i],
-						got[2*n+i],
-						f,
-						r,
-					)
+					t.Fatalf("shift %v, pixel (%d, %d): got %v, %v, %v; want %v, %v and their difference",
+						shift, x, y, got[i], got[n+i], got[2*n+i], f, r)
 				}
 			}
 		}
@@ -369,8 +350,7 @@ func TestFillRejectsInvalidArguments(t *testing.T) {
 		t.Fatal(err)
 	}
 	tpl, err := w.NewTemplate(
-		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(101, 100, 1))},
-		pairSpec,
+		inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(t, board(101, 100, 1))}, pairSpec,
 		false,
 	)
 	if err != nil {
@@ -392,11 +372,9 @@ func TestFillRejectsInvalidArguments(t *testing.T) {
 	if _, err := w.Fill(dst, none, p, tpl, Shift{}); !errors.Is(err, inspection.ErrImage) {
 		t.Errorf("no resizing and another size: got %v, want ErrImage", err)
 	}
-	if _, err := w.NewTemplate(
-		inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")},
-		pairSpec,
-		true,
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	_, err = w.NewTemplate(inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")},
+		pairSpec, true)
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		errors.Is(err, inspection.ErrImage) {
 		t.Errorf("a broken template: got %v, want ErrInvalid and not ErrImage", err)
 	}

@@ -67,14 +67,8 @@ func FuzzDecode(f *testing.F) {
 			}
 			if err != nil || p.Width() != h.Width/scale || p.Height() != h.Height/scale ||
 				len(p.Bytes()) != p.Width()*p.Height()*colour.Components() {
-				t.Fatalf(
-					"decoded %d x %d px in %d bytes; the header says %+v, %v",
-					p.Width(),
-					p.Height(),
-					len(p.Bytes()),
-					h,
-					err,
-				)
+				t.Fatalf("decoded %d x %d px in %d bytes; the header says %+v, %v",
+					p.Width(), p.Height(), len(p.Bytes()), h, err)
 			}
 			if facts, err := w.Measure(p); err != nil || facts.Width != h.Width || facts.Height != h.Height {
 				t.Fatalf("got facts %+v, %v of %+v", facts, err, h)

@@ -48,10 +48,8 @@ func TestGrayFramesGiveTheTensorOfColourFrames(t *testing.T) {
 			specs := []Spec{spec}
 			got := make([]byte, spec.SampleBytes())
 			want := make([]byte, spec.SampleBytes())
-			err := errors.Join(
-				w.DecodeFor(im, specs, false, gray),
-				w.decode(im, decoding{colour: spec.Colour, scaleFor: specs}, colour),
-			)
+			err := errors.Join(w.DecodeFor(im, specs, false, gray),
+				w.decode(im, decoding{colour: spec.Colour, scaleFor: specs}, colour))
 			_, grayErr := w.Fill(got, spec, gray, nil, Shift{})
 			_, colourErr := w.Fill(want, spec, colour, nil, Shift{})
 			if err := errors.Join(err, grayErr, colourErr); err != nil || gray.c != 1 || colour.c != 3 {
@@ -81,11 +79,9 @@ func TestAreaMatchesOpenCV(t *testing.T) {
 	} {
 		err := src.allocate(c.w, c.h, c.channels)
 		copy(src.buf, noiseImage(c.w*c.channels, c.h).Pix)
-		if err := errors.Join(
-			err,
-			w.resize(got, src, c.toW, c.toH, Area),
-			want.resize(src, c.toW, c.toH, gocv.InterpolationArea),
-		); err != nil {
+		err = errors.Join(err, w.resize(got, src, c.toW, c.toH, Area),
+			want.resize(src, c.toW, c.toH, gocv.InterpolationArea))
+		if err != nil {
 			t.Fatal(err)
 		}
 		rounded := 0

@@ -47,12 +47,8 @@ func ReadHeader(im inspection.Image, limits Limits) (Header, error) {
 	limits = limits.orDefault()
 	data := im.Data.Bytes()
 	if n := len(data); n > limits.MaxBytes {
-		return Header{}, fmt.Errorf(
-			"%w: %d bytes, at most %d are taken",
-			inspection.ErrImageTooLarge,
-			n,
-			limits.MaxBytes,
-		)
+		return Header{}, fmt.Errorf("%w: %d bytes, at most %d are taken",
+			inspection.ErrImageTooLarge, n, limits.MaxBytes)
 	}
 	var h Header
 	var err error
@@ -85,28 +81,16 @@ func (h Header) check(im inspection.Image, limits Limits) error {
 		allowed /= 4
 	}
 	if h.Width > allowed/h.Height {
-		return fmt.Errorf(
-			"%w: header declares %d x %d px, at most %d px are taken",
-			inspection.ErrImageTooLarge,
-			h.Width,
-			h.Height,
-			allowed,
-		)
+		return fmt.Errorf("%w: header declares %d x %d px, at most %d px are taken",
+			inspection.ErrImageTooLarge, h.Width, h.Height, allowed)
 	}
 	if im.Width != 0 && im.Width != h.Width || im.Height != 0 && im.Height != h.Height {
 		turned := ""
 		if h.Orientation.NeedsTransform() {
 			turned = " as its orientation tag turns it"
 		}
-		return fmt.Errorf(
-			"%w: the frame says %d x %d px, the image %d x %d%s",
-			inspection.ErrImage,
-			im.Width,
-			im.Height,
-			h.Width,
-			h.Height,
-			turned,
-		)
+		return fmt.Errorf("%w: the frame says %d x %d px, the image %d x %d%s",
+			inspection.ErrImage, im.Width, im.Height, h.Width, h.Height, turned)
 	}
 	return nil
 }
@@ -121,12 +105,8 @@ func readRawHeader(im inspection.Image, limits Limits) (Header, error) {
 		return Header{}, err
 	}
 	if im.Stride > limits.MaxBytes {
-		return Header{}, fmt.Errorf(
-			"%w: stride %d, at most %d bytes are taken",
-			inspection.ErrImageTooLarge,
-			im.Stride,
-			limits.MaxBytes,
-		)
+		return Header{}, fmt.Errorf("%w: stride %d, at most %d bytes are taken",
+			inspection.ErrImageTooLarge, im.Stride, limits.MaxBytes)
 	}
 	return h, im.Validate()
 }

@@ -62,15 +62,8 @@ func compareHuffman(t testing.TB, name string, data []byte) (allFast bool) {
 			_, wantErr := readJPEG(data, padding, false, want)
 			fast, err := readJPEG(data, padding, true, got)
 			if fmt.Sprint(err) != fmt.Sprint(wantErr) || got.padded != want.padded {
-				t.Fatalf(
-					"%s at 1/%d: got %v, padded %v; want %v, %v",
-					name,
-					scale,
-					err,
-					got.padded,
-					wantErr,
-					want.padded,
-				)
+				t.Fatalf("%s at 1/%d: got %v, padded %v; want %v, %v",
+					name, scale, err, got.padded, wantErr, want.padded)
 			}
 			if err == nil && !bytes.Equal(got.buf, want.buf) {
 				t.Fatalf("%s at 1/%d in %d channels: the pixels differ from libjpeg's", name, scale, channels)

@@ -65,10 +65,8 @@ func readJPEGHeader(data []byte) (Header, error) {
 		case isSOF(m):
 			return parseSOF(m, body)
 		case m == markerSOF55:
-			return Header{}, fmt.Errorf(
-				"%w: JPEG-LS is not read: send baseline JPEG, or PNG where nothing may be lost",
-				inspection.ErrImage,
-			)
+			return Header{}, fmt.Errorf("%w: JPEG-LS is not read: send baseline JPEG, or PNG where nothing may be lost",
+				inspection.ErrImage)
 		case m == markerSOS || m == markerEOI:
 			return Header{}, fmt.Errorf("%w: JPEG has no frame header before its first scan", inspection.ErrImage)
 		}
@@ -82,8 +80,7 @@ func parseSOF(m byte, body []byte) (Header, error) {
 	if m > markerSOF2 {
 		return Header{}, fmt.Errorf(
 			"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
-			inspection.ErrImage,
-			m-markerSOF0,
+			inspection.ErrImage, m-markerSOF0,
 		)
 	}
 	if body[sofPrecision] != 8 {
@@ -96,11 +93,8 @@ func parseSOF(m byte, body []byte) (Header, error) {
 		Progressive: m == markerSOF2,
 	}
 	if h.Channels != 1 && h.Channels != 3 {
-		return Header{}, fmt.Errorf(
-			"%w: JPEG has %d channels: send grey or colour (1 or 3)",
-			inspection.ErrImage,
-			h.Channels,
-		)
+		return Header{}, fmt.Errorf("%w: JPEG has %d channels: send grey or colour (1 or 3)",
+			inspection.ErrImage, h.Channels)
 	}
 	return h, nil
 }

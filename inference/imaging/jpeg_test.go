@@ -47,12 +47,8 @@ func TestDecodeTakesEveryChromaSampling(t *testing.T) {
 			if err := w.Decode(jpegImage(data), colour, p); err != nil {
 				t.Errorf("%s: %v", file, err)
 			} else if far := maxPixelError(p, written); far > 16 {
-				t.Errorf(
-					"%s in %d channels: a pixel is %d off what was written, want at most 16",
-					file,
-					p.Channels(),
-					far,
-				)
+				t.Errorf("%s in %d channels: a pixel is %d off what was written, want at most 16",
+					file, p.Channels(), far)
 			}
 		}
 	}
@@ -91,11 +87,8 @@ func TestDecodeToleratesUSBCameraPadding(t *testing.T) {
 		{"two, and a fill byte", beforeRestarts(data, 5, 0xFF, 0, 0xFF, 0, 0xFF), true},
 		{"before the end", beforeEnd(bytes.Repeat([]byte{0xFF, 0}, 9)), true},
 	} {
-		if err := w.Decode(
-			jpegImage(c.data),
-			BGR,
-			p,
-		); err != nil || p.Padded() != c.padded ||
+		err := w.Decode(jpegImage(c.data), BGR, p)
+		if err != nil || p.Padded() != c.padded ||
 			!bytes.Equal(p.Bytes(), q.Bytes()) {
 			t.Errorf("%s: got %v, padded %v; want the same pixels, and %v", c.name, err, p.Padded(), c.padded)
 		}
@@ -159,37 +152,20 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 			upright.Width, upright.Height = o.Size(width, height)
 			for _, colour := range []Colour{Gray, BGR, RGB} {
 				for _, full := range []bool{true, false} {
-					if err := errors.Join(
-						w.DecodeFor(im, small(colour), full, q),
-						w.DecodeFor(upright, small(colour), full, p),
-					); err != nil {
+					err := errors.Join(w.DecodeFor(im, small(colour), full, q),
+						w.DecodeFor(upright, small(colour), full, p))
+					if err != nil {
 						t.Fatalf("%s, orientation %d: %v", name, o, err)
 					}
-					if facts, err := w.Measure(
-						p,
-					); err != nil || facts.Width != upright.Width ||
+					facts, err := w.Measure(p)
+					if err != nil || facts.Width != upright.Width ||
 						facts.Height != upright.Height {
-						t.Errorf(
-							"%s, orientation %d: got facts %+v, %v; want %d x %d px",
-							name,
-							o,
-							facts,
-							err,
-							upright.Width,
-							upright.Height,
-						)
+						t.Errorf("%s, orientation %d: got facts %+v, %v; want %d x %d px",
+							name, o, facts, err, upright.Width, upright.Height)
 					}
 					if at, ok := firstMisplaced(p, q, o); !ok {
-						t.Errorf(
-							"%s, orientation %d, colour %d, whole %v: %d x %d px, and the pixel at %v is another",
-							name,
-							o,
-							colour,
-							full,
-							p.Width(),
-							p.Height(),
-							at,
-						)
+						t.Errorf("%s, orientation %d, colour %d, whole %v: %d x %d px, and the pixel at %v is another",
+							name, o, colour, full, p.Width(), p.Height(), at)
 					}
 				}
 			}
@@ -199,14 +175,8 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 			upright.Width = width
 			upright.Height = height
 			if err := w.Decode(upright, Gray, p); err == nil || !strings.Contains(err.Error(), "orientation tag") {
-				t.Errorf(
-					"%s, orientation %d, called %d x %d px: got %v, want an error that names the tag",
-					name,
-					o,
-					width,
-					height,
-					err,
-				)
+				t.Errorf("%s, orientation %d, called %d x %d px: got %v, want an error that names the tag",
+					name, o, width, height, err)
 			}
 		}
 	}
@@ -214,10 +184,8 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 
 // firstMisplaced compares an upright image with the stored one.
 func firstMisplaced(upright, stored *Image, o inspection.Orientation) (image.Point, bool) {
-	if w, h := o.Size(
-		stored.w,
-		stored.h,
-	); w != upright.w || h != upright.h || upright.c != stored.c ||
+	w, h := o.Size(stored.w, stored.h)
+	if w != upright.w || h != upright.h || upright.c != stored.c ||
 		upright.rgb != stored.rgb {
 		return image.Point{}, false
 	}

@@ -170,15 +170,8 @@ func TestFillMatchesReference(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(got, want) {
-			t.Fatalf(
-				"%d: frame of %d x %d px, %s, spec %+v, shift %v: other bytes than before",
-				i,
-				fw,
-				fh,
-				im.Format,
-				spec,
-				shift,
-			)
+			t.Fatalf("%d: frame of %d x %d px, %s, spec %+v, shift %v: other bytes than before",
+				i, fw, fh, im.Format, spec, shift)
 		}
 		tpl.Close()
 		cFree(want)
@@ -214,14 +207,8 @@ func TestPlanarKernelMatchesStridedKernel(t *testing.T) {
 				t.Fatalf("%v * %d + %v: got bits %#x in a plane, want %#x", a, src[from+3*i], b, got, want)
 			}
 			if want := src[from+3*i]; bytesPlane[i] != want || bytesApart[2*i] != want || bytesPlane[n] != 0xA5 {
-				t.Fatalf(
-					"byte %d of %d: got %d and %d, want %d and nothing beyond",
-					i,
-					n,
-					bytesPlane[i],
-					bytesApart[2*i],
-					want,
-				)
+				t.Fatalf("byte %d of %d: got %d and %d, want %d and nothing beyond",
+					i, n, bytesPlane[i], bytesApart[2*i], want)
 			}
 		}
 		cFree(plane)

@@ -38,11 +38,8 @@ func TestSyntheticRecipeRejectsOnlyBlurredBoards(t *testing.T) {
 	violation := func(b synthetic.Board) string {
 		file, err := b.JPEG(95)
 		if err == nil {
-			err = w.Decode(
-				inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, file)},
-				Gray,
-				p,
-			)
+			err = w.Decode(inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, file)}, Gray,
+				p)
 		}
 		if err != nil {
 			t.Fatal(err)

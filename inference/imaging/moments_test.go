@@ -106,20 +106,8 @@ func TestMomentsMatchReference(t *testing.T) {
 			wm, wv, ws := referenceMoments(referenceGray(p), w, h, want)
 			for _, scalar := range []bool{false, true} {
 				if m, v, s := moments(p, rows, scratch, scalar); m != wm || v != wv || s != ws {
-					t.Fatalf(
-						"%d x %d x %d px, rows %v, plain %v: got %v, %v, %v; want %v, %v, %v",
-						w,
-						h,
-						c,
-						rows,
-						scalar,
-						m,
-						v,
-						s,
-						wm,
-						wv,
-						ws,
-					)
+					t.Fatalf("%d x %d x %d px, rows %v, plain %v: got %v, %v, %v; want %v, %v, %v",
+						w, h, c, rows, scalar, m, v, s, wm, wv, ws)
 				}
 			}
 		}
@@ -235,14 +223,8 @@ func TestMeasureEstimatesLargeImages(t *testing.T) {
 		mean, variance, sharpness := moments(p, nil, make([]byte, 3*p.w), false)
 		if math.Abs(got.Mean-mean) > 0.75 || math.Abs(got.Contrast/math.Sqrt(variance)-1) > 0.01 ||
 			math.Abs(got.Sharpness/sharpness-1) > 0.02 {
-			t.Errorf(
-				"%d channels: got %+v, want about mean %v, contrast %v, sharpness %v",
-				c,
-				got,
-				mean,
-				math.Sqrt(variance),
-				sharpness,
-			)
+			t.Errorf("%d channels: got %+v, want about mean %v, contrast %v, sharpness %v",
+				c, got, mean, math.Sqrt(variance), sharpness)
 		}
 	}
 }
@@ -264,14 +246,8 @@ func TestSwapAndSpread(t *testing.T) {
 			swap3(got, p.buf, n, scalar)
 			for i, v := range got[:3*n] {
 				if want := p.buf[i/3*3+2-i%3]; v != want || got[3*n] != 0xA5 {
-					t.Fatalf(
-						"swap of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
-						n,
-						scalar,
-						i,
-						v,
-						want,
-					)
+					t.Fatalf("swap of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
+						n, scalar, i, v, want)
 				}
 			}
 		}
@@ -280,14 +256,8 @@ func TestSwapAndSpread(t *testing.T) {
 			spread3(got, p.buf, n, scalar)
 			for i, v := range got[:3*n] {
 				if v != p.buf[i/3] || got[3*n] != 0xA5 {
-					t.Fatalf(
-						"spread of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
-						n,
-						scalar,
-						i,
-						v,
-						p.buf[i/3],
-					)
+					t.Fatalf("spread of %d px, plain %v: byte %d is %d, want %d and nothing beyond",
+						n, scalar, i, v, p.buf[i/3])
 				}
 			}
 		}
@@ -300,13 +270,7 @@ func guarded(t *testing.T, n int) []byte {
 	t.Helper()
 	page := os.Getpagesize()
 	full := (n + page - 1) / page * page
-	m, err := syscall.Mmap(
-		-1,
-		0,
-		full+page,
-		syscall.PROT_READ|syscall.PROT_WRITE,
-		syscall.MAP_ANON|syscall.MAP_PRIVATE,
-	)
+	m, err := syscall.Mmap(-1, 0, full+page, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -437,15 +401,8 @@ func TestDecodeRawMatchesOpenCV(t *testing.T) {
 			want := referenceRaw(t, im, colour)
 			if p.w != im.Width || p.h != im.Height || p.c != colour.Components() || !bytes.Equal(asBGR(p), want.buf) ||
 				colour == BGR && p.rgb {
-				t.Fatalf(
-					"%s %#x as colour %d, %d x %d px, stride %d: got other pixels than OpenCV",
-					name,
-					uint32(im.PixelFormat),
-					colour,
-					im.Width,
-					im.Height,
-					im.Stride,
-				)
+				t.Fatalf("%s %#x as colour %d, %d x %d px, stride %d: got other pixels than OpenCV",
+					name, uint32(im.PixelFormat), colour, im.Width, im.Height, im.Stride)
 			}
 			if &p.buf[0] == &data[0] {
 				if name == "Decode" {
@@ -512,11 +469,8 @@ func TestBorrowedBytesAreNeverWritten(t *testing.T) {
 	if p.Clear(); len(p.Bytes()) != 0 || p.Width() != 0 {
 		t.Errorf("after Forget the image has %d bytes, want none", len(p.Bytes()))
 	}
-	if _, err := w.NewTemplate(
-		inspection.Template{Key: "raw", Format: inspection.FormatRaw, Data: data},
-		spec,
-		false,
-	); err == nil {
+	_, err := w.NewTemplate(inspection.Template{Key: "raw", Format: inspection.FormatRaw, Data: data}, spec, false)
+	if err == nil {
 		t.Error("a raw template without a size was taken")
 	}
 }

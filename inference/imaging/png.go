@@ -72,10 +72,8 @@ func readPNGHeader(data []byte) (Header, error) {
 		return Header{}, fmt.Errorf("%w: PNG declares %d x %d px", inspection.ErrImage, w, h)
 	}
 	if depth == 16 {
-		return Header{}, fmt.Errorf(
-			"%w: PNG has 16 bits a sample: send 8, scaled as the camera's documents say",
-			inspection.ErrImage,
-		)
+		return Header{}, fmt.Errorf("%w: PNG has 16 bits a sample: send 8, scaled as the camera's documents say",
+			inspection.ErrImage)
 	}
 	header := Header{Width: int(w), Height: int(h), Channels: 1}
 	switch colour {

@@ -68,12 +68,8 @@ func (w *Worker) decodeBayer(
 	dst *Image,
 ) error {
 	if im.Width < 3 || im.Height < 3 {
-		return fmt.Errorf(
-			"%w: a Bayer image of %d x %d px has no whole pattern",
-			inspection.ErrImage,
-			im.Width,
-			im.Height,
-		)
+		return fmt.Errorf("%w: a Bayer image of %d x %d px has no whole pattern",
+			inspection.ErrImage, im.Width, im.Height)
 	}
 	code := bgr
 	if colour == Gray {

@@ -99,11 +99,8 @@ func TestFrameAndTemplateAreDecodedAlike(t *testing.T) {
 			Mean:    []float64{0},
 			Std:     []float64{1},
 		}
-		tm, err := w.NewTemplate(
-			inspection.Template{Key: "top", Format: inspection.FormatJPEG, Data: data},
-			spec,
-			false,
-		)
+		tm, err := w.NewTemplate(inspection.Template{Key: "top", Format: inspection.FormatJPEG, Data: data}, spec,
+			false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,26 +186,13 @@ func TestScaledDecodeKeepsPositions(t *testing.T) {
 						x, y := centre(dst, spec.Width, 3)
 						found := place.ToFrame(inspection.Box{X1: x, Y1: y, X2: x, Y2: y})
 						if math.Hypot(found.X1-cx, found.Y1-cy) > 0.5 {
-							t.Errorf(
-								"%v, whole %v, resize %d, %+v: the spot at (%.1f, %.1f) was found at (%.2f, %.2f)",
-								s,
-								full,
-								resize,
-								at,
-								cx,
-								cy,
-								found.X1,
-								found.Y1,
-							)
+							t.Errorf("%v, whole %v, resize %d, %+v: the spot at (%.1f, %.1f) was found at (%.2f, %.2f)",
+								s, full, resize, at, cx, cy, found.X1, found.Y1)
 						}
 					}
 					if places[0] != places[1] {
-						t.Errorf(
-							"%v: placed at %+v in full and at %+v scaled, want no difference",
-							s,
-							places[0],
-							places[1],
-						)
+						t.Errorf("%v: placed at %+v in full and at %+v scaled, want no difference",
+							s, places[0], places[1])
 					}
 				}
 			}
@@ -235,12 +219,8 @@ func TestScaledDecodeReportsFrameSize(t *testing.T) {
 		t.Errorf("got a mean of %v scaled and %v in full (%v), want about the same", got.Mean, full.Mean, err)
 	}
 	// What is not a JPEG is decoded in full.
-	if err := w.DecodeFor(
-		pngImage(encodePNG(t, photo(640, 480))),
-		[]Spec{spec},
-		false,
-		p,
-	); err != nil ||
+	err = w.DecodeFor(pngImage(encodePNG(t, photo(640, 480))), []Spec{spec}, false, p)
+	if err != nil ||
 		p.Width() != 640 {
 		t.Errorf("a PNG: decoded %d px wide, %v; want 640", p.Width(), err)
 	}
@@ -287,22 +267,11 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 			for _, n := range cuts {
 				short := im
 				short.Data = inspection.NewBuffer(nil, data[:n])
-				if err := w.DecodeFor(
-					short,
-					specs,
-					false,
-					p,
-				); !errors.Is(err, inspection.ErrImage) ||
+				err := w.DecodeFor(short, specs, false, p)
+				if !errors.Is(err, inspection.ErrImage) ||
 					len(p.Bytes()) != 0 {
-					t.Errorf(
-						"%s at %s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
-						name,
-						scale,
-						n,
-						len(data),
-						err,
-						len(p.Bytes()),
-					)
+					t.Errorf("%s at %s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
+						name, scale, n, len(data), err, len(p.Bytes()))
 				}
 			}
 		}
@@ -341,14 +310,8 @@ func TestScaledDecodeIsAsStrict(t *testing.T) {
 				first := over(im, specs, p, 0x00)
 				second := over(im, specs, q, 0xA5)
 				if (first == nil) != (second == nil) || !bytes.Equal(p.buf, q.buf) {
-					t.Fatalf(
-						"%s at %s, bit %d: the image depends on what lay in memory (%v, %v)",
-						name,
-						scale,
-						bit,
-						first,
-						second,
-					)
+					t.Fatalf("%s at %s, bit %d: the image depends on what lay in memory (%v, %v)",
+						name, scale, bit, first, second)
 				}
 				if (first == nil) != (full == nil) {
 					t.Errorf("%s at %s, bit %d: got %v, in full %v", name, scale, bit, first, full)

@@ -89,13 +89,8 @@ func (s Spec) Validate() error {
 	case len(s.Sources) == 0:
 		return fmt.Errorf("%w: input has no sources: name frame, reference or difference", inspection.ErrInvalid)
 	case len(s.Mean) != n || len(s.Std) != n:
-		return fmt.Errorf(
-			"%w: input has %d means and %d stds: give one for each of the %d components of its colour",
-			inspection.ErrInvalid,
-			len(s.Mean),
-			len(s.Std),
-			n,
-		)
+		return fmt.Errorf("%w: input has %d means and %d stds: give one for each of the %d components of its colour",
+			inspection.ErrInvalid, len(s.Mean), len(s.Std), n)
 	case s.Pad < 0 || s.Pad > 255 || math.IsNaN(s.Pad):
 		return fmt.Errorf("%w: pad %v: give a pixel value, 0 to 255", inspection.ErrInvalid, s.Pad)
 	}
@@ -105,10 +100,8 @@ func (s Spec) Validate() error {
 		}
 	}
 	if s.Uint8 && slices.Contains(s.Sources, FromDifference) {
-		return fmt.Errorf(
-			"%w: a uint8 input cannot hold a difference, which may be negative: use float32",
-			inspection.ErrInvalid,
-		)
+		return fmt.Errorf("%w: a uint8 input cannot hold a difference, which may be negative: use float32",
+			inspection.ErrInvalid)
 	}
 	return nil
 }
@@ -117,19 +110,12 @@ func (s Spec) validateComponent(c int) error {
 	a, b := s.affine(c)
 	sum := float64(a) + float64(b) // not finite where either is not
 	if a == 0 || math.IsInf(sum, 0) || math.IsNaN(sum) {
-		return fmt.Errorf(
-			"%w: scale %v, mean %v, std %v: they give no usable pixel values",
-			inspection.ErrInvalid,
-			s.Scale,
-			s.Mean[c],
-			s.Std[c],
-		)
+		return fmt.Errorf("%w: scale %v, mean %v, std %v: they give no usable pixel values",
+			inspection.ErrInvalid, s.Scale, s.Mean[c], s.Std[c])
 	}
 	if s.Uint8 && (a != 1 || b != 0) {
-		return fmt.Errorf(
-			"%w: a uint8 input takes pixels as they are: leave scale, mean and std out",
-			inspection.ErrInvalid,
-		)
+		return fmt.Errorf("%w: a uint8 input takes pixels as they are: leave scale, mean and std out",
+			inspection.ErrInvalid)
 	}
 	return nil
 }
@@ -185,14 +171,8 @@ func (s Spec) Place(w, h int) (inspection.Placement, error) {
 		p.ScaleY = float64(s.Height) / float64(h)
 	case ResizeNone:
 		if w != s.Width || h != s.Height {
-			return p, fmt.Errorf(
-				"%w: image is %d x %d px, and the model takes %d x %d without resizing",
-				inspection.ErrImage,
-				w,
-				h,
-				s.Width,
-				s.Height,
-			)
+			return p, fmt.Errorf("%w: image is %d x %d px, and the model takes %d x %d without resizing",
+				inspection.ErrImage, w, h, s.Width, s.Height)
 		}
 	default:
 		iw, ih := s.resizedSize(w, h)

@@ -24,24 +24,12 @@ func (w *Worker) FillTile(
 	shift Shift,
 ) (inspection.Placement, error) {
 	if p.w != p.frameW || p.h != p.frameH || tile.Empty() || !tile.In(image.Rect(0, 0, p.w, p.h)) {
-		return inspection.Placement{}, fmt.Errorf(
-			"%w: tile %v of a frame of %d x %d px that was decoded as %d x %d",
-			inspection.ErrInvalid,
-			tile,
-			p.frameW,
-			p.frameH,
-			p.w,
-			p.h,
-		)
+		return inspection.Placement{}, fmt.Errorf("%w: tile %v of a frame of %d x %d px that was decoded as %d x %d",
+			inspection.ErrInvalid, tile, p.frameW, p.frameH, p.w, p.h)
 	}
 	if len(dst) != spec.SampleBytes() || !p.serves(spec) {
-		return inspection.Placement{}, fmt.Errorf(
-			"fill tile: slot of %d bytes and %d channels, want %d and %d",
-			len(dst),
-			p.c,
-			spec.SampleBytes(),
-			spec.Colour.Components(),
-		)
+		return inspection.Placement{}, fmt.Errorf("fill tile: slot of %d bytes and %d channels, want %d and %d",
+			len(dst), p.c, spec.SampleBytes(), spec.Colour.Components())
 	}
 	place, err := spec.Place(tile.Dx(), tile.Dy())
 	if err != nil {
@@ -54,10 +42,8 @@ func (w *Worker) FillTile(
 	var reference *Image
 	if spec.NeedsReference() {
 		if t == nil {
-			return place, fmt.Errorf(
-				"%w: the model compares with a template, and none was given",
-				inspection.ErrInvalid,
-			)
+			return place, fmt.Errorf("%w: the model compares with a template, and none was given",
+				inspection.ErrInvalid)
 		}
 		if err := t.CheckSize(p); err != nil {
 			return place, err

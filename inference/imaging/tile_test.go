@@ -102,16 +102,7 @@ func TestFillTileMatchesCroppedImage(t *testing.T) {
 		if place != wantPlace || !bytes.Equal(got, want) {
 			t.Fatalf(
 				"tile of %d x %d px at %v of %d x %d, shift %v, %+v: placed at %+v, want %+v; the same samples: %v",
-				tw,
-				th,
-				at,
-				fw,
-				fh,
-				shift,
-				spec,
-				place,
-				wantPlace,
-				bytes.Equal(got, want),
+				tw, th, at, fw, fh, shift, spec, place, wantPlace, bytes.Equal(got, want),
 			)
 		}
 		if !bytes.Equal(frame.buf, before) {
@@ -146,14 +137,8 @@ func TestTiledTemplateIsNotResized(t *testing.T) {
 		t.Fatal(err)
 	}
 	slot := make([]byte, spec.SampleBytes())
-	if _, err := w.FillTile(
-		slot,
-		spec,
-		p,
-		image.Rect(spec.Width, 0, 2*spec.Width, spec.Height),
-		got,
-		Shift{},
-	); err != nil {
+	_, err = w.FillTile(slot, spec, p, image.Rect(spec.Width, 0, 2*spec.Width, spec.Height), got, Shift{})
+	if err != nil {
 		t.Error(err)
 	}
 	small, err := w.NewTiledTemplate(

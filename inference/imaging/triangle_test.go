@@ -39,22 +39,11 @@ func TestAntialiasMatchesPillowAndTorchvision(t *testing.T) {
 			colour = RGB
 			pixels = inspection.RGB8
 		}
-		spec := bytesSpec(
-			c.ToWidth,
-			c.ToHeight,
-			colour,
-			map[string]Resize{"stretch": Stretch, "letterbox": Letterbox, "crop": Crop}[c.Resize],
-		)
+		spec := bytesSpec(c.ToWidth, c.ToHeight, colour,
+			map[string]Resize{"stretch": Stretch, "letterbox": Letterbox, "crop": Crop}[c.Resize])
 		spec.Pad = 114
-		name := fmt.Sprintf(
-			"%s of %d x %d to %d x %d, %d channels",
-			c.Resize,
-			c.Width,
-			c.Height,
-			c.ToWidth,
-			c.ToHeight,
-			c.Channels,
-		)
+		name := fmt.Sprintf("%s of %d x %d to %d x %d, %d channels",
+			c.Resize, c.Width, c.Height, c.ToWidth, c.ToHeight, c.Channels)
 		im := inspection.Image{
 			Format:      inspection.FormatRaw,
 			PixelFormat: pixels,

@@ -133,10 +133,8 @@ func (s *survey) aroundMask() (layout, error) {
 	corner := inspection.Pose{X: centre.X - float64(lay.bounds.Dx())/2, Y: centre.Y - float64(lay.bounds.Dy())/2}
 	lay.toSeed = then(corner, turn)
 	for _, a := range outlines {
-		lay.mask = append(
-			lay.mask,
-			inspection.Area{Polygon: simplify(mapped(a, lay.toSeed.ToTemplate).Polygon, 1.2*cell)},
-		)
+		lay.mask = append(lay.mask,
+			inspection.Area{Polygon: simplify(mapped(a, lay.toSeed.ToTemplate).Polygon, 1.2*cell)})
 	}
 	return lay, nil
 }

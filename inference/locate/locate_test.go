@@ -111,13 +111,8 @@ func TestAFlippedPartIsNoticedAtAnyAngle(t *testing.T) {
 	ref.MinScore = 0.4 // the outline alone reaches it
 	cutter := cutterFor(t, ref)
 	for _, pose := range randomPoses(12, 6) {
-		if _, _, err := cutter.Crops(
-			sceneOf(flipped(keyed(plate)), pose).image(t),
-			"top",
-		); !errors.Is(
-			err,
-			errFlipped,
-		) {
+		_, _, err := cutter.Crops(sceneOf(flipped(keyed(plate)), pose).image(t), "top")
+		if !errors.Is(err, errFlipped) {
 			t.Errorf("pose %v: got %v", pose, err)
 		}
 	}

@@ -82,11 +82,8 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 	if len(l.mask) > 0 {
 		part := boundsOf(l.mask)
 		if part.X1 < 0 || part.Y1 < 0 || part.X2 > l.part.X2 || part.Y2 > l.part.Y2 {
-			return nil, fmt.Errorf(
-				"the mask reaches outside it: keep the mask within %d x %d px",
-				template.w,
-				template.h,
-			)
+			return nil, fmt.Errorf("the mask reaches outside it: keep the mask within %d x %d px",
+				template.w, template.h)
 		}
 		l.part = part
 		distances := distancesFrom(l.mask, template.w, template.h)

@@ -117,10 +117,8 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 		// Patterns are upright in the template, so the square keeps its centre and its size.
 		at := lay.toSeed.ToTemplate(centreOf(key))
 		box := grown(inspection.Box{X1: at.X, Y1: at.Y, X2: at.X, Y2: at.Y}, key.W()/2)
-		ref.Patterns = append(
-			ref.Patterns,
-			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))),
-		)
+		ref.Patterns = append(ref.Patterns,
+			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))))
 	}
 	p := Proposal{Reference: ref, Clutter: lay.clutter}
 	if err := s.explainObjects(ctx, &p); err != nil {

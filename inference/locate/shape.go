@@ -88,10 +88,8 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 			return nil, fmt.Errorf("pattern %d has almost no edges: put it on an outline, a hole or a print", i+1)
 		}
 		for _, e := range p.edges[finest] {
-			points.Polygon = append(
-				points.Polygon,
-				inspection.Point{X: e.x * scaleOf(finest), Y: e.y * scaleOf(finest)},
-			)
+			points.Polygon = append(points.Polygon,
+				inspection.Point{X: e.x * scaleOf(finest), Y: e.y * scaleOf(finest)})
 		}
 		s.patterns = append(s.patterns, p)
 	}

@@ -71,8 +71,7 @@ func (s *Session) batchInconsistency(two, alone []decode.Output) string {
 		switch {
 		case outputsDiffer(parts[0], parts[1]):
 			return fmt.Sprintf(
-				"output %q of a batch of 2 is not the same for both samples when they are the same image",
-				name,
+				"output %q of a batch of 2 is not the same for both samples when they are the same image", name,
 			)
 		case len(parts) > 2 && outputsDiffer(parts[0], parts[2]):
 			return fmt.Sprintf("output %q of an image is not the same in a batch of 2 as alone", name)

@@ -64,11 +64,8 @@ func castOutputs(graph []byte, info models.GraphInfo, m models.Manifest) loadedG
 		}
 		cast := "assay/float32/" + t.Name
 		g.casts[t.Name] = cast
-		more = slices.Concat(
-			more,
-			lenField(graphNode, castNode(t.Name, cast)),
-			lenField(graphOutput, floatOutput(cast)),
-		)
+		more = slices.Concat(more, lenField(graphNode, castNode(t.Name, cast)),
+			lenField(graphOutput, floatOutput(cast)))
 	}
 	if more != nil {
 		// Protobuf merges a repeated message, so this appends to the graph's nodes and outputs.
@@ -129,10 +126,8 @@ func castNode(from, to string) []byte {
 
 // floatOutput is a ValueInfoProto of a float32 tensor of any shape.
 func floatOutput(name string) []byte {
-	return slices.Concat(
-		lenField(valueInfoName, []byte(name)),
-		lenField(valueInfoType, lenField(typeTensorType, intField(tensorTypeElemType, elemFloat))),
-	)
+	return slices.Concat(lenField(valueInfoName, []byte(name)),
+		lenField(valueInfoType, lenField(typeTensorType, intField(tensorTypeElemType, elemFloat))))
 }
 
 // lenField writes a protobuf field of bytes: a text or another message.

@@ -63,12 +63,8 @@ func encodeConstant(k models.Constant) (elem onnx.TensorElementDataType, b []byt
 			elem = onnx.TensorElementDataTypeBool
 			b = append(b, uint8(v))
 		default:
-			return 0, nil, fmt.Errorf(
-				"%w: constant %q: no values of type %q can be fed",
-				inspection.ErrInvalid,
-				k.Name,
-				k.Type,
-			)
+			return 0, nil, fmt.Errorf("%w: constant %q: no values of type %q can be fed",
+				inspection.ErrInvalid, k.Name, k.Type)
 		}
 	}
 	return elem, b, nil

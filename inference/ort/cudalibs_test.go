@@ -18,10 +18,8 @@ func TestPinnedProviderMatchesTheShippedLibrary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "ASSAY_ONNXRUNTIME_VERSION=" + cudalibs.Pinned().ONNXRuntime + "\n"; !strings.Contains(
-		string(env),
-		want,
-	) {
+	pin := "ASSAY_ONNXRUNTIME_VERSION=" + cudalibs.Pinned().ONNXRuntime + "\n"
+	if want := pin; !strings.Contains(string(env), want) {
 		t.Errorf("scripts/env.sh lacks %q: pin the wheels of its version in cudalibs/pinned.go", want)
 	}
 }

@@ -34,12 +34,10 @@ func export(t testing.TB, graph, input string, width, height int, lines ...strin
 		height,
 		strings.Join(lines, "\n"),
 	)
-	repo, err := models.Open(
-		models.Root{
-			Name: "test",
-			FS:   fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(text)}},
-		},
-	)
+	repo, err := models.Open(models.Root{
+		Name: "test",
+		FS:   fstest.MapFS{"export/1/model.onnx": {Data: b}, "export/1/model.yaml": {Data: []byte(text)}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,10 +105,8 @@ func TestScalarOutputIsRejected(t *testing.T) {
 		"scalar-unsaid": `output "a_score" has 0 axes, the decoder yolov8 asks for 3 (output.tensors.output): export the graph so`,
 	} {
 		m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: a_score}}")
-		if s, err := newRuntime(
-			t,
-			Config{},
-		).Open(t.Context(), m, inference.OpenOptions{MaxLeases: 1}); !errors.Is(err, inspection.ErrInvalid) ||
+		s, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{MaxLeases: 1})
+		if !errors.Is(err, inspection.ErrInvalid) ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid with %s", graph, s, err, want)
 		}
@@ -128,10 +124,8 @@ func TestSqueezedOutputFailsOnlyThatRun(t *testing.T) {
 			b := lease(t, s, 1)
 			defer b.Release()
 			slab := b.Inputs()[0]
-			copy(
-				unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16),
-				slices.Concat(make([]float32, dark), pixels[dark:]),
-			)
+			copy(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16),
+				slices.Concat(make([]float32, dark), pixels[dark:]))
 			outs, err := b.Run()
 			switch {
 			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) ||
@@ -154,15 +148,9 @@ func TestOutputsAreCastToFloat32(t *testing.T) {
 		"types":       {{0.333251953125, 1<<24 - 1, 7, -2}, {0.5, -3, 1 << 20, 65536}},
 		"small-types": {{0.3, 255, 1, -2}, {0.5, 0, 0, 0.25}},
 	} {
-		m := export(
-			t,
-			graph,
-			"x",
-			2,
-			2,
+		m := export(t, graph, "x", 2, 2,
 			"output: {decoder: detections, tensors: {scores: scores, boxes: boxes, labels: labels, count: count}}",
-			"batch_sizes: [1, 2]",
-		)
+			"batch_sizes: [1, 2]")
 		s := open(t, newRuntime(t, Config{}), m)
 		if len(s.Fallbacks()) > 0 {
 			t.Errorf("%s: got fallbacks %q, want none", graph, s.Fallbacks())
@@ -174,15 +162,8 @@ func TestOutputsAreCastToFloat32(t *testing.T) {
 					for at, v := range samples[:size] {
 						want := map[string][]float32{"scores": v[:1], "boxes": v, "labels": v[1:2], "count": v[2:3]}[o.Name]
 						if want == nil || o.Shape[0] != int64(size) || !slices.Equal(part(o, at), want) {
-							t.Errorf(
-								"%s: batch of %d: %s %v: got %v, want %v",
-								graph,
-								size,
-								o.Name,
-								o.Shape,
-								part(o, at),
-								want,
-							)
+							t.Errorf("%s: batch of %d: %s %v: got %v, want %v",
+								graph, size, o.Name, o.Shape, part(o, at), want)
 						}
 					}
 				}
@@ -238,10 +219,8 @@ func TestBatchSupportProbe(t *testing.T) {
 			defer b.Release()
 			sample := []float32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 			outs := run(t, b, slices.Repeat([][]float32{sample}, size)...)
-			if got := part(
-				outs[0],
-				size-1,
-			); !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) ||
+			got := part(outs[0], size-1)
+			if !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) ||
 				!slices.Equal(got, sample) {
 				t.Errorf("got %v %v, want the image", outs[0].Shape, got)
 			}
@@ -333,10 +312,8 @@ func TestBatchInconsistency(t *testing.T) {
 		},
 		"labels differ": {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
 	} {
-		if got := rows.batchInconsistency(
-			c.two,
-			c.alone,
-		); (got == "") != (c.want == "") ||
+		got := rows.batchInconsistency(c.two, c.alone)
+		if (got == "") != (c.want == "") ||
 			!strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -481,12 +458,8 @@ func TestEncodeConstants(t *testing.T) {
 			t.Errorf("%s: got %s, %v, want %s", kind, got, err, want)
 		}
 	}
-	if _, _, err := encodeConstant(
-		models.Constant{Type: "string", Values: []float64{1}},
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	_, _, err := encodeConstant(models.Constant{Type: "string", Values: []float64{1}})
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("string: got %v, want ErrInvalid", err)
 	}
 }

@@ -54,10 +54,8 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 		for _, v := range e.Model.Manifest.Variants {
 			held++
 			t.Run(e.Name+" "+v.Name, func(t *testing.T) {
-				opened, err := newRuntime(
-					t,
-					Config{},
-				).Open(t.Context(), e.Model, inference.OpenOptions{Variant: v.Name})
+				opened, err := newRuntime(t,
+					Config{}).Open(t.Context(), e.Model, inference.OpenOptions{Variant: v.Name})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -76,14 +74,8 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 					} {
 						for i, got := range answers(t, b, network) {
 							if mismatched := furthest(got.Data, want[i].Data); !(mismatched <= roundings[got.Name]) {
-								t.Errorf(
-									"%s, %s: %s are off by %g, want %g at most",
-									p.Image,
-									name,
-									got.Name,
-									mismatched,
-									roundings[got.Name],
-								)
+								t.Errorf("%s, %s: %s are off by %g, want %g at most",
+									p.Image, name, got.Name, mismatched, roundings[got.Name])
 							}
 						}
 					}
@@ -145,11 +137,8 @@ func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenImage) {
 		side := m.Manifest.Inputs[0].Width
 		step := img.Bounds().Dx() / side
 		if img.Bounds() != image.Rect(0, 0, step*side, step*side) {
-			t.Fatalf(
-				"%s is of %v: this test fills in squares of the input's size, or of a multiple of it",
-				name,
-				img.Bounds(),
-			)
+			t.Fatalf("%s is of %v: this test fills in squares of the input's size, or of a multiple of it",
+				name, img.Bounds())
 		}
 		grey := image.NewGray(image.Rect(0, 0, side, side))
 		for y := range side {

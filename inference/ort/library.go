@@ -91,23 +91,13 @@ func findLibrary(configured string) (path, version string, err error) {
 			continue
 		}
 		if !versionAtLeast(v, minVersion) {
-			return "", "", fmt.Errorf(
-				"%w: ONNX Runtime %s in %s is too old, %s or newer is needed: %s",
-				inspection.ErrUnavailable,
-				v,
-				p,
-				minVersion,
-				installRemedy,
-			)
+			return "", "", fmt.Errorf("%w: ONNX Runtime %s in %s is too old, %s or newer is needed: %s",
+				inspection.ErrUnavailable, v, p, minVersion, installRemedy)
 		}
 		return found, v, nil
 	}
-	return "", "", fmt.Errorf(
-		"%w: ONNX Runtime was not found (%s): %s",
-		inspection.ErrUnavailable,
-		strings.Join(tried, "; "),
-		installRemedy,
-	)
+	return "", "", fmt.Errorf("%w: ONNX Runtime was not found (%s): %s",
+		inspection.ErrUnavailable, strings.Join(tried, "; "), installRemedy)
 }
 
 // libraryVersion loads a library. found is name, or the path that the system loader found for a name without a folder.

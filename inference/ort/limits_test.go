@@ -25,10 +25,8 @@ func identity(ir uint64, domain string, version uint64) []byte {
 				field(valueInfoNameField, []byte(name)),
 				field(
 					valueInfoTypeField,
-					field(
-						typeTensorField,
-						append(number(tensorTypeElemTypeField, dataTypeFloat), field(tensorTypeShapeField, shape)...),
-					),
+					field(typeTensorField,
+						append(number(tensorTypeElemTypeField, dataTypeFloat), field(tensorTypeShapeField, shape)...)),
 				)...,
 			),
 		)
@@ -62,10 +60,8 @@ func identity(ir uint64, domain string, version uint64) []byte {
 	return bytes.Join(
 		append(
 			parts,
-			field(
-				modelOpsetImportField,
-				append(field(opsetDomainField, []byte(domain)), number(opsetVersionField, version)...),
-			),
+			field(modelOpsetImportField,
+				append(field(opsetDomainField, []byte(domain)), number(opsetVersionField, version)...)),
 		),
 		nil,
 	)

@@ -97,10 +97,8 @@ func keepSignalStack(f func()) {
 // appendOpenVINO names the device, and refuses a graph of which any part would silently run elsewhere.
 func appendOpenVINO(o *onnx.SessionOptions, deviceType string, options map[string]string) error {
 	options["device_type"] = deviceType
-	return errors.Join(
-		o.AddSessionConfigEntry("session.disable_cpu_ep_fallback", "1"),
-		o.AppendExecutionProviderOpenVINO(options),
-	)
+	return errors.Join(o.AddSessionConfigEntry("session.disable_cpu_ep_fallback", "1"),
+		o.AppendExecutionProviderOpenVINO(options))
 }
 
 // checkForOpenVINO refuses a graph that OpenVINO would compute differently. A golden set may have no defect fine enough

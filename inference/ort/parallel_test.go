@@ -17,10 +17,8 @@ func TestParallelRunMatchesSingleThread(t *testing.T) {
 	if testing.Short() {
 		t.Skip("loads the real model")
 	}
-	s, err := newRuntime(
-		t,
-		Config{},
-	).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
+	s, err := newRuntime(t,
+		Config{}).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,8 +84,7 @@ func TestWarmUpsAreScheduled(t *testing.T) {
 	if want := []int{1, 1, 1, 2, 1, 1, 1}; !reflect.DeepEqual(turns, want) {
 		t.Errorf(
 			"warmed up with threads %v, want %v: a batch of 2, its image alone, each size by one, the smallest by all",
-			turns,
-			want,
+			turns, want,
 		)
 	}
 	full := errors.New("no turn")
@@ -114,8 +111,7 @@ func TestOpenVariant(t *testing.T) {
 			"pair/1/again.onnx": {Data: graph},
 			"pair/1/noise.onnx": {Data: []byte("noise")},
 			"pair/1/model.yaml": {
-				Data: append(
-					text,
+				Data: append(text,
 					"\nvariants: [{name: again, file: again.onnx}, {name: noise, file: noise.onnx}]\n"...),
 			},
 		},
@@ -134,11 +130,8 @@ func TestOpenVariant(t *testing.T) {
 	}
 	_ = s.Close()
 	for _, variant := range []string{"noise", "int8"} {
-		if _, err := r.Open(
-			context.Background(),
-			m,
-			inference.OpenOptions{Variant: variant},
-		); !errors.Is(err, inspection.ErrInvalid) ||
+		_, err := r.Open(context.Background(), m, inference.OpenOptions{Variant: variant})
+		if !errors.Is(err, inspection.ErrInvalid) ||
 			!strings.Contains(err.Error(), "graph "+variant) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
 		}

@@ -116,14 +116,8 @@ func loadEnvironment(configured string) (path, version string, err error) {
 	}
 	onnx.SetSharedLibraryPath(path)
 	if err := onnx.InitializeEnvironment(onnx.WithLogLevelError()); err != nil {
-		return "", "", fmt.Errorf(
-			"%w: ONNX Runtime %s in %s does not start: %w: %s",
-			inspection.ErrUnavailable,
-			version,
-			path,
-			err,
-			installRemedy,
-		)
+		return "", "", fmt.Errorf("%w: ONNX Runtime %s in %s does not start: %w: %s",
+			inspection.ErrUnavailable, version, path, err, installRemedy)
 	}
 	environment.path = path
 	environment.version = version
@@ -209,8 +203,7 @@ func readGraphInfo(graph []byte) (models.GraphInfo, error) {
 	if err != nil {
 		return models.GraphInfo{}, fmt.Errorf(
 			"%w: ONNX Runtime cannot read the graph: %w: it is damaged, or needs a newer library",
-			inspection.ErrInvalid,
-			err,
+			inspection.ErrInvalid, err,
 		)
 	}
 	return models.GraphInfo{Inputs: tensorInfos(inputs), Outputs: tensorInfos(outputs)}, nil

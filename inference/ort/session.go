@@ -219,12 +219,8 @@ func (s *Session) beginLease(size int) (*tensors, []onnx.Shape, error) {
 	}
 	shapes, ok := s.shapes[size]
 	if !ok {
-		return nil, nil, fmt.Errorf(
-			"%w: batch size %d: the model is warmed for %v",
-			inspection.ErrInvalid,
-			size,
-			s.sizes,
-		)
+		return nil, nil, fmt.Errorf("%w: batch size %d: the model is warmed for %v",
+			inspection.ErrInvalid, size, s.sizes)
 	}
 	s.leased++
 	n := len(s.free[size])

@@ -220,24 +220,19 @@ func TestCloseWaitsForTheLastLease(t *testing.T) {
 	if err := errors.Join(r.Close(), r.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Open(
+	_, err = r.Open(
 		context.Background(),
 		shipped(t),
 		inference.OpenOptions{MaxLeases: 1},
-	); !errors.Is(
-		err,
-		inspection.ErrClosed,
-	) {
+	)
+	if !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("open after close: got %v, want ErrClosed", err)
 	}
 }
 
 func TestLeaseOfAnUnknownSize(t *testing.T) {
-	s := open(
-		t,
-		newRuntime(t, Config{}),
-		withManifest(shipped(t), func(m *models.Manifest) { m.BatchSizes = []int{1} }),
-	)
+	s := open(t, newRuntime(t, Config{}),
+		withManifest(shipped(t), func(m *models.Manifest) { m.BatchSizes = []int{1} }))
 	if _, err := s.Lease(3); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
@@ -257,10 +252,8 @@ func TestOpenRejectsInvalidModels(t *testing.T) {
 			t, good,
 			append(
 				append([]byte(nil), graph...),
-				field(
-					modelGraphField,
-					field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal}),
-				)...,
+				field(modelGraphField,
+					field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal}))...,
 			),
 		),
 		// its metadata, and the manifest has batches
@@ -271,14 +264,8 @@ func TestOpenRejectsInvalidModels(t *testing.T) {
 			m.Inputs[0].Width = 320
 		}),
 	} {
-		if s, err := r.Open(
-			context.Background(),
-			m,
-			inference.OpenOptions{MaxLeases: 1},
-		); !errors.Is(
-			err,
-			inspection.ErrInvalid,
-		) {
+		s, err := r.Open(context.Background(), m, inference.OpenOptions{MaxLeases: 1})
+		if !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid", name, s, err)
 		}
 	}

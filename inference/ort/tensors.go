@@ -164,11 +164,8 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 	for i, v := range values {
 		floats, ok := v.(*onnx.Tensor[float32])
 		if !ok {
-			return nil, fmt.Errorf(
-				"%w: output %q is no float32 tensor",
-				inspection.ErrModelOutput,
-				t.session.outputs[i],
-			)
+			return nil, fmt.Errorf("%w: output %q is no float32 tensor",
+				inspection.ErrModelOutput, t.session.outputs[i])
 		}
 		t.outputs[i] = decode.Output{
 			Name:        t.session.outputs[i],

@@ -43,11 +43,8 @@ func (p *Planner) Lookup(key Key) (Plan, bool) {
 		p.log.Warn("cached plan is ignored; the model is profiled again", "file", path, "error", err)
 		return Plan{}, false
 	case found.Contended && time.Since(found.Measured) > contendedPlanTTL:
-		p.log.Info(
-			"cached plan was measured while other programs had the processor; the model is profiled again",
-			"measured",
-			found.Measured,
-		)
+		p.log.Info("cached plan was measured while other programs had the processor; the model is profiled again",
+			"measured", found.Measured)
 		return Plan{}, false
 	}
 	return found, true
@@ -89,20 +86,15 @@ func (p *Planner) save(plan Plan) error {
 
 func (p *Planner) path(key Key) string {
 	sum := sha256.Sum256(
-		fmt.Appendf(
-			nil,
-			"%d %+q",
-			cacheFormat,
-			[]string{
-				key.Model,
-				key.Device,
-				key.Adapter,
-				key.CPU,
-				fmt.Sprint(key.Cores),
-				fmt.Sprint(key.Threads),
-				key.Library,
-			},
-		),
+		fmt.Appendf(nil, "%d %+q", cacheFormat, []string{
+			key.Model,
+			key.Device,
+			key.Adapter,
+			key.CPU,
+			fmt.Sprint(key.Cores),
+			fmt.Sprint(key.Threads),
+			key.Library,
+		}),
 	)
 	return filepath.Join(p.config.Dir, hex.EncodeToString(sum[:16])+".json")
 }

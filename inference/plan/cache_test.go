@@ -25,10 +25,8 @@ func measureInto(t *testing.T, dir string) (p Plan) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var err error
-		if p, err = planner(
-			t,
-			dir,
-		).Measure(t.Context(), someKey, twoCores(), &fakeRunner{law: perSample(20*ms, 11*ms)}); err != nil {
+		p, err = planner(t, dir).Measure(t.Context(), someKey, twoCores(), &fakeRunner{law: perSample(20*ms, 11*ms)})
+		if err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -25,10 +25,8 @@ func TestContendedPlanExpiresAfterADay(t *testing.T) {
 				}
 				return d
 			}
-			p, err := New(
-				Config{Dir: t.TempDir(), CPUTime: func() time.Duration { return used }},
-				slog.New(slog.NewTextHandler(t.Output(), nil)),
-			)
+			p, err := New(Config{Dir: t.TempDir(), CPUTime: func() time.Duration { return used }},
+				slog.New(slog.NewTextHandler(t.Output(), nil)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -37,12 +35,8 @@ func TestContendedPlanExpiresAfterADay(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got.Contended != c.contended {
-				t.Errorf(
-					"runs had the processor for %v of their time: contended %v, want %v",
-					c.share,
-					got.Contended,
-					c.contended,
-				)
+				t.Errorf("runs had the processor for %v of their time: contended %v, want %v",
+					c.share, got.Contended, c.contended)
 			}
 			time.Sleep(23 * time.Hour)
 			if _, ok := p.Lookup(someKey); !ok {

@@ -181,15 +181,8 @@ func (w *DriftMonitor) updateDrift(now time.Time) {
 	w.drifted = offPlan
 	w.pending = false
 	if offPlan {
-		w.log.Warn(
-			"model no longer runs as it was measured",
-			"ratio",
-			w.ratio,
-			"measured",
-			w.plan.Measured,
-			"remedy",
-			driftRemedy,
-		)
+		w.log.Warn("model no longer runs as it was measured",
+			"ratio", w.ratio, "measured", w.plan.Measured, "remedy", driftRemedy)
 	} else {
 		w.log.Info("model runs as it was measured again", "ratio", w.ratio)
 	}

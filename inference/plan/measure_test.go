@@ -128,11 +128,8 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 					t.Errorf("when idle, all threads on one frame: got %v, want %v", got, c.idle)
 				}
 				if p.Choice.Idle != nil && p.Choice.Idle.Variant != p.Choice.Throughput.Variant {
-					t.Errorf(
-						"idle runs %s, throughput %s: a verdict depends on the load",
-						p.Choice.Idle.Variant,
-						p.Choice.Throughput.Variant,
-					)
+					t.Errorf("idle runs %s, throughput %s: a verdict depends on the load",
+						p.Choice.Idle.Variant, p.Choice.Throughput.Variant)
 				}
 				if !p.Complete {
 					t.Error("got an incomplete plan, want all measured")
@@ -212,8 +209,7 @@ func TestMeasureRespectsBudgetAndRunLimit(t *testing.T) {
 	})
 	synctest.Test(t, func(t *testing.T) {
 		_, err := planner(
-			t,
-			"",
+			t, "",
 		).Measure(t.Context(), Key{}, twoCores(), &fakeRunner{law: func(Setting) time.Duration { return 2 * time.Second }})
 		if !errors.Is(err, inspection.ErrOverloaded) {
 			t.Errorf("a model too slow to measure: got %v, want ErrOverloaded", err)
@@ -291,23 +287,13 @@ func TestMeasureReturnsErrors(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*ms)
 		defer cancel()
-		if _, err := planner(
-			t,
-			"",
-		).Measure(ctx, Key{}, twoCores(), &fakeRunner{law: perSample(10*ms, ms)}); !errors.Is(
-			err,
-			context.DeadlineExceeded,
-		) {
+		_, err := planner(t, "").Measure(ctx, Key{}, twoCores(), &fakeRunner{law: perSample(10*ms, ms)})
+		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("given up: got %v, want the context's error", err)
 		}
 	})
-	if _, err := planner(
-		t,
-		"",
-	).Measure(t.Context(), Key{}, SearchSpace{Cores: 1}, nil); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	_, err := planner(t, "").Measure(t.Context(), Key{}, SearchSpace{Cores: 1}, nil)
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("nothing to measure: got %v, want ErrInvalid", err)
 	}
 	if _, err := New(Config{Budget: -1}, slog.New(slog.DiscardHandler)); !errors.Is(err, inspection.ErrInvalid) {

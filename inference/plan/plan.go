@@ -88,12 +88,8 @@ type Planner struct {
 // New returns a planner. The error wraps inspection.ErrInvalid and names the field.
 func New(c Config, log *slog.Logger) (*Planner, error) {
 	if c.Budget < 0 || c.LongestRun < 0 {
-		return nil, fmt.Errorf(
-			"%w: plan: budget %v and longest run %v must not be negative",
-			inspection.ErrInvalid,
-			c.Budget,
-			c.LongestRun,
-		)
+		return nil, fmt.Errorf("%w: plan: budget %v and longest run %v must not be negative",
+			inspection.ErrInvalid, c.Budget, c.LongestRun)
 	}
 	return &Planner{config: c.orDefault(), log: log}, nil
 }
@@ -119,8 +115,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	if !ok {
 		return Plan{}, fmt.Errorf(
 			"%w: too little of the model could be measured in %v: measure it again when the node has less to do",
-			inspection.ErrOverloaded,
-			limits.Budget,
+			inspection.ErrOverloaded, limits.Budget,
 		)
 	}
 	out := Plan{
@@ -145,13 +140,8 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	}
 	if complete && p.config.Dir != "" {
 		if err := p.save(out); err != nil {
-			p.log.Warn(
-				"plan cannot be cached; the model is measured again at the next start",
-				"dir",
-				p.config.Dir,
-				"error",
-				err,
-			)
+			p.log.Warn("plan cannot be cached; the model is measured again at the next start",
+				"dir", p.config.Dir, "error", err)
 		}
 	}
 	return out, nil

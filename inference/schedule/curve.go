@@ -34,33 +34,20 @@ func (c Curve) Validate() error {
 		case p.Size <= last:
 			errs = append(
 				errs,
-				fmt.Errorf(
-					"%w: curve has size %d after %d: give sizes of at least 1, ascending",
-					inspection.ErrInvalid,
-					p.Size,
-					last,
-				),
+				fmt.Errorf("%w: curve has size %d after %d: give sizes of at least 1, ascending",
+					inspection.ErrInvalid, p.Size, last),
 			)
 		case p.Expected <= 0:
 			errs = append(
 				errs,
-				fmt.Errorf(
-					"%w: curve's expected time of size %d is %v: give more than 0",
-					inspection.ErrInvalid,
-					p.Size,
-					p.Expected,
-				),
+				fmt.Errorf("%w: curve's expected time of size %d is %v: give more than 0",
+					inspection.ErrInvalid, p.Size, p.Expected),
 			)
 		case p.P99 < p.Expected:
 			errs = append(
 				errs,
-				fmt.Errorf(
-					"%w: curve's p99 of size %d is %v, less than the expected %v",
-					inspection.ErrInvalid,
-					p.Size,
-					p.P99,
-					p.Expected,
-				),
+				fmt.Errorf("%w: curve's p99 of size %d is %v, less than the expected %v",
+					inspection.ErrInvalid, p.Size, p.P99, p.Expected),
 			)
 		}
 		last = p.Size

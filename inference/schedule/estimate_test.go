@@ -59,11 +59,9 @@ func TestStaleEstimateAdmitsProbe(t *testing.T) {
 // Admission and expiry count all following samples, at the best throughput of all executors.
 func TestAdmissionCountsFollowingSamples(t *testing.T) {
 	q := newQueue(t, 2)
-	if err := q.SetCurve(
-		0,
-		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}},
-		epoch,
-	); err != nil {
+	err := q.SetCurve(0,
+		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 4, Expected: 24 * ms, P99: 24 * ms}}, epoch)
+	if err != nil {
 		t.Fatal(err)
 	}
 	tile := func(left time.Duration, follow int) *sample {
@@ -105,11 +103,9 @@ func TestAdmissionCountsFollowingSamples(t *testing.T) {
 
 func TestEstimateResistsOutliersAndFollowsTrend(t *testing.T) {
 	q := newQueue(t, 1)
-	if err := q.SetCurve(
-		0,
-		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 15 * ms, P99: 15 * ms}},
-		epoch,
-	); err != nil {
+	err := q.SetCurve(0,
+		schedule.Curve{{Size: 1, Expected: 10 * ms, P99: 10 * ms}, {Size: 2, Expected: 15 * ms, P99: 15 * ms}}, epoch)
+	if err != nil {
 		t.Fatal(err)
 	}
 	q.Observe(0, 1, 10*time.Second, epoch)
@@ -345,13 +341,8 @@ func TestQueueRunsFeasibleSamplesFirst(t *testing.T) {
 		d := q.Next(0, epoch)
 		if len(d.Batch) != 1 || d.Batch[0] != waiting[c.started] {
 			curve, _ := q.Curve(0)
-			t.Errorf(
-				"%s, %v: got %d samples, want the one with %v left",
-				c.name,
-				curve,
-				len(d.Batch),
-				c.left[c.started],
-			)
+			t.Errorf("%s, %v: got %d samples, want the one with %v left",
+				c.name, curve, len(d.Batch), c.left[c.started])
 		}
 	}
 }

@@ -198,12 +198,8 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	switch {
 	case q.infeasible(s, e, t):
 		q.noteDropped(s, t)
-		return fmt.Errorf(
-			"%w: %v are left, decoding and running take %v",
-			inspection.ErrDeadline,
-			s.due-t,
-			q.minLatency(s, e, t),
-		)
+		return fmt.Errorf("%w: %v are left, decoding and running take %v",
+			inspection.ErrDeadline, s.due-t, q.minLatency(s, e, t))
 	case q.depth[class] >= q.config.Depth && !q.overtakesYielding(s):
 		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Class)
 	}

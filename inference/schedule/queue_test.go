@@ -224,12 +224,8 @@ func (m *simulator) check(e *event) error {
 	}
 	switch {
 	case outcomes != 1:
-		return fmt.Errorf(
-			"refused %t, dropped %t, run %d times: want one of them",
-			e.refused != nil,
-			e.dropped,
-			len(e.ends),
-		)
+		return fmt.Errorf("refused %t, dropped %t, run %d times: want one of them",
+			e.refused != nil, e.dropped, len(e.ends))
 	case errors.Is(e.refused, inspection.ErrDeadline) && (e.budget == 0 || alone <= e.budget):
 		return fmt.Errorf("refused with %v to go, and alone it takes %v", e.budget, alone)
 	case e.dropped && (e.budget == 0 || e.droppedAt+alone <= e.at+e.budget):
@@ -297,11 +293,8 @@ func TestQueueChargesActualRunTime(t *testing.T) {
 		}
 	}
 	if got := took[inspection.ClassBackground]; got > 2900*ms/64+100*ms {
-		t.Errorf(
-			"background had %v while the line had %v: want a sixty-fourth, and one batch at most beyond",
-			got,
-			took[inspection.ClassLine],
-		)
+		t.Errorf("background had %v while the line had %v: want a sixty-fourth, and one batch at most beyond",
+			got, took[inspection.ClassLine])
 	}
 }
 

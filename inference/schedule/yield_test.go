@@ -183,10 +183,8 @@ func TestReplayLeavesRoomForBulkWorkWithADeadline(t *testing.T) {
 	for full := false; !full; {
 		full = q.Add(&sample{Session: draftModel, Class: inspection.ClassBulk, Arrival: now}, now) != nil
 	}
-	if err := q.Add(
-		&sample{Class: inspection.ClassBulk, Arrival: now, Deadline: now.Add(time.Second)},
-		now,
-	); err != nil {
+	err := q.Add(&sample{Class: inspection.ClassBulk, Arrival: now, Deadline: now.Add(time.Second)}, now)
+	if err != nil {
 		t.Error(err)
 	}
 }

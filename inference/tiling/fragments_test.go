@@ -58,11 +58,8 @@ func decodeLineMaps(
 				out.Data[i] = v
 			}
 		}
-		a, err := d.Decode(
-			[]decode.Output{out},
-			0,
-			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: tile.Dx(), Height: tile.Dy()},
-		)
+		a, err := d.Decode([]decode.Output{out}, 0,
+			inspection.Placement{ScaleX: 1, ScaleY: 1, Width: tile.Dx(), Height: tile.Dy()})
 		if err != nil {
 			t.Fatal(err)
 		}

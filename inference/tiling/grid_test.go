@@ -79,14 +79,8 @@ func TestGridTileCountAndLimit(t *testing.T) {
 	if err != nil || len(g.Tiles) != 14*7 {
 		t.Errorf("16000 x 8000 in tiles of 1280: got %d, %v; want 98", len(g.Tiles), err)
 	}
-	if _, err := NewGrid(
-		inspection.Tiling{Width: 64, Height: 64, Overlap: 32},
-		16000,
-		8000,
-	); !errors.Is(
-		err,
-		inspection.ErrImageTooLarge,
-	) {
+	_, err = NewGrid(inspection.Tiling{Width: 64, Height: 64, Overlap: 32}, 16000, 8000)
+	if !errors.Is(err, inspection.ErrImageTooLarge) {
 		t.Errorf("124 251 tiles: got %v, want ErrImageTooLarge", err)
 	}
 	if !Fits(inspection.Tiling{}, 16000, 8000) {

@@ -65,13 +65,8 @@ func lineBoxes(g Grid, lines ...line) [][]inspection.Candidate {
 			if b, ok := l.in(tile); ok {
 				candidates[i] = append(
 					candidates[i],
-					at(
-						0.9-float64(k)/100,
-						b.X1-float64(tile.Min.X),
-						b.Y1-float64(tile.Min.Y),
-						b.X2-float64(tile.Min.X),
-						b.Y2-float64(tile.Min.Y),
-					),
+					at(0.9-float64(k)/100, b.X1-float64(tile.Min.X), b.Y1-float64(tile.Min.Y), b.X2-float64(tile.Min.X),
+						b.Y2-float64(tile.Min.Y)),
 				)
 			}
 		}

@@ -17,14 +17,8 @@ type maskWindow struct {
 // cropMask decodes a tile's mask and crops it to the union of b and the set pixels.
 func cropMask(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (maskWindow, error) {
 	if m.Width != tile.Dx() || m.Height != tile.Dy() {
-		return maskWindow{}, fmt.Errorf(
-			"%w: a mask of %d x %d px for a tile of %d x %d",
-			inspection.ErrModelOutput,
-			m.Width,
-			m.Height,
-			tile.Dx(),
-			tile.Dy(),
-		)
+		return maskWindow{}, fmt.Errorf("%w: a mask of %d x %d px for a tile of %d x %d",
+			inspection.ErrModelOutput, m.Width, m.Height, tile.Dx(), tile.Dy())
 	}
 	all, err := m.Decode()
 	if err != nil {
@@ -51,15 +45,8 @@ func cropMask(m *inspection.Mask, tile image.Rectangle, b inspection.Box) (maskW
 // encodeUnion encodes the union of the windows as a mask of the frame.
 func (g Grid) encodeUnion(ws []maskWindow) *inspection.Mask {
 	w := unionMasks(ws)
-	return inspection.EncodeMask(
-		g.Width,
-		g.Height,
-		w.bounds.Min.X,
-		w.bounds.Min.Y,
-		w.bounds.Dx(),
-		w.bounds.Dy(),
-		w.bits,
-	)
+	return inspection.EncodeMask(g.Width, g.Height, w.bounds.Min.X, w.bounds.Min.Y, w.bounds.Dx(), w.bounds.Dy(),
+		w.bits)
 }
 
 // unionMasks returns the union of the windows.

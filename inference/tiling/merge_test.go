@@ -52,14 +52,11 @@ func drawObjects(t *rapid.T, g Grid) []inspection.Candidate {
 			Y2: float64(min(y+rapid.IntRange(1, 400).Draw(t, "h"), g.Height)),
 		}
 		if !slices.ContainsFunc(out, func(c inspection.Candidate) bool { return intersectionArea(c.Box, b) > 0 }) {
-			out = append(
-				out,
-				inspection.Candidate{
-					Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
-					Score: 0.9 - float64(i)/100,
-					Box:   b,
-				},
-			)
+			out = append(out, inspection.Candidate{
+				Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
+				Score: 0.9 - float64(i)/100,
+				Box:   b,
+			})
 		}
 	}
 	return out
@@ -99,14 +96,11 @@ func drawCandidates(t *rapid.T, g Grid) [][]inspection.Candidate {
 				X2: min(w, x1+rapid.Float64Range(0.5, w).Draw(t, "w")),
 				Y2: min(h, y1+rapid.Float64Range(0.5, h).Draw(t, "h")),
 			}
-			candidates[i] = append(
-				candidates[i],
-				inspection.Candidate{
-					Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
-					Score: rapid.Float64Range(0, 1).Draw(t, "score"),
-					Box:   b,
-				},
-			)
+			candidates[i] = append(candidates[i], inspection.Candidate{
+				Class: rapid.SampledFrom([]string{"a", "b"}).Draw(t, "class"),
+				Score: rapid.Float64Range(0, 1).Draw(t, "score"),
+				Box:   b,
+			})
 		}
 	}
 	return candidates
@@ -311,25 +305,13 @@ func TestMergeWithMissingOrInvalidMask(t *testing.T) {
 		t.Errorf("a part has no mask: got %v, %v; want one without", got, err)
 	}
 	right = masked(100, 99, 0, 0, right)
-	if _, err := Merge(
-		twoTiles,
-		[][]inspection.Candidate{left, right},
-		nil,
-	); !errors.Is(
-		err,
-		inspection.ErrModelOutput,
-	) {
+	_, err = Merge(twoTiles, [][]inspection.Candidate{left, right}, nil)
+	if !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("a mask of another size than the tile: got %v, want ErrModelOutput", err)
 	}
 	right[0].Mask = &inspection.Mask{Width: 100, Height: 100, Counts: "1"}
-	if _, err := Merge(
-		twoTiles,
-		[][]inspection.Candidate{left, right},
-		nil,
-	); !errors.Is(
-		err,
-		inspection.ErrModelOutput,
-	) {
+	_, err = Merge(twoTiles, [][]inspection.Candidate{left, right}, nil)
+	if !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("a mask that covers one pixel of the tile: got %v, want ErrModelOutput", err)
 	}
 }
@@ -337,11 +319,8 @@ func TestMergeWithMissingOrInvalidMask(t *testing.T) {
 func TestMergeKeepsRegionBesideWholeTileDetection(t *testing.T) {
 	region := masked(100, 100, 0, 0, []inspection.Candidate{at(0.9, 80, 10, 100, 20)})
 	three := Grid{Width: 260, Height: 100, Tiles: append(slices.Clone(twoTiles.Tiles), image.Rect(160, 0, 260, 100))}
-	got, err := Merge(
-		three,
-		[][]inspection.Candidate{region, {at(0.2, 0, 0, 100, 100)}, {at(0.3, 0, 0, 100, 100)}},
-		nil,
-	)
+	got, err := Merge(three, [][]inspection.Candidate{region, {at(0.2, 0, 0, 100, 100)}, {at(0.3, 0, 0, 100, 100)}},
+		nil)
 	if err != nil || len(got) != 2 || got[0].Box != region[0].Box || got[0].Mask == nil || got[1].Score != 0.3 ||
 		got[1].Box != (inspection.Box{X1: 80, X2: 260, Y2: 100}) {
 		t.Errorf("got %v, %v; want the region as it is, and one box of the two tiles that hold something", got, err)
@@ -365,14 +344,8 @@ func TestTooManyOverlappingPairs(t *testing.T) {
 	}
 	left := slices.Repeat([]inspection.Candidate{at(0.5, 81, 1, 99, 50)}, 1001)
 	right := slices.Repeat([]inspection.Candidate{at(0.5, 1, 1, 19, 50)}, 1000)
-	if _, err := Merge(
-		twoTiles,
-		[][]inspection.Candidate{left, right},
-		nil,
-	); !errors.Is(
-		err,
-		inspection.ErrModelOutput,
-	) {
+	_, err := Merge(twoTiles, [][]inspection.Candidate{left, right}, nil)
+	if !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("%d pairs: got %v, want ErrModelOutput", len(left)*len(right), err)
 	}
 	left = left[:800]
@@ -385,14 +358,8 @@ func TestTooManyOverlappingPairs(t *testing.T) {
 	}
 	left = slices.Repeat(left, 2)
 	right = slices.Repeat(right, 2)
-	if _, err := Merge(
-		twoTiles,
-		[][]inspection.Candidate{left, right},
-		nil,
-	); !errors.Is(
-		err,
-		inspection.ErrModelOutput,
-	) {
+	_, err = Merge(twoTiles, [][]inspection.Candidate{left, right}, nil)
+	if !errors.Is(err, inspection.ErrModelOutput) {
 		t.Errorf("two classes of 640,000 pairs: got %v, want ErrModelOutput", err)
 	}
 }

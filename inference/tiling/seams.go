@@ -83,10 +83,8 @@ func joinSeams(all []detection, overlaps [][]int, dropped []bool, resolved map[e
 	// Extend it along augmenting paths.
 	for _, l := range edges {
 		for _, p := range [...]endpointKey{{l.a, all[l.b].tileIndex}, {l.b, all[l.a].tileIndex}} {
-			if at := s.endpoint(
-				p.detection,
-				p.tile,
-			); all[p.detection].cutBorders != 0 && at.partner < 0 &&
+			at := s.endpoint(p.detection, p.tile)
+			if all[p.detection].cutBorders != 0 && at.partner < 0 &&
 				!at.searched {
 				at.searched = true
 				s.search++

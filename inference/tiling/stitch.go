@@ -42,16 +42,8 @@ func (h *Stitcher) Add(at int, m *decode.Map) error {
 	b := m.Area
 	if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0) ||
 		area(intersect(b, box(tile.Sub(tile.Min)))) == 0 {
-		return fmt.Errorf(
-			"%w: a map of %d x %d cells with %d values over %v for a tile of %d x %d px",
-			inspection.ErrModelOutput,
-			m.Width,
-			m.Height,
-			len(m.Values),
-			b,
-			tile.Dx(),
-			tile.Dy(),
-		)
+		return fmt.Errorf("%w: a map of %d x %d cells with %d values over %v for a tile of %d x %d px",
+			inspection.ErrModelOutput, m.Width, m.Height, len(m.Values), b, tile.Dx(), tile.Dy())
 	}
 	cellsAcross := int(math.Round(float64(m.Width) / b.W() * float64(h.grid.Width)))
 	cellsDown := int(math.Round(float64(m.Height) / b.H() * float64(h.grid.Height)))
@@ -136,12 +128,7 @@ func (h *Stitcher) Map() (*decode.Map, error) {
 		if p.size != s {
 			return nil, fmt.Errorf(
 				"%w: tile 0 makes a map of %d x %d cells, tile %d one of %d x %d: want the same of all",
-				inspection.ErrModelOutput,
-				s.width,
-				s.height,
-				i,
-				p.size.width,
-				p.size.height,
+				inspection.ErrModelOutput, s.width, s.height, i, p.size.width, p.size.height,
 			)
 		}
 	}
@@ -168,13 +155,8 @@ func (h *Stitcher) Map() (*decode.Map, error) {
 	}
 	for i, w := range weights {
 		if w == 0 {
-			return nil, fmt.Errorf(
-				"%w: no tile's map covers cell %d of %d x %d",
-				inspection.ErrModelOutput,
-				i,
-				s.width,
-				s.height,
-			)
+			return nil, fmt.Errorf("%w: no tile's map covers cell %d of %d x %d",
+				inspection.ErrModelOutput, i, s.width, s.height)
 		}
 		out.Values[i] = float32(sums[i] / w)
 	}
@@ -202,24 +184,10 @@ func (h *Stitcher) ramps(at int, s mapSize) (across, down []float64) {
 		}
 		return out
 	}
-	across = weights(
-		p.bounds.Min.X,
-		p.bounds.Max.X,
-		float64(h.grid.Width)/float64(s.width),
-		tile.Min.X,
-		tile.Max.X,
-		left,
-		right,
-	)
-	down = weights(
-		p.bounds.Min.Y,
-		p.bounds.Max.Y,
-		float64(h.grid.Height)/float64(s.height),
-		tile.Min.Y,
-		tile.Max.Y,
-		above,
-		below,
-	)
+	across = weights(p.bounds.Min.X, p.bounds.Max.X, float64(h.grid.Width)/float64(s.width), tile.Min.X, tile.Max.X,
+		left, right)
+	down = weights(p.bounds.Min.Y, p.bounds.Max.Y, float64(h.grid.Height)/float64(s.height), tile.Min.Y, tile.Max.Y,
+		above, below)
 	return across, down
 }
 

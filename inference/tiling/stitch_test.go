@@ -56,10 +56,8 @@ func TestStitcherShowsNoSeams(t *testing.T) {
 		cellY := float64(g.Tiles[0].Dy())/float64(h) + float64(g.Height)/float64(m.Height)
 		most := math.Abs(a)*cellX/float64(g.Width) + math.Abs(b)*cellY/float64(g.Height) + 1e-5
 		for i, v := range m.Values {
-			want := plane(
-				(float64(i%m.Width)+0.5)*float64(g.Width)/float64(m.Width),
-				(float64(i/m.Width)+0.5)*float64(g.Height)/float64(m.Height),
-			)
+			want := plane((float64(i%m.Width)+0.5)*float64(g.Width)/float64(m.Width),
+				(float64(i/m.Width)+0.5)*float64(g.Height)/float64(m.Height))
 			if math.Abs(float64(v)-want) > most {
 				t.Fatalf("cell %d of %d x %d: got %v, want %v within %v", i, m.Width, m.Height, v, want, most)
 			}
@@ -115,12 +113,8 @@ func TestStitcherIgnoresLetterboxPadding(t *testing.T) {
 		return out
 	})
 	if m.Width != 180 || m.Height != 50 || slices.Max(m.Values) != 1 {
-		t.Errorf(
-			"got a map of %d x %d with values up to %v, want 180 x 50 up to 1",
-			m.Width,
-			m.Height,
-			slices.Max(m.Values),
-		)
+		t.Errorf("got a map of %d x %d with values up to %v, want 180 x 50 up to 1",
+			m.Width, m.Height, slices.Max(m.Values))
 	}
 }
 

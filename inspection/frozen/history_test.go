@@ -38,23 +38,15 @@ func TestHistoryDetectsRepeatsPerCamera(t *testing.T) {
 		}
 	}
 	if r.recent.Len() != 3 || len(r.known) != 3 || len(r.latest) > 3 {
-		t.Errorf(
-			"got %d and %d histories remembered of %d cameras, want 3",
-			r.recent.Len(),
-			len(r.known),
-			len(r.latest),
-		)
+		t.Errorf("got %d and %d histories remembered of %d cameras, want 3",
+			r.recent.Len(), len(r.known), len(r.latest))
 	}
 	for i := range uint64(10) {
 		r.Observe(key("d", string(rune('a'+i)), 1), Fingerprint(3+i))
 	}
 	if r.recent.Len() != 3 || len(r.known) != 3 || len(r.latest) != 1 {
-		t.Errorf(
-			"after ten sessions of one camera: got %d and %d histories remembered of %d cameras, want 3 of 1",
-			r.recent.Len(),
-			len(r.known),
-			len(r.latest),
-		)
+		t.Errorf("after ten sessions of one camera: got %d and %d histories remembered of %d cameras, want 3 of 1",
+			r.recent.Len(), len(r.known), len(r.latest))
 	}
 }
 

@@ -43,11 +43,7 @@ func (d *recipeParser) challenge() {
 		event := object{
 			reader: d.reader,
 			fields: map[string]*yaml.Node{field: n},
-		}.choice(
-			field,
-			"changeover",
-			"release",
-		)
+		}.choice(field, "changeover", "release")
 		c.AfterChangeover = c.AfterChangeover || event == "changeover"
 		c.AfterRelease = c.AfterRelease || event == "release"
 	}

@@ -23,12 +23,8 @@ func (d *recipeParser) classes(owner object) map[string]inspection.ClassRule {
 	rules := map[string]inspection.ClassRule{}
 	for _, label := range o.keys {
 		if err := inspection.ValidName("label", label); err != nil || label == "" {
-			d.fail(
-				o.at(label),
-				o.name(clip(label)),
-				"write the label as the model's manifest does",
-				"it is not a valid label",
-			)
+			d.fail(o.at(label), o.name(clip(label)), "write the label as the model's manifest does",
+				"it is not a valid label")
 			continue
 		}
 		rules[label] = d.class(o.at(label), o.name(label), label)
@@ -42,13 +38,8 @@ func (d *recipeParser) class(n *yaml.Node, path, label string) inspection.ClassR
 		Ignore:    o.flag("ignore"),
 		MinSizePx: o.number("min_size_px", 0, maxCoordinate, 0),
 		MinSizeMM: o.number("min_size_mm", 0, maxCoordinate, 0),
-		MaxCount: o.integer(
-			"max_count",
-			1,
-			maxCount,
-			0,
-			"write 1 or more, or remove the line for no limit; to fail on the first one use reject_at",
-		),
+		MaxCount: o.integer("max_count", 1, maxCount, 0,
+			"write 1 or more, or remove the line for no limit; to fail on the first one use reject_at"),
 		Severity: o.integer("severity", 1, 5, DefaultSeverity, "write 1 (cosmetic) to 5 (safety)"),
 		Code:     o.text("code"),
 	}
@@ -90,24 +81,12 @@ func (d *recipeParser) thresholds(o object, c *inspection.ClassRule) {
 		key = "reject_at"
 	}
 	if c.ReviewAt > c.RejectAt {
-		d.fail(
-			o.at(key),
-			o.name(key),
-			"lower it, or raise reject_at",
-			"%g is above reject_at %g",
-			c.ReviewAt,
-			c.RejectAt,
-		)
+		d.fail(o.at(key), o.name(key), "lower it, or raise reject_at",
+			"%g is above reject_at %g", c.ReviewAt, c.RejectAt)
 	}
 	if d.recipe.ReportAt > c.ReviewAt {
-		d.fail(
-			o.at(key),
-			o.name(key),
-			"raise it, or set report_at lower",
-			"%g is below report_at %g, under which nothing is kept",
-			c.ReviewAt,
-			d.recipe.ReportAt,
-		)
+		d.fail(o.at(key), o.name(key), "raise it, or set report_at lower",
+			"%g is below report_at %g, under which nothing is kept", c.ReviewAt, d.recipe.ReportAt)
 	}
 }
 
@@ -129,13 +108,8 @@ func (d *recipeParser) labels(o object) map[string]string {
 	out := map[string]string{}
 	for _, tag := range o.keys {
 		if !languageTag.MatchString(tag) {
-			d.fail(
-				o.at(tag),
-				o.name(clip(tag)),
-				"write a language tag, as in en or zh-CN",
-				"%q is not a language tag",
-				clip(tag),
-			)
+			d.fail(o.at(tag), o.name(clip(tag)), "write a language tag, as in en or zh-CN",
+				"%q is not a language tag", clip(tag))
 			continue
 		}
 		out[tag] = o.text(tag)

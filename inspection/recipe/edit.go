@@ -50,10 +50,8 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 	rule.ReviewAt = to.ReviewAt
 	rule.RejectAt = to.RejectAt
 	rules[class] = rule
-	if got := read(
-		"the recipe",
-		edited,
-	); len(got.errs) > 0 || got.folder != want.folder ||
+	got := read("the recipe", edited)
+	if len(got.errs) > 0 || got.folder != want.folder ||
 		!reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}
@@ -63,25 +61,14 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 func checkThresholds(r *inspection.Recipe, class string, to inspection.Thresholds) error {
 	switch rule, ok := r.RuleByKey(class); {
 	case !ok || rule.Ignore:
-		return fmt.Errorf(
-			"%w: class %.80q has no thresholds: name a key of classes that is not ignored",
-			inspection.ErrInvalid,
-			class,
-		)
+		return fmt.Errorf("%w: class %.80q has no thresholds: name a key of classes that is not ignored",
+			inspection.ErrInvalid, class)
 	case !(to.ReviewAt >= r.ReportAt && to.ReviewAt <= 1):
-		return fmt.Errorf(
-			"%w: review_at is %g: give %g (report_at) to 1",
-			inspection.ErrInvalid,
-			to.ReviewAt,
-			r.ReportAt,
-		)
+		return fmt.Errorf("%w: review_at is %g: give %g (report_at) to 1",
+			inspection.ErrInvalid, to.ReviewAt, r.ReportAt)
 	case to.RejectAt != inspection.NeverReject && !(to.RejectAt >= to.ReviewAt && to.RejectAt <= 1):
-		return fmt.Errorf(
-			"%w: reject_at is %g: give %g (review_at) to 1, or 2 for never",
-			inspection.ErrInvalid,
-			to.RejectAt,
-			to.ReviewAt,
-		)
+		return fmt.Errorf("%w: reject_at is %g: give %g (review_at) to 1, or 2 for never",
+			inspection.ErrInvalid, to.RejectAt, to.ReviewAt)
 	case to.ReviewAt == rule.ReviewAt && to.RejectAt == rule.RejectAt:
 		return fmt.Errorf("%w: class %s has these thresholds already: change one", inspection.ErrInvalid, class)
 	}

@@ -34,11 +34,8 @@ func TestSetThresholdsChangesNothingElse(t *testing.T) {
 	windows := func(s string) string { return "\ufeff" + strings.ReplaceAll(s, "\n", "\r\n") }
 	for _, c := range edits {
 		for _, saved := range []func(string) string{strings.Clone, windows} {
-			got, err := recipe.SetThresholds(
-				[]byte(saved(editHead+c.before)),
-				"划痕",
-				inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject},
-			)
+			got, err := recipe.SetThresholds([]byte(saved(editHead+c.before)), "划痕",
+				inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject})
 			if want := saved(editHead + c.after); string(got) != want {
 				t.Errorf("got %q, %v\nwant %q", got, err, want)
 			}
@@ -59,14 +56,8 @@ func TestSetThresholdsRefuses(t *testing.T) {
 		{"划痕", 0.4, 2, recipe.ErrLayout},
 	} {
 		to := inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject}
-		if _, err := recipe.SetThresholds(
-			[]byte(editHead+" {review_at: !!float 0.5}\n"),
-			c.class,
-			to,
-		); !errors.Is(
-			err,
-			c.want,
-		) {
+		_, err := recipe.SetThresholds([]byte(editHead+" {review_at: !!float 0.5}\n"), c.class, to)
+		if !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}
@@ -77,19 +68,13 @@ func FuzzSetThresholds(f *testing.F) {
 		f.Add(c.before, c.review, c.reject)
 	}
 	f.Fuzz(func(t *testing.T, class string, review, reject float64) {
-		text, err := recipe.SetThresholds(
-			[]byte(editHead+class),
-			"划痕",
-			inspection.Thresholds{ReviewAt: review, RejectAt: reject},
-		)
+		text, err := recipe.SetThresholds([]byte(editHead+class), "划痕",
+			inspection.Thresholds{ReviewAt: review, RejectAt: reject})
 		if err != nil || strings.Contains(class, "reference") { // that needs templates
 			return
 		}
-		if r, err := recipe.Parse(
-			"",
-			text,
-			nil,
-		); err != nil || r.Classes["划痕"].ReviewAt != review ||
+		r, err := recipe.Parse("", text, nil)
+		if err != nil || r.Classes["划痕"].ReviewAt != review ||
 			r.Classes["划痕"].RejectAt != reject {
 			t.Errorf("got %q, %v", text, err)
 		}

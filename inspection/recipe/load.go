@@ -42,13 +42,8 @@ func Load(path string) (*inspection.Recipe, []byte, error) {
 	if d.folder != "" {
 		templates, err := readTemplates(filepath.Dir(path), d.folder)
 		if err != nil {
-			d.fail(
-				d.ref.at("folder"),
-				"reference.folder",
-				"name a folder inside the recipe's own directory, relative to this file",
-				"%v",
-				err,
-			)
+			d.fail(d.ref.at("folder"), "reference.folder",
+				"name a folder inside the recipe's own directory, relative to this file", "%v", err)
 		} else {
 			d.addTemplates(templates)
 		}

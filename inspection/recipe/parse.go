@@ -75,14 +75,8 @@ func (d *recipeParser) finish(yaml []byte) (*inspection.Recipe, error) {
 func read(source string, data []byte) *recipeParser {
 	d := &recipeParser{reader: &reader{source: source}}
 	if len(data) > MaxYAML {
-		d.fail(
-			nil,
-			"",
-			"move regions or classes that are not needed out of it",
-			"the file has %d bytes, at most %d are read",
-			len(data),
-			MaxYAML,
-		)
+		d.fail(nil, "", "move regions or classes that are not needed out of it",
+			"the file has %d bytes, at most %d are read", len(data), MaxYAML)
 		return d
 	}
 	n := d.document(data)
@@ -152,14 +146,8 @@ func (d *recipeParser) image() {
 		}
 	}
 	if l.MinMean != nil && l.MaxMean != nil && *l.MinMean >= *l.MaxMean {
-		d.fail(
-			o.at("min_mean"),
-			"image.min_mean",
-			"lower it, or raise max_mean",
-			"%g is not below max_mean %g: no image would pass",
-			*l.MinMean,
-			*l.MaxMean,
-		)
+		d.fail(o.at("min_mean"), "image.min_mean", "lower it, or raise max_mean",
+			"%g is not below max_mean %g: no image would pass", *l.MinMean, *l.MaxMean)
 	}
 	l.RefuseRepeated = o.flag("refuse_repeated")
 }
@@ -268,14 +256,8 @@ func (d *recipeParser) polygon(n *yaml.Node, field string) []inspection.Point {
 	nodes := d.elements(n, field)
 	before := len(d.errs)
 	if n.Kind == yaml.SequenceNode && (len(nodes) < 3 || len(nodes) > maxPoints) {
-		d.fail(
-			n,
-			field,
-			"write its corners in order, the last one joins the first",
-			"it has %d points: want 3 to %d",
-			len(nodes),
-			maxPoints,
-		)
+		d.fail(n, field, "write its corners in order, the last one joins the first",
+			"it has %d points: want 3 to %d", len(nodes), maxPoints)
 	}
 	var points []inspection.Point
 	for i, p := range nodes {
@@ -304,13 +286,8 @@ func (d *recipeParser) report() {
 	d.recipe.ReportAt = d.root.number("report_at", 0, 1, DefaultReportAt)
 	d.recipe.MinIgnoredScore = d.root.number("min_ignored_score", 0, 1, DefaultMinIgnoredScore)
 	d.recipe.MaxCandidates = d.root.integer("max_candidates", 0, 10_000, DefaultMaxCandidates, "write 0 to 10000")
-	d.recipe.MaxDefects = d.root.integer(
-		"max_defects",
-		1,
-		maxCount,
-		0,
-		"write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at",
-	)
+	d.recipe.MaxDefects = d.root.integer("max_defects", 1, maxCount, 0,
+		"write 1 or more, or remove the line for no limit; to fail on the first defect use reject_at")
 }
 
 func (d *recipeParser) policies() {
@@ -318,12 +295,8 @@ func (d *recipeParser) policies() {
 		d.recipe.Budget = d.root.duration("budget", minBudget, maxBudget)
 	}
 	if n := d.root.fields["fallback"]; n != nil && n.Kind == yaml.ScalarNode && strings.EqualFold(n.Value, "PASS") {
-		d.fail(
-			n,
-			"fallback",
-			"write FAIL, REVIEW or UNDETERMINED",
-			"PASS is refused: it means that the model ran and found nothing, and a fallback answers when nobody judged",
-		)
+		d.fail(n, "fallback", "write FAIL, REVIEW or UNDETERMINED",
+			"PASS is refused: it means that the model ran and found nothing, and a fallback answers when nobody judged")
 	} else if v, err := inspection.ParseVerdict(d.root.choice("fallback", "FAIL", "REVIEW", "UNDETERMINED")); err == nil {
 		d.recipe.Fallback = v
 	}

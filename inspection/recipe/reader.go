@@ -115,12 +115,8 @@ func (r *reader) object(n *yaml.Node, path string, allowed ...string) object {
 		case len(allowed) > 0 && !slices.Contains(allowed, name):
 			r.fail(key, o.name(clip(name)), suggest(name, allowed), "unknown key")
 		case value.Kind == yaml.AliasNode || value.Anchor != "" || key.Anchor != "":
-			r.fail(
-				value,
-				o.name(clip(name)),
-				"write the value out where it is used",
-				"YAML anchors and aliases are not supported",
-			)
+			r.fail(value, o.name(clip(name)), "write the value out where it is used",
+				"YAML anchors and aliases are not supported")
 		default:
 			o.keys = append(o.keys, name)
 			o.fields[name] = value
@@ -285,23 +281,14 @@ func (o object) list(key string) []*yaml.Node {
 
 func (r *reader) elements(n *yaml.Node, field string) []*yaml.Node {
 	if n.Kind != yaml.SequenceNode {
-		r.fail(
-			n,
-			field,
-			"write it as a list: \"[a, b]\" or lines that begin with \"- \"",
-			"want a list, got %s",
-			describe(n),
-		)
+		r.fail(n, field, "write it as a list: \"[a, b]\" or lines that begin with \"- \"",
+			"want a list, got %s", describe(n))
 		return nil
 	}
 	for i, e := range n.Content {
 		if e.Kind == yaml.AliasNode || e.Anchor != "" {
-			r.fail(
-				e,
-				fmt.Sprintf("%s[%d]", field, i),
-				"write the value out where it is used",
-				"YAML anchors and aliases are not supported",
-			)
+			r.fail(e, fmt.Sprintf("%s[%d]", field, i), "write the value out where it is used",
+				"YAML anchors and aliases are not supported")
 			return nil
 		}
 	}

@@ -86,13 +86,8 @@ func (d *recipeParser) rigid() {
 		spec.Symmetry = inspection.Round
 		return
 	}
-	spec.Symmetry = d.ref.integer(
-		"symmetry",
-		1,
-		inspection.MaxSymmetry,
-		0,
-		"write the number of poses that look alike, or round",
-	)
+	spec.Symmetry = d.ref.integer("symmetry", 1, inspection.MaxSymmetry, 0,
+		"write the number of poses that look alike, or round")
 }
 
 // areas reads a list of boxes and polygons.

@@ -36,11 +36,8 @@ func TestParseSize(t *testing.T) {
 		"{}":         "it is empty",
 		"{tpo: 640}": "did you mean top",
 	} {
-		if _, err := Parse(
-			"x",
-			[]byte(minimal+"views: [top, side]\nimage: {size: "+text+"}\n"),
-			nil,
-		); err == nil ||
+		_, err := Parse("x", []byte(minimal+"views: [top, side]\nimage: {size: "+text+"}\n"), nil)
+		if err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}

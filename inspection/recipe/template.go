@@ -65,13 +65,8 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	}
 	switch {
 	case d.folder == "" && len(templates) > 0 && node == nil && d.root.node != nil:
-		d.fail(
-			d.root.node,
-			field,
-			"name the folder that they came from",
-			"%d template images were given to a recipe without a reference",
-			len(templates),
-		)
+		d.fail(d.root.node, field, "name the folder that they came from",
+			"%d template images were given to a recipe without a reference", len(templates))
 		return
 	case d.folder != "" && len(templates) == 0:
 		d.fail(node, field, "put a .png, .jpg or .jpeg there for each reference key", "there is no template image")
@@ -88,42 +83,17 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 		other, duplicate := set[t.Key]
 		switch {
 		case t.Key == "" || inspection.ValidName("key", t.Key) != nil:
-			d.fail(
-				node,
-				field,
-				"rename the file to the reference key that frames will send",
-				"template %q has no name that a frame can send",
-				clip(name),
-			)
+			d.fail(node, field, "rename the file to the reference key that frames will send",
+				"template %q has no name that a frame can send", clip(name))
 		case duplicate:
-			d.fail(
-				node,
-				field,
-				"keep one image per key",
-				"templates %q and %q both have the key %q",
-				clip(cmp.Or(other.Path, other.Key)),
-				clip(name),
-				t.Key,
-			)
+			d.fail(node, field, "keep one image per key",
+				"templates %q and %q both have the key %q", clip(cmp.Or(other.Path, other.Key)), clip(name), t.Key)
 		case sniffFormat(t.Data) == inspection.FormatUnknown || sniffFormat(t.Data) != t.Format:
-			d.fail(
-				node,
-				field,
-				"save it again as the format that its extension names",
-				"template %q is not a %s file by its first bytes",
-				clip(name),
-				t.Format,
-			)
+			d.fail(node, field, "save it again as the format that its extension names",
+				"template %q is not a %s file by its first bytes", clip(name), t.Format)
 		case t.Digest != "" && t.Digest != actual:
-			d.fail(
-				node,
-				field,
-				"give it without a digest, or with that of its bytes",
-				"template %q has the digest %s, its bytes have %s",
-				clip(name),
-				clip(t.Digest),
-				actual,
-			)
+			d.fail(node, field, "give it without a digest, or with that of its bytes",
+				"template %q has the digest %s, its bytes have %s", clip(name), clip(t.Digest), actual)
 		default:
 			t.Digest = actual
 			set[t.Key] = t

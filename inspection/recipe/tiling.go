@@ -22,34 +22,19 @@ func (d *recipeParser) tiling() {
 	}
 	o := d.object(n, "tiling", keysOf[tilingKeys]()...)
 	t := &d.recipe.Tiling
-	if o.require(
-		"size",
-		"state a tile's side in pixels of the frame, as in size: 640, or both sides, as in size: [1280, 960]",
-	) {
+	const sizeHint = "state a tile's side in pixels of the frame, as in size: 640, or both sides, as in size: [1280, 960]"
+	if o.require("size", sizeHint) {
 		t.Width, t.Height = d.sides(o.at("size"), "tiling.size", minTile, maxTile)
 	}
-	if !o.require(
-		"overlap",
-		"state how many pixels tiles beside each other share: more than the longest defect, where that can be",
-	) {
+	const overlapHint = "state how many pixels tiles beside each other share: more than the longest defect, where that can be"
+	if !o.require("overlap", overlapHint) {
 		return
 	}
-	t.Overlap = o.integer(
-		"overlap",
-		minOverlap,
-		maxTile/2,
-		0,
-		"write the pixels that tiles beside each other share, "+strconv.Itoa(minOverlap)+" or more",
-	)
+	t.Overlap = o.integer("overlap", minOverlap, maxTile/2, 0,
+		"write the pixels that tiles beside each other share, "+strconv.Itoa(minOverlap)+" or more")
 	if short := min(t.Width, t.Height); short > 0 && t.Overlap > short/2 {
-		d.fail(
-			o.at("overlap"),
-			"tiling.overlap",
-			"lower it, or enlarge size",
-			"%d is more than half of a tile's shorter side, %d",
-			t.Overlap,
-			short,
-		)
+		d.fail(o.at("overlap"), "tiling.overlap", "lower it, or enlarge size",
+			"%d is more than half of a tile's shorter side, %d", t.Overlap, short)
 	}
 }
 

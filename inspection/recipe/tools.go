@@ -82,10 +82,8 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 
 // model reads the model of a recipe or of a tool.
 func (d *recipeParser) model(o object) (s inspection.ModelSelector) {
-	if !o.require(
-		"model",
-		`name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`,
-	) {
+	const modelHint = `name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`
+	if !o.require("model", modelHint) {
 		return s
 	}
 	text := o.text("model")

@@ -91,11 +91,8 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 		from, to = c.span(now, nil)
 		from = c.firstInstantAt(c.wallClock(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
 	default:
-		return from, to, fmt.Errorf(
-			"%w: period %q: use shift, day, week, last_shift, last_day or last_week",
-			inspection.ErrInvalid,
-			name,
-		)
+		return from, to, fmt.Errorf("%w: period %q: use shift, day, week, last_shift, last_day or last_week",
+			inspection.ErrInvalid, name)
 	}
 	if last {
 		return c.Period(unit, from.Add(-Step))

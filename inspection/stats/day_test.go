@@ -12,11 +12,12 @@ func TestDaysAndRangesFollowThePlantsClock(t *testing.T) {
 	}
 	from, _ := c.ParseLocal("2026-03-28T22:10")
 	to, _ := c.ParseLocal("2026-03-30T06:00") // daylight saving began in between
-	if got := from.Format(
+	got := from.Format(
 		time.RFC3339,
 	) + " " + to.Format(
 		time.RFC3339,
-	); got != "2026-03-28T22:10:00+01:00 2026-03-30T06:00:00+02:00" {
+	)
+	if got != "2026-03-28T22:10:00+01:00 2026-03-30T06:00:00+02:00" {
 		t.Errorf("got the range %s", got)
 	}
 

@@ -64,16 +64,11 @@ func TestLineErrorsCoverTheTrueRates(t *testing.T) {
 
 func TestLineErrorsClaimNothingWithoutEvidence(t *testing.T) {
 	type frames = inspection.ReviewedFrames
-	if got := LineErrors(
-		frames{Frames: 9, Good: 4, Defective: 5},
-		frames{Frames: 500},
-	); got.Escapes.Of+got.FalseCalls.Of > 0 {
+	got := LineErrors(frames{Frames: 9, Good: 4, Defective: 5}, frames{Frames: 500})
+	if got.Escapes.Of+got.FalseCalls.Of > 0 {
 		t.Errorf("without spot checks: got %+v, want unknown rates", got)
 	}
-	if got := LineErrors(
-		frames{},
-		frames{Frames: 10, Good: 10},
-	); got.FalseCalls != RateOf(0, 10) ||
+	if got := LineErrors(frames{}, frames{Frames: 10, Good: 10}); got.FalseCalls != RateOf(0, 10) ||
 		got.Escapes.Of > 0 {
 		t.Errorf("without calls: got %+v, want 0 of 10 false calls, and unknown escapes", got)
 	}

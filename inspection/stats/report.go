@@ -36,11 +36,8 @@ type Query struct {
 func (q Query) Validate() error {
 	switch {
 	case !slices.Contains([]Dimension{"", ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
-		return fmt.Errorf(
-			"%w: by %q: use hour, day, lot, line, station, recipe, class or location",
-			inspection.ErrInvalid,
-			q.By,
-		)
+		return fmt.Errorf("%w: by %q: use hour, day, lot, line, station, recipe, class or location",
+			inspection.ErrInvalid, q.By)
 	case !q.From.Before(q.To):
 		return fmt.Errorf("%w: the time range is empty: give from before to", inspection.ErrInvalid)
 	case q.From.Unix() < 0 || q.To.Year() > 9000:

@@ -59,12 +59,8 @@ func TestPChartCentreIsOverallFailedShare(t *testing.T) {
 	}}, time.Time{})
 	if a, b := r.Groups[0].Limits, r.Groups[1].Limits; *r.Total.FailedShare != 0.01 || a.Beyond || !b.Beyond ||
 		a.Upper >= b.Upper {
-		t.Errorf(
-			"got centre %v, limits %+v and %+v; want 0.01, and the small lot beyond wider limits",
-			*r.Total.FailedShare,
-			a,
-			b,
-		)
+		t.Errorf("got centre %v, limits %+v and %+v; want 0.01, and the small lot beyond wider limits",
+			*r.Total.FailedShare, a, b)
 	}
 	if r.Total.FalseCallShare != nil {
 		t.Error("there is a share of no decided calls")
@@ -163,9 +159,7 @@ func TestDefectOutcomes(t *testing.T) {
 func TestLocationIsTheCellOfTheCentre(t *testing.T) {
 	cell, _ := Defect{
 		Box: inspection.Box{X1: 70, X2: 110, Y1: 470, Y2: 500},
-	}.Cell(
-		inspection.ImageInfo{Width: 640, Height: 480},
-	)
+	}.Cell(inspection.ImageInfo{Width: 640, Height: 480})
 	got := Calendar{}.Report(Query{By: ByLocation}, Sums{Rows: []Sum{{Key: Key{Cell: cell}}}}, time.Time{}).Groups[0].Area
 	if want := (inspection.Box{X1: 80. / 640, X2: 120. / 640, Y1: 450. / 480, Y2: 1}); *got != want {
 		t.Errorf("got %v, want %v", *got, want)

@@ -67,15 +67,12 @@ func Defects(r *inspection.Result) []Defect {
 	}
 	for _, d := range uncancelled {
 		if d.Kind == inspection.Escape {
-			f.Defects = append(
-				f.Defects,
-				Defect{
-					Defect:    inspection.Defect{Box: d.Box},
-					Judgement: -1,
-					Decision:  d.Kind,
-					By:        d,
-				},
-			)
+			f.Defects = append(f.Defects, Defect{
+				Defect:    inspection.Defect{Box: d.Box},
+				Judgement: -1,
+				Decision:  d.Kind,
+				By:        d,
+			})
 		}
 	}
 	return f.Defects

@@ -114,11 +114,8 @@ func (users *userTable) applyAccount(record inspection.SharedRecord) {
 	delete(users.accounts, record.Name)
 	a := Account{}
 	if err := json.Unmarshal(record.Body, &a); err != nil {
-		users.log.Error(
-			"nobody can log in to an account, because its record cannot be read",
-			"account", record.Name,
-			"err", err,
-		)
+		users.log.Error("nobody can log in to an account, because its record cannot be read",
+			"account", record.Name, "err", err)
 	} else {
 		a.Name = record.Name
 		a.By = record.By
@@ -129,11 +126,8 @@ func (users *userTable) applyAccount(record inspection.SharedRecord) {
 		if s.principal.Name == record.Name {
 			users.endSession(
 				token,
-				fmt.Errorf(
-					"%w: the account of %s was changed: log in again",
-					inspection.ErrUnauthenticated,
-					record.Name,
-				),
+				fmt.Errorf("%w: the account of %s was changed: log in again",
+					inspection.ErrUnauthenticated, record.Name),
 			)
 		}
 	}
@@ -157,11 +151,8 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 		return err
 	}
 	if who.Role == Camera || who.Role == MES || who.Role == Infer || who.Role == Node {
-		return fmt.Errorf(
-			"%w: the role %s is for programs, which have a key: make one with 'assay keys create'",
-			inspection.ErrInvalid,
-			who.Role,
-		)
+		return fmt.Errorf("%w: the role %s is for programs, which have a key: make one with 'assay keys create'",
+			inspection.ErrInvalid, who.Role)
 	}
 	if err := validatePassword(password); err != nil {
 		return err
@@ -169,12 +160,8 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 	users.writeMu.Lock()
 	defer users.writeMu.Unlock()
 	if a, ok := users.find(who.Name); ok && !a.Removed {
-		return fmt.Errorf(
-			"%w: %s has an account: remove it first with 'assay users remove %s'",
-			inspection.ErrExists,
-			who.Name,
-			who.Name,
-		)
+		return fmt.Errorf("%w: %s has an account: remove it first with 'assay users remove %s'",
+			inspection.ErrExists, who.Name, who.Name)
 	}
 	a := Account{Principal: who, Created: now()}
 	if err := users.setPassword(ctx, &a, password); err != nil {

@@ -169,11 +169,8 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		}
 		token, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password)
 		if took := time.Since(began); err != nil || took < 20*time.Second || took > time.Minute {
-			t.Errorf(
-				"after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute",
-				err,
-				took,
-			)
+			t.Errorf("after 12 wrong passwords: got %v after %v, want the right one taken after 20 s to a minute",
+				err, took)
 		}
 		began = time.Now()
 		if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
@@ -219,11 +216,8 @@ func TestAccountsAreMerged(t *testing.T) {
 	}
 	second.Merge(first.SharedRecords())
 	_ = sessionEndCause(valid, t)
-	if len(
-		inspection.NewerSharedRecords(first.SharedRecords(), second.SharedRecords()),
-	)+len(
-		inspection.NewerSharedRecords(second.SharedRecords(), first.SharedRecords()),
-	) > 0 {
+	ahead := inspection.NewerSharedRecords(first.SharedRecords(), second.SharedRecords())
+	if len(ahead)+len(inspection.NewerSharedRecords(second.SharedRecords(), first.SharedRecords())) > 0 {
 		t.Error("two nodes that know the same have another digest")
 	}
 }

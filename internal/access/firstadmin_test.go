@@ -71,12 +71,8 @@ func TestFirstAdminLinkEndsWithAnAdminKey(t *testing.T) {
 	reg := openNode(t, &memoryStore{}, nil)
 	first, _ := offer(t, reg, filepath.Join(t.TempDir(), "link"))
 	for _, role := range []access.Role{access.Camera, access.Admin} {
-		if _, err := reg.CreateKey(
-			t.Context(),
-			"test",
-			access.Principal{Name: string(role), Role: role},
-			time.Time{},
-		); err != nil {
+		_, err := reg.CreateKey(t.Context(), "test", access.Principal{Name: string(role), Role: role}, time.Time{})
+		if err != nil {
 			t.Fatal(err)
 		}
 		if got, want := first.Open(), role != access.Admin; got != want {

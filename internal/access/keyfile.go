@@ -55,11 +55,8 @@ func (reg *Registry) replaceFileKey(old *keyEntry, key string) *keyEntry {
 		}
 		delete(reg.byDigest, old.SHA256)
 		old.cancel(
-			fmt.Errorf(
-				"%w: the key is no longer in the file that %s names",
-				inspection.ErrUnauthenticated,
-				keyFilePrincipal,
-			),
+			fmt.Errorf("%w: the key is no longer in the file that %s names",
+				inspection.ErrUnauthenticated, keyFilePrincipal),
 		)
 	}
 	if key == "" || reg.byDigest[hashSecret(key)] != nil {

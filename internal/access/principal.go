@@ -58,13 +58,8 @@ func (p Principal) Check(right Right) error {
 			inspection.ErrForbidden,
 		)
 	}
-	return fmt.Errorf(
-		"%w: the role of %s is %s: this needs %s",
-		inspection.ErrForbidden,
-		p.Name,
-		p.Role,
-		joinRoles(RolesWith(right)),
-	)
+	return fmt.Errorf("%w: the role of %s is %s: this needs %s",
+		inspection.ErrForbidden, p.Name, p.Role, joinRoles(RolesWith(right)))
 }
 
 // CheckCamera returns ErrForbidden if p may not send frames for the line, station and camera of k.

@@ -68,18 +68,15 @@ func (r *recordTable) save(ctx context.Context, by, name string, value any) erro
 		r.load(stored)
 		return r.conflictError(name)
 	}
-	saved, err := r.store.SaveSharedRecords(
-		ctx,
-		inspection.SharedRecord{
-			Kind:  r.kind,
-			Name:  name,
-			Count: last.Count + 1,
-			By:    by,
-			At:    now(),
-			Body:  body,
-			Audit: auditEntry(r.kind, name, by, last.Body, body),
-		},
-	)
+	saved, err := r.store.SaveSharedRecords(ctx, inspection.SharedRecord{
+		Kind:  r.kind,
+		Name:  name,
+		Count: last.Count + 1,
+		By:    by,
+		At:    now(),
+		Body:  body,
+		Audit: auditEntry(r.kind, name, by, last.Body, body),
+	})
 	if err != nil {
 		return fmt.Errorf("record %s %s: %w", r.kind, name, err)
 	}
@@ -91,12 +88,8 @@ func (r *recordTable) save(ctx context.Context, by, name string, value any) erro
 }
 
 func (r *recordTable) conflictError(name string) error {
-	return fmt.Errorf(
-		"%w: somebody else changed %s %s at the same time: check its current state",
-		inspection.ErrRefused,
-		r.kind,
-		name,
-	)
+	return fmt.Errorf("%w: somebody else changed %s %s at the same time: check its current state",
+		inspection.ErrRefused, r.kind, name)
 }
 
 // merge applies records that other nodes recorded.

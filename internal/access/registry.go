@@ -124,12 +124,8 @@ func newKeyEntry(k Key) *keyEntry {
 }
 
 func expiryError(k Key) error {
-	return fmt.Errorf(
-		"%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'",
-		inspection.ErrUnauthenticated,
-		k.Name,
-		k.Expires.UTC().Format(time.RFC3339),
-	)
+	return fmt.Errorf("%w: the key of %s expired at %s: an admin makes a new one with 'assay keys create'",
+		inspection.ErrUnauthenticated, k.Name, k.Expires.UTC().Format(time.RFC3339))
 }
 
 // IdentifyKey returns a key's principal, and a context that is cancelled with a cause when the key becomes invalid.
@@ -161,40 +157,28 @@ func (reg *Registry) CreateKey(ctx context.Context, by string, p Principal, expi
 		return "", err
 	}
 	if p.Role == Node {
-		return "", fmt.Errorf(
-			"%w: a node has no key, but a certificate: make it with 'assay certs issue'",
-			inspection.ErrInvalid,
-		)
+		return "", fmt.Errorf("%w: a node has no key, but a certificate: make it with 'assay certs issue'",
+			inspection.ErrInvalid)
 	}
 	if !expires.IsZero() && !time.Now().Before(expires) {
-		return "", fmt.Errorf(
-			"%w: the key would expire at %s, which is past",
-			inspection.ErrInvalid,
-			expires.UTC().Format(time.RFC3339),
-		)
+		return "", fmt.Errorf("%w: the key would expire at %s, which is past",
+			inspection.ErrInvalid, expires.UTC().Format(time.RFC3339))
 	}
 	reg.writeMu.Lock()
 	defer reg.writeMu.Unlock()
 	if k, ok := reg.findKey(p.Name); ok && !k.Revoked && !k.expired() {
 		return "", fmt.Errorf(
 			"%w: %s has a key: choose another name, or revoke that one first with 'assay keys revoke %s'",
-			inspection.ErrExists,
-			p.Name,
-			p.Name,
+			inspection.ErrExists, p.Name, p.Name,
 		)
 	}
 	key := newKey()
-	err := reg.save(
-		ctx,
-		by,
-		p.Name,
-		Key{
-			Principal: p,
-			Created:   now(),
-			Expires:   expires.UTC(),
-			SHA256:    hashSecret(key),
-		},
-	)
+	err := reg.save(ctx, by, p.Name, Key{
+		Principal: p,
+		Created:   now(),
+		Expires:   expires.UTC(),
+		SHA256:    hashSecret(key),
+	})
 	if err != nil {
 		return "", err
 	}
@@ -240,10 +224,8 @@ func (reg *Registry) Warnings() (warnings []string) {
 				warnings,
 				fmt.Sprintf(
 					"the key of %s (%s) expires at %s: make a new one, or revoke it with 'assay keys revoke %s'",
-					k.Name,
-					strings.TrimSpace(string(k.Role)+" "+strings.Join(k.Lines, ", ")),
-					k.Expires.Format(time.RFC3339),
-					k.Name,
+					k.Name, strings.TrimSpace(string(k.Role)+" "+strings.Join(k.Lines, ", ")),
+					k.Expires.Format(time.RFC3339), k.Name,
 				),
 			)
 		}

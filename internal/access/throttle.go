@@ -70,12 +70,9 @@ func (t *throttle) join(key string) *loginQueue {
 	defer t.mu.Unlock()
 	if time.Since(t.lastSweep) > time.Minute {
 		t.lastSweep = time.Now()
-		maps.DeleteFunc(
-			t.queues,
-			func(_ string, q *loginQueue) bool {
-				return q.waiters == 0 && time.Since(q.next) > failureTTL
-			},
-		)
+		maps.DeleteFunc(t.queues, func(_ string, q *loginQueue) bool {
+			return q.waiters == 0 && time.Since(q.next) > failureTTL
+		})
 	}
 	q := t.queues[key]
 	if q == nil {

@@ -41,13 +41,8 @@ func (c *CameraFlags) Register(f *pflag.FlagSet, station string) {
 	f.StringVar(&c.Line, "line", "line-1", "line")
 	f.StringVar(&c.Station, "station", station, "station")
 	f.StringVar(&c.Camera, "camera", "cam-1", "camera")
-	f.StringVarP(
-		&c.Recipe,
-		"recipe",
-		"r",
-		"",
-		"recipe for frames that name none (default: from the station's job order, see 'assay job')",
-	)
+	f.StringVarP(&c.Recipe, "recipe", "r", "",
+		"recipe for frames that name none (default: from the station's job order, see 'assay job')")
 	f.DurationVar(&c.Budget, "budget", 0, "time from sending to verdict (0: the recipe's)")
 	f.BoolVarP(&c.verbose, "verbose", "v", false, "log connections and retries to standard error")
 }
@@ -90,12 +85,8 @@ func (a *App) OpenStream(
 	first, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	waiting := time.AfterFunc(time.Second, func() {
-		fmt.Fprintf(
-			os.Stderr,
-			"assay: waiting for a node that takes frames at %s, %v at most\n",
-			strings.Join(cfg.Addrs, ", "),
-			wait,
-		)
+		fmt.Fprintf(os.Stderr, "assay: waiting for a node that takes frames at %s, %v at most\n",
+			strings.Join(cfg.Addrs, ", "), wait)
 	})
 	err = s.Connect(first)
 	waiting.Stop()
@@ -103,12 +94,8 @@ func (a *App) OpenStream(
 	// a camera's credential may not ask for recipes
 	if available := s.Recipes(); err == nil && reason == nil && cfg.Recipe != "" &&
 		!slices.Contains(available, cfg.Recipe) {
-		reason = fmt.Errorf(
-			"%w: the node does not have %q; it has: %s",
-			inspection.ErrUnknownRecipe,
-			cfg.Recipe,
-			OrDash(strings.Join(available, ", ")),
-		)
+		reason = fmt.Errorf("%w: the node does not have %q; it has: %s",
+			inspection.ErrUnknownRecipe, cfg.Recipe, OrDash(strings.Join(available, ", ")))
 	}
 	switch {
 	case err == nil && flags.NewProduct:
@@ -159,21 +146,14 @@ func (a *App) diagnoseRecipe(ctx context.Context, addrs []string, recipe string)
 			if reason == nil || errors.Is(reason, inspection.ErrUnknownRecipe) {
 				reason = fmt.Errorf(
 					"the node at %s is up, but recipe %s cannot judge: %s: see 'assay --addr %s recipes'",
-					addr,
-					recipe,
-					r.GetMessage(),
-					addr,
+					addr, recipe, r.GetMessage(), addr,
 				)
 			}
 		}
 		if reason == nil && recipe != "" && !slices.Contains(names, recipe) {
 			reason = fmt.Errorf(
 				"%w: the node at %s is up and does not have %q; it has: %s: see 'assay --addr %s recipes'",
-				inspection.ErrUnknownRecipe,
-				addr,
-				recipe,
-				OrDash(strings.Join(names, ", ")),
-				addr,
+				inspection.ErrUnknownRecipe, addr, recipe, OrDash(strings.Join(names, ", ")), addr,
 			)
 		}
 	}
@@ -195,22 +175,15 @@ func (a *App) MissingRecipeError(ctx context.Context, flags CameraFlags) error {
 	defer conn.Close()
 	resp, err := assayv1.NewRecipeServiceClient(conn).ListRecipes(ctx, &assayv1.ListRecipesRequest{})
 	if err != nil {
-		return fmt.Errorf(
-			"%w: name the recipe of the images with --recipe (cannot list the recipes at %s)",
-			usage.Err,
-			addr,
-		)
+		return fmt.Errorf("%w: name the recipe of the images with --recipe (cannot list the recipes at %s)",
+			usage.Err, addr)
 	}
 	var names []string
 	for _, r := range resp.GetRecipes() {
 		names = append(names, r.GetRef().GetName())
 	}
-	return fmt.Errorf(
-		"%w: name the recipe of the images with --recipe; the node at %s has: %s",
-		usage.Err,
-		addr,
-		OrDash(strings.Join(names, ", ")),
-	)
+	return fmt.Errorf("%w: name the recipe of the images with --recipe; the node at %s has: %s",
+		usage.Err, addr, OrDash(strings.Join(names, ", ")))
 }
 
 // HasJobOrder reports whether the job order of the camera's station names a recipe.

@@ -36,12 +36,8 @@ type PeriodFlags struct {
 // Register adds --since, --from and --to.
 func (p *PeriodFlags) Register(flags *pflag.FlagSet) {
 	flags.DurationVar(&p.since, "since", 0, "only those received within this duration, such as 2h")
-	flags.StringVar(
-		&p.from,
-		"from",
-		"",
-		"only those received at or after this time, RFC 3339 such as 2026-11-22T08:00:00Z",
-	)
+	flags.StringVar(&p.from, "from", "",
+		"only those received at or after this time, RFC 3339 such as 2026-11-22T08:00:00Z")
 	flags.StringVar(&p.to, "to", "", "only those received before this time, RFC 3339")
 }
 

@@ -20,20 +20,12 @@ type genicamFlags struct {
 }
 
 func (g *genicamFlags) register(f *pflag.FlagSet) {
-	f.StringVar(
-		&g.Device,
-		"genicam",
-		"",
-		"GigE Vision or USB3 Vision camera by name, serial or address; runs until interrupted",
-	)
+	f.StringVar(&g.Device, "genicam", "",
+		"GigE Vision or USB3 Vision camera by name, serial or address; runs until interrupted")
 	f.StringVar(&g.PixelFormat, "pixel-format", "", "with --genicam: pixel format (default Mono8)")
 	f.StringVar(&g.Region, "region", "", "with --genicam: WIDTHxHEIGHT[+X+Y] (default: the whole sensor)")
-	f.StringVar(
-		&g.Trigger,
-		"trigger",
-		"",
-		"with --genicam: free, software (at --rate) or an input such as Line1 (default free)",
-	)
+	f.StringVar(&g.Trigger, "trigger", "",
+		"with --genicam: free, software (at --rate) or an input such as Line1 (default free)")
 	f.StringVar(&g.Encoder, "encoder", "", "with --genicam: chunk feature of the encoder, such as ChunkEncoderValue")
 	f.StringVar(&g.YUVRange, "yuv-range", "", "with --genicam: full or limited (default full)")
 	f.StringArrayVar(&g.features, "feature", nil, "with --genicam: NAME=VALUE; repeatable, written in order")

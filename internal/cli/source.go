@@ -50,22 +50,14 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 	f.IntVar(&src.Boards, "boards", 0, "number of rendered boards to send")
 	f.Float64Var(&src.Rate, "rate", 0, "frames per second (0: as fast as the node answers)")
 	f.IntVar(&src.Loop, "loop", 1, "times to send the images (0: for ever)")
-	f.StringVar(
-		&src.CSV,
-		"csv",
-		"",
-		"CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)",
-	)
+	f.StringVar(&src.CSV, "csv", "",
+		"CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)")
 	f.DurationVar(&src.rowTimeout, "row-timeout", files.DefaultRowTimeout,
 		"with --watch and --csv: how long a row waits for its image")
 	f.StringVar(&src.rowOrder, "row-order", "",
 		"with --watch and --csv: a row is written 'before' or 'after' its image (default: as for a name's first image)")
-	f.StringVar(
-		&src.levels,
-		"levels",
-		"",
-		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera",
-	)
+	f.StringVar(&src.levels, "levels", "",
+		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera")
 	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
 	f.BoolVar(&src.NoSerial, "no-serial", false, "do not use the file name as the part's serial")
 	for _, l := range []struct {

@@ -154,12 +154,8 @@ func (s *Summary) Check() error {
 	}
 	if s.Unrecorded > 0 || s.Judged < s.Frames {
 		return &CheckError{
-			Reason: fmt.Sprintf(
-				"%d of %d frames were judged by the model, %d are not recorded",
-				s.Judged,
-				s.Frames,
-				s.Unrecorded,
-			),
+			Reason: fmt.Sprintf("%d of %d frames were judged by the model, %d are not recorded",
+				s.Judged, s.Frames, s.Unrecorded),
 		}
 	}
 	return nil
@@ -203,11 +199,8 @@ func (a *App) PrintUnjudged(sum *Summary) {
 		rest -= c.n
 	}
 	if rest > 0 {
-		fmt.Fprintf(
-			a.Out,
-			"... and %d for other reasons: 'assay results --verdict UNDETERMINED,REVIEW' lists them.\n",
-			rest,
-		)
+		fmt.Fprintf(a.Out, "... and %d for other reasons: 'assay results --verdict UNDETERMINED,REVIEW' lists them.\n",
+			rest)
 	}
 }
 

@@ -52,22 +52,14 @@ func TestSummaryOfLongRunIsBounded(t *testing.T) {
 		t.Errorf("the longest is %v ms, want %v", sum.Max, want)
 	}
 	if len(sum.latencies.values) > reservoirSize || len(sum.unjudged) > maxReasons {
-		t.Errorf(
-			"%d times and %d reasons are kept, want at most %d and %d",
-			len(sum.latencies.values),
-			len(sum.unjudged),
-			reservoirSize,
-			maxReasons,
-		)
+		t.Errorf("%d times and %d reasons are kept, want at most %d and %d",
+			len(sum.latencies.values), len(sum.unjudged), reservoirSize, maxReasons)
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	clitest.Contains(
-		t,
-		out.String(),
+	clitest.Contains(t, out.String(),
 		fmt.Sprintf("Not judged by the model, %d: -: no such reference\n", sum.unjudged["-: no such reference"]),
-		" for other reasons: ",
-	)
+		" for other reasons: ")
 	if got, want := sum.unjudged["-: no such reference"], frames/common-maxReasons/common; got < want-1 ||
 		got > want+1 {
 		t.Errorf("the common reason is counted %d times, want %d", got, want)
@@ -88,11 +80,6 @@ func TestSummaryOfShortRunIsExact(t *testing.T) {
 	}
 	var out bytes.Buffer
 	(&App{Out: &out}).PrintUnjudged(sum)
-	clitest.Contains(
-		t,
-		out.String(),
-		"Not judged by the model, 2: -: reason 0\n",
-		"reason 4\n",
-		"... and 2 for other reasons: ",
-	)
+	clitest.Contains(t, out.String(), "Not judged by the model, 2: -: reason 0\n",
+		"reason 4\n", "... and 2 for other reasons: ")
 }

@@ -25,11 +25,8 @@ func TestLoadOverridesDefaultsWithFileEnvironmentAndSet(t *testing.T) {
 		"listen:\n  grpc: 127.0.0.1:1111\n  http: 127.0.0.1:2222\nlimits:\n  frame_bytes: 8MiB\nrecipes:\n"+
 			"  scan_every: 150ms\nimages:\n  budget: 1048576\n",
 	)
-	cfg, err := Load(
-		path,
-		[]string{"ASSAYD_LISTEN__HTTP=127.0.0.1:3333", "ASSAYD_INFERENCE__THREADS=7", "HOME=/x"},
-		[]string{"inference.threads=1", "images.keep_simulated=true"},
-	)
+	cfg, err := Load(path, []string{"ASSAYD_LISTEN__HTTP=127.0.0.1:3333", "ASSAYD_INFERENCE__THREADS=7", "HOME=/x"},
+		[]string{"inference.threads=1", "images.keep_simulated=true"})
 	if err != nil {
 		t.Fatal(err)
 	}

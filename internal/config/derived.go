@@ -69,9 +69,7 @@ func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
 			if rule.For, err = time.ParseDuration(r.For); err != nil {
 				return nil, fmt.Errorf(
 					"rule %d (%s): for %q is not a duration: write it with its unit, such as 90s or 5m",
-					i+1,
-					r.Kind,
-					r.For,
+					i+1, r.Kind, r.For,
 				)
 			}
 		}

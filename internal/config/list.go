@@ -54,10 +54,8 @@ func listHook(from, to reflect.Type, value any) (any, error) {
 	if ofMappings {
 		mappings := []map[string]any{}
 		if yaml.Unmarshal([]byte(text), &mappings) != nil {
-			return nil, fmt.Errorf(
-				"%q is not a list: write it like [{key: value}], and quote values with braces",
-				value,
-			)
+			return nil, fmt.Errorf("%q is not a list: write it like [{key: value}], and quote values with braces",
+				value)
 		}
 		return mappings, nil
 	}

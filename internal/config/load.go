@@ -135,18 +135,12 @@ func decode(k *koanf.Koanf, cfg any) error {
 		Result:           cfg,
 		WeaklyTypedInput: true, // the environment and --set supply only strings
 		ErrorUnused:      true,
-		DecodeHook: mapstructure.ComposeDecodeHookFunc(
-			durationHook,
-			numberToBytes,
-			listHook,
-			mapstructure.TextUnmarshallerHookFunc(),
-		),
+		DecodeHook: mapstructure.ComposeDecodeHookFunc(durationHook, numberToBytes, listHook,
+			mapstructure.TextUnmarshallerHookFunc()),
 	}})
 	if err != nil {
-		return fmt.Errorf(
-			"configuration: %s; `assayd config` shows each key with its description and default",
-			oneLine(err),
-		)
+		return fmt.Errorf("configuration: %s; `assayd config` shows each key with its description and default",
+			oneLine(err))
 	}
 	return nil
 }
@@ -210,11 +204,8 @@ func checkKeys(keys []string, where string) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	return fmt.Errorf(
-		"unknown configuration key %s in %s; `assayd config` lists all keys",
-		strings.Join(bad, ", "),
-		where,
-	)
+	return fmt.Errorf("unknown configuration key %s in %s; `assayd config` lists all keys",
+		strings.Join(bad, ", "), where)
 }
 
 // isProviderOption reports whether key is an entry in a known provider's options. Validate checks its name.

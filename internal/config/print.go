@@ -59,11 +59,9 @@ func (c Config) Print(w io.Writer) error {
 	}
 	var b strings.Builder
 	b.WriteString("# The effective configuration of assayd. Every key may be left out.\n")
-	fmt.Fprintf(
-		&b,
+	fmt.Fprintf(&b,
 		"# The environment overrides it: %sLISTEN__GRPC is listen.grpc; --set listen.grpc=... overrides both.\n",
-		EnvPrefix,
-	)
+		EnvPrefix)
 	b.WriteString(
 		"# There a list is written as here, and its brackets may be left out: --set plc.allow=10.0.0.20,10.0.0.21.\n",
 	)

@@ -21,11 +21,9 @@ func (c Config) Validate() error {
 	const noHostPort = "%q is not host:port: write it like %s"
 	p.require(isHostPort(c.Listen.GRPC), "listen.grpc", noHostPort, c.Listen.GRPC, "127.0.0.1:7070")
 	p.require(isHostPort(c.Listen.HTTP), "listen.http", noHostPort, c.Listen.HTTP, "127.0.0.1:7071")
-	p.require(
-		c.Listen.PublicHost == "" || c.RequiresAuth(c.Listen.GRPC) && c.RequiresAuth(c.Listen.HTTP),
+	p.require(c.Listen.PublicHost == "" || c.RequiresAuth(c.Listen.GRPC) && c.RequiresAuth(c.Listen.HTTP),
 		"listen.public_host",
-		"lets other machines in, and a loopback port asks for no credential: set access.require to always",
-	)
+		"lets other machines in, and a loopback port asks for no credential: set access.require to always")
 	p.oneOf("access.require", c.Access.Require, "network", "always")
 	c.validateProxy(&p)
 	p.oneOf("tls.min_version", c.TLS.MinVersion, "1.3", "1.2")
@@ -43,12 +41,8 @@ func (c Config) Validate() error {
 
 	atLeast(&p, "pipeline.in_flight", c.Pipeline.InFlight, 1)
 	attempts := c.Pipeline.PoisonAttempts
-	p.require(
-		attempts > 1,
-		"pipeline.poison_attempts",
-		"%d: give at least 2, or a frame would never be judged",
-		attempts,
-	)
+	p.require(attempts > 1, "pipeline.poison_attempts", "%d: give at least 2, or a frame would never be judged",
+		attempts)
 	atLeast(&p, "pipeline.commit_group", c.Pipeline.CommitGroup, 1)
 	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
 
@@ -63,22 +57,13 @@ func (c Config) Validate() error {
 }
 
 func (l Limits) validate(p *problems) {
-	p.require(
-		l.FrameBytes >= 1<<10 && l.FrameBytes <= 1<<30,
-		"limits.frame_bytes",
-		"%v: give 1KiB to 1GiB",
-		l.FrameBytes,
-	)
+	p.require(l.FrameBytes >= 1<<10 && l.FrameBytes <= 1<<30, "limits.frame_bytes", "%v: give 1KiB to 1GiB",
+		l.FrameBytes)
 	atLeast(p, "limits.frame_pixels", l.FramePixels, 1)
 	credits := l.StreamCredits
 	p.require(credits > 0 && credits <= 1<<16, "limits.stream_credits", "%d: give 1 to 65536", credits)
-	p.require(
-		l.InFlightBytes >= l.FrameBytes,
-		"limits.in_flight_bytes",
-		"%v is less than limits.frame_bytes %v: one frame must fit",
-		l.InFlightBytes,
-		l.FrameBytes,
-	)
+	p.require(l.InFlightBytes >= l.FrameBytes, "limits.in_flight_bytes",
+		"%v is less than limits.frame_bytes %v: one frame must fit", l.InFlightBytes, l.FrameBytes)
 	atLeast(p, "limits.streams", l.Streams, 1)
 	atLeast(p, "limits.credential_streams", l.CredentialStreams, 1)
 	atLeast(p, "limits.credential_bytes", l.CredentialBytes, 1<<20)
@@ -146,26 +131,16 @@ func (p problems) err() error {
 func (c Config) validateCluster(p *problems) {
 	local := true // all nodes are on this machine
 	for _, address := range c.Cluster.Join {
-		p.require(
-			isHostPort(address),
-			"cluster.join",
-			"%q is not host:port: write it like 10.0.0.5:%s",
-			address,
-			ClusterPort,
-		)
+		p.require(isHostPort(address), "cluster.join", "%q is not host:port: write it like 10.0.0.5:%s",
+			address, ClusterPort)
 		local = local && IsLoopback(address)
 	}
 	gossip := c.GossipAddress()
 	if gossip == "" {
 		return
 	}
-	p.require(
-		isHostPort(gossip),
-		"listen.cluster",
-		"%q is not host:port: write it like 10.0.0.5:%s",
-		gossip,
-		ClusterPort,
-	)
+	p.require(isHostPort(gossip), "listen.cluster", "%q is not host:port: write it like 10.0.0.5:%s",
+		gossip, ClusterPort)
 	if local = local && IsLoopback(gossip); local {
 		return
 	}
@@ -176,12 +151,8 @@ func (c Config) validateCluster(p *problems) {
 			"openssl rand -base64 32 > cluster.key)`, copy the file to every node and name it here",
 	)
 	for _, l := range [...]struct{ key, address string }{{"listen.cluster", gossip}, {"listen.grpc", c.Listen.GRPC}} {
-		p.require(
-			!IsLoopback(l.address),
-			l.key,
-			"%s cannot be reached by the other nodes: give an address of this machine",
-			l.address,
-		)
+		p.require(!IsLoopback(l.address), l.key,
+			"%s cannot be reached by the other nodes: give an address of this machine", l.address)
 	}
 }
 
@@ -189,25 +160,15 @@ func (c PLC) validate(p *problems) {
 	m := c.Modbus
 	_, err := plc.ParseAllow(c.Allow)
 	p.require(err == nil, "plc.allow", "%v", err)
-	p.require(
-		len(c.Allow) > 0 || len(m.Stations)+len(c.Text.Stations) == 0,
-		"plc.allow",
-		"is empty, and these protocols have no login: list the PLCs' addresses",
-	)
-	p.require(
-		(m.Listen == "") == (len(m.Stations) == 0),
-		"plc.modbus.listen",
-		"and plc.modbus.stations require each other: set both, or neither",
-	)
+	p.require(len(c.Allow) > 0 || len(m.Stations)+len(c.Text.Stations) == 0, "plc.allow",
+		"is empty, and these protocols have no login: list the PLCs' addresses")
+	p.require((m.Listen == "") == (len(m.Stations) == 0), "plc.modbus.listen",
+		"and plc.modbus.stations require each other: set both, or neither")
 	fixedPort := func(s string) bool {
 		return isHostPort(s) && !strings.HasSuffix(s, ":0")
 	}
-	p.require(
-		m.Listen == "" || fixedPort(m.Listen),
-		"plc.modbus.listen",
-		"%q names no fixed port: write it like 10.0.0.5:502",
-		m.Listen,
-	)
+	p.require(m.Listen == "" || fixedPort(m.Listen), "plc.modbus.listen",
+		"%q names no fixed port: write it like 10.0.0.5:502", m.Listen)
 	for i, s := range m.Stations {
 		p.require(s.Unit >= 0 && s.Unit <= 255, "plc.modbus.stations", "has unit %d: give 0 to 255", s.Unit)
 		p.require(slices.Contains([]string{"", HighByteFirst, LowByteFirst}, s.ByteOrder), "plc.modbus.stations",
@@ -215,23 +176,15 @@ func (c PLC) validate(p *problems) {
 		twice := slices.ContainsFunc(m.Stations[:i], func(o ModbusStation) bool {
 			return o.Unit == s.Unit || o.Line == s.Line && o.Station == s.Station
 		})
-		p.require(
-			!twice,
-			"plc.modbus.stations",
-			"has unit %d or its station twice: give each station one unit id",
-			s.Unit,
-		)
+		p.require(!twice, "plc.modbus.stations", "has unit %d or its station twice: give each station one unit id",
+			s.Unit)
 	}
 	for i, s := range c.Text.Stations {
 		twice := slices.ContainsFunc(c.Text.Stations[:i], func(o TextStation) bool {
 			return o.Listen == s.Listen
 		})
-		p.require(
-			fixedPort(s.Listen) && !twice,
-			"plc.text.stations",
-			"has listen %q: give each station its own fixed host:port",
-			s.Listen,
-		)
+		p.require(fixedPort(s.Listen) && !twice, "plc.text.stations",
+			"has listen %q: give each station its own fixed host:port", s.Listen)
 	}
 	validateStations(p, "plc", c.Stations())
 	err = c.Text.Templates().Validate()
@@ -240,31 +193,21 @@ func (c PLC) validate(p *problems) {
 
 func (c Config) validateRecord(p *problems) {
 	if c.Record.URL == "" {
-		p.require(
-			c.Record.PasswordFile == "",
-			"record.password_file",
-			"is set without record.url: set both, or neither",
-		)
+		p.require(c.Record.PasswordFile == "",
+			"record.password_file", "is set without record.url: set both, or neither")
 		p.require(c.GossipAddress() == "", "record.url", "is empty, and the nodes of a cluster share one PostgreSQL: "+
 			"use 'assayd init' and 'assayd join' (docs/how-to/cluster.md), or remove cluster.join and listen.cluster")
 		return
 	}
-	p.require(
-		c.Record.Lease == 0 || c.Record.Lease >= time.Second && c.Record.Lease <= 30*time.Second,
-		"record.lease",
-		"is %v: give 1s to 30s",
-		c.Record.Lease,
-	)
+	p.require(c.Record.Lease == 0 || c.Record.Lease >= time.Second && c.Record.Lease <= 30*time.Second, "record.lease",
+		"is %v: give 1s to 30s", c.Record.Lease)
 	err := c.Record.Database().Validate()
 	p.require(err == nil, "record.url", "%v", err)
 }
 
 func (c Config) validateBucket(p *problems) {
-	p.require(
-		(c.Images.Bucket == "") == (c.Images.BucketCredentialsFile == ""),
-		"images.bucket",
-		"and bucket_credentials_file need each other: set both, or neither",
-	)
+	p.require((c.Images.Bucket == "") == (c.Images.BucketCredentialsFile == ""), "images.bucket",
+		"and bucket_credentials_file need each other: set both, or neither")
 	if c.Images.Bucket != "" {
 		err := c.Images.BucketConfig().Validate()
 		p.require(err == nil, "images.bucket", "%v", err)

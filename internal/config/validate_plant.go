@@ -29,12 +29,8 @@ func (c Plant) validate(p *problems, shared bool) {
 }
 
 func (c Parts) validate(p *problems) {
-	p.require(
-		c.MaxRuns >= 0 && c.MaxRuns <= 1000,
-		"parts.max_runs",
-		"is %d: give 1 to 1000, or 0 for any number",
-		c.MaxRuns,
-	)
+	p.require(c.MaxRuns >= 0 && c.MaxRuns <= 1000, "parts.max_runs", "is %d: give 1 to 1000, or 0 for any number",
+		c.MaxRuns)
 	p.require(c.MaxRetests >= 0 && c.MaxRetests <= 10, "parts.max_retests", "is %d: give 0 to 10", c.MaxRetests)
 	const noLine = "%q names no line: write it like line-1/station-1"
 	for _, s := range c.CarrierStations {
@@ -46,12 +42,8 @@ func (c Parts) validate(p *problems) {
 }
 
 func (a Arming) validate(p *problems) {
-	p.require(
-		a.Timeout > 0 && a.Timeout <= arming.MaxTimeout,
-		"arming.timeout",
-		"is %v: give more than 0, and at most 24h",
-		a.Timeout,
-	)
+	p.require(a.Timeout > 0 && a.Timeout <= arming.MaxTimeout, "arming.timeout",
+		"is %v: give more than 0, and at most 24h", a.Timeout)
 	p.require(a.Settle > 0, "arming.settle", "is %v: give more than 0", a.Settle)
 	validateStations(p, "arming.stations", a.Names())
 }

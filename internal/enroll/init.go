@@ -29,10 +29,9 @@ func (n Node) Init(ctx context.Context, database func() (token.Database, error))
 	}
 	var key [32]byte
 	_, _ = rand.Read(key[:]) // never fails
-	if err := errors.Join(
-		e.write(gossipKeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n")),
-		e.setDatabase(db.URL, []byte(db.CA), []byte(db.Password)),
-	); err != nil {
+	err = errors.Join(e.write(gossipKeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n")),
+		e.setDatabase(db.URL, []byte(db.CA), []byte(db.Password)))
+	if err != nil {
 		return err
 	}
 	cfg, err := e.check(ctx)

@@ -73,10 +73,8 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	c := &Client{cfg: cfg, cancel: cancel}
 	for i := range cfg.Streams {
 		if err := c.openStream(ctx, i); err != nil {
-			return nil, errors.Join(
-				fmt.Errorf("open stream %d of %d to %s: %w", i+1, cfg.Streams, cfg.Addr, err),
-				c.Close(),
-			)
+			return nil, errors.Join(fmt.Errorf("open stream %d of %d to %s: %w", i+1, cfg.Streams, cfg.Addr, err),
+				c.Close())
 		}
 	}
 	for _, s := range c.streams {

@@ -77,11 +77,8 @@ func (r Report) InvalidReason() string {
 	case r.Frames == 0:
 		return "no frame was due"
 	case r.LagP99 > LagLimit:
-		return fmt.Sprintf(
-			"the generator was late: p99 %.2f ms, at most %.2f",
-			Milliseconds(r.LagP99),
-			Milliseconds(LagLimit),
-		)
+		return fmt.Sprintf("the generator was late: p99 %.2f ms, at most %.2f",
+			Milliseconds(r.LagP99), Milliseconds(LagLimit))
 	}
 	return ""
 }

@@ -14,10 +14,8 @@ import (
 func unconnectedClient(streams, credits int) *Client {
 	c := &Client{}
 	for range streams {
-		c.streams = append(
-			c.streams,
-			&stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*request{}},
-		)
+		c.streams = append(c.streams,
+			&stream{client: c, credits: credits, wake: make(chan struct{}, 1), sent: map[uint64]*request{}})
 	}
 	return c
 }
@@ -55,12 +53,8 @@ func TestLatencyCountsFromScheduledTimeAndLagIsReported(t *testing.T) {
 				t.Errorf("frame %d: due at %v with a lag of %v, want %v and 3ms", i, o.Due, o.Lag, s[i].At)
 			}
 			if want := 50*time.Millisecond - s[i].At; o.Latency() != want {
-				t.Errorf(
-					"frame %d: latency %v, want %v: from when it was due to its answer at 50ms",
-					i,
-					o.Latency(),
-					want,
-				)
+				t.Errorf("frame %d: latency %v, want %v: from when it was due to its answer at 50ms",
+					i, o.Latency(), want)
 			}
 		}
 		if out[1].FrameIndex != 1 {
@@ -96,10 +90,8 @@ func TestFrameWithoutCreditExpiresUnsent(t *testing.T) {
 		st.returnCredits(1)
 		req, seq := st.next()
 		if req != r.requests[2] || seq != 2 {
-			t.Fatalf(
-				"the frame that has time left is not sent next, or its seq is %d: the numbers must have no gap",
-				seq,
-			)
+			t.Fatalf("the frame that has time left is not sent next, or its seq is %d: the numbers must have no gap",
+				seq)
 		}
 		if left := req.remainingBudget(); left != 15*time.Millisecond {
 			t.Errorf("it is sent with %v left, want 15ms", left)
@@ -236,12 +228,8 @@ func TestNewReport(t *testing.T) {
 			Correct:  i != 0,
 		})
 	}
-	out = append(
-		out,
-		Outcome{Unsent: true, At: time.Second},
-		Outcome{At: time.Second},
-		Outcome{Answered: true, At: time.Second},
-	)
+	out = append(out, Outcome{Unsent: true, At: time.Second}, Outcome{At: time.Second},
+		Outcome{Answered: true, At: time.Second})
 	r := NewReport(out)
 	want := Report{
 		Frames:   1003,

@@ -98,10 +98,7 @@ func Cameras(cameras int, perSecond float64, together bool, length time.Duration
 	if cameras < 1 || !(perSecond > 0) || math.IsInf(perSecond, 0) || length <= 0 {
 		return nil, fmt.Errorf(
 			"%w: %d cameras at %v frames/s for %v: give one camera or more, and a rate and a length above 0",
-			inspection.ErrInvalid,
-			cameras,
-			perSecond,
-			length,
+			inspection.ErrInvalid, cameras, perSecond, length,
 		)
 	}
 	r := newRand(seed)

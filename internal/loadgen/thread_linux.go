@@ -21,11 +21,7 @@ func setRealtimePriority() bool {
 		schedResetOnFork = 0x40000000 // SCHED_RESET_ON_FORK
 	)
 	priority := struct{ value int32 }{2} // above nodes that were started with 1
-	_, _, errno := syscall.RawSyscall(
-		syscall.SYS_SCHED_SETSCHEDULER,
-		0,
-		schedRR|schedResetOnFork,
-		uintptr(unsafe.Pointer(&priority)),
-	)
+	_, _, errno := syscall.RawSyscall(syscall.SYS_SCHED_SETSCHEDULER, 0, schedRR|schedResetOnFork,
+		uintptr(unsafe.Pointer(&priority)))
 	return errno == 0
 }

@@ -121,10 +121,7 @@ func (f *graphFacts) parseImageInput(t onnx.Tensor) (imageInput, error) {
 	case first && last && t.Shape[at] != t.Shape[at+2]:
 		return p, fmt.Errorf(
 			"%w: input %s: axis %d and axis %d could both be the channels: export it for a larger image",
-			inspection.ErrInvalid,
-			formatTensor(t),
-			at,
-			at+2,
+			inspection.ErrInvalid, formatTensor(t), at, at+2,
 		)
 	case !first && !last:
 		return p, fmt.Errorf(
@@ -158,14 +155,8 @@ func resolveSide(name string, t onnx.Tensor, axis, option, meta int) (int, field
 	fixed := int(t.Shape[axis])
 	switch {
 	case fixed > 0 && option > 0 && option != fixed:
-		return 0, field{}, fmt.Errorf(
-			"%w: --input-size: %s %d for an input %s that has %d: leave it out",
-			inspection.ErrInvalid,
-			name,
-			option,
-			formatTensor(t),
-			fixed,
-		)
+		return 0, field{}, fmt.Errorf("%w: --input-size: %s %d for an input %s that has %d: leave it out",
+			inspection.ErrInvalid, name, option, formatTensor(t), fixed)
 	case fixed > 0:
 		return fixed, known(name, fmt.Sprint(fixed), "from the graph's input"), nil
 	case option > 0:

@@ -85,10 +85,8 @@ func (p imageInput) mapFields(c hypothesis) (fs []field) {
 		return nil
 	}
 	if m := c.tensors[0].Tensor; p.channelsLast(m) {
-		fs = append(
-			fs,
-			assumed("layout", string(models.NHWC), "the classes are the last axis of "+formatTensor(m)+", check"),
-		)
+		fs = append(fs,
+			assumed("layout", string(models.NHWC), "the classes are the last axis of "+formatTensor(m)+", check"))
 	}
 	if !p.prepared.Crop.Empty() && p.w > 0 && p.h > 0 {
 		a := models.CropArea(p.prepared, p.size())

@@ -84,15 +84,10 @@ func (p preprocessing) normalised(family string) preprocessing {
 func unknownPreprocessing() preprocessing {
 	return preprocessing{
 		color: unknown("color", "rgb or bgr, as in training"),
-		resize: unknown(
-			"resize",
-			"stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training",
-		),
-		interpolation: assumed(
-			"interpolation",
-			string(models.Antialias),
-			"as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check",
-		),
+		resize: unknown("resize",
+			"stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training"),
+		interpolation: assumed("interpolation", string(models.Antialias),
+			"as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check"),
 		scale: unknown("scale", "1 for values of 0..255, "+byteScale+" (1/255) for 0..1"),
 		mean:  unknown("mean", "[0] for none, "+imageNetMean+" for ImageNet's after 1/255"),
 		std:   unknown("std", "[1] for none, "+imageNetStd+" for ImageNet's after 1/255"),

@@ -156,13 +156,8 @@ func (f *graphFacts) recognise() ([]hypothesis, error) {
 			o.Decoder == "" && c.rank == rankRequested
 	})
 	if len(fit) == 0 && (o.Decoder != "" || o.Task != "") {
-		return nil, fmt.Errorf(
-			"%w: %s does not fit the graph's outputs %s: %s",
-			inspection.ErrInvalid,
-			describeOptions(o),
-			formatTensors(f.outputs),
-			suggestDecoders(all),
-		)
+		return nil, fmt.Errorf("%w: %s does not fit the graph's outputs %s: %s",
+			inspection.ErrInvalid, describeOptions(o), formatTensors(f.outputs), suggestDecoders(all))
 	}
 	rank := 0
 	for _, c := range fit {
@@ -318,12 +313,8 @@ func (f *graphFacts) constants(c hypothesis) []field {
 			return fd.Path == t.Name
 		})
 		fd := field{
-			Value: fmt.Sprintf(
-				"{name: %s, type: %s, values: %s}",
-				flowScalar(t.Name),
-				flowScalar(t.Type),
-				models.Placeholder,
-			),
+			Value: fmt.Sprintf("{name: %s, type: %s, values: %s}",
+				flowScalar(t.Name), flowScalar(t.Type), models.Placeholder),
 			Confidence: Unknown,
 			Why:        fmt.Sprintf("what each sample gets at the graph's input %s", formatTensor(t)),
 		}
@@ -341,11 +332,8 @@ func (f *graphFacts) batches(c hypothesis) field {
 	const path = "batch_sizes"
 	for _, p := range f.images {
 		if p.batch > 0 {
-			return known(
-				path,
-				fmt.Sprintf("[%d]", p.batch),
-				fmt.Sprintf("the batch of the graph's input %s is fixed", formatTensor(p.Tensor)),
-			)
+			return known(path, fmt.Sprintf("[%d]", p.batch),
+				fmt.Sprintf("the batch of the graph's input %s is fixed", formatTensor(p.Tensor)))
 		}
 	}
 	if c.singleSample {
@@ -365,11 +353,8 @@ func (f *graphFacts) batches(c hypothesis) field {
 			),
 		)
 	}
-	return known(
-		path,
-		"[1, 2, 4, 8]",
-		"the batch of the graph's input is open; whether outputs follow is tried when the model is loaded",
-	)
+	return known(path, "[1, 2, 4, 8]",
+		"the batch of the graph's input is open; whether outputs follow is tried when the model is loaded")
 }
 
 // labels returns the class names and their number, checked against the graph. The error wraps inspection.ErrInvalid.
@@ -444,10 +429,8 @@ func (c hypothesis) checkScoreStep(m *onnx.Model) error {
 func (c hypothesis) backgroundField() field {
 	const path = "background"
 	if c.classes == 0 {
-		return unknown(
-			path,
-			"index of the class that means nothing: "+c.backgroundHint+"; remove it if every class is a label",
-		)
+		return unknown(path,
+			"index of the class that means nothing: "+c.backgroundHint+"; remove it if every class is a label")
 	}
 	names := "class0"
 	for i := int64(1); i < min(c.classes, 10); i++ {

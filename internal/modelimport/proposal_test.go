@@ -600,10 +600,8 @@ func TestChannels(t *testing.T) {
 			if layout == models.NHWC {
 				in.Shape = []int64{1, 64, 48, channels}
 			}
-			p, err := Propose(
-				&onnx.Model{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{boxes, logits}},
-				Options{Labels: three},
-			)
+			p, err := Propose(&onnx.Model{Inputs: []onnx.Tensor{in}, Outputs: []onnx.Tensor{boxes, logits}},
+				Options{Labels: three})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -664,11 +662,8 @@ func FuzzPropose(f *testing.F) {
 		}
 		_, err = models.ParseManifest("m.yaml", p.Manifest("a graph"))
 		if err == nil && len(p.UnknownFields()) > 0 {
-			t.Fatalf(
-				"%d fields are left to state, and the manifest is taken:\n%s",
-				len(p.UnknownFields()),
-				p.Manifest("a graph"),
-			)
+			t.Fatalf("%d fields are left to state, and the manifest is taken:\n%s",
+				len(p.UnknownFields()), p.Manifest("a graph"))
 		}
 		if err != nil && strings.Contains(err.Error(), "not YAML") {
 			t.Fatalf("%v\n%s", err, p.Manifest("a graph"))

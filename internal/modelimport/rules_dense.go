@@ -48,12 +48,9 @@ func anomalibRule(f *graphFacts) []hypothesis {
 				"the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated",
 				c.tensors...)
 			c.family = "anomalib 2"
-			c.tensors = slices.DeleteFunc(
-				c.tensors,
-				func(t tensor) bool {
-					return t.role == roleLabel || t.role == roleMask
-				},
-			)
+			c.tensors = slices.DeleteFunc(c.tensors, func(t tensor) bool {
+				return t.role == roleLabel || t.role == roleMask
+			})
 			c.preprocessing = stretched("anomalib 2, which resizes and normalises in the graph", filterPillow)
 			c.output[0].Why = "better run engine.test of anomalib, export it again and import that; " +
 				"else {image_threshold: .., pred_scores.min: .., pred_scores.max: .., pixel_threshold: " +
@@ -75,12 +72,8 @@ func anomalibRule(f *graphFacts) []hypothesis {
 	switch {
 	case len(others) == 1 && isScore(others[0]):
 		return []hypothesis{
-			anomalib1(
-				rankName,
-				"the outputs are the map "+formatTensor(out)+" and the score "+formatTensor(others[0]),
-				tensor{roleMap, out},
-				tensor{roleScore, others[0]},
-			),
+			anomalib1(rankName, "the outputs are the map "+formatTensor(out)+" and the score "+formatTensor(others[0]),
+				tensor{roleMap, out}, tensor{roleScore, others[0]}),
 		}
 	case len(others) == 2 && isFloat(out) && isMapLike(others[0], out) && isMapLike(others[1], out):
 		return []hypothesis{
@@ -141,11 +134,8 @@ func singleOutputRule(f *graphFacts) []hypothesis {
 		return imageScoreHypotheses(f, out)
 	case isFloat(out) && len(out.Shape) == 1:
 		return []hypothesis{
-			anomalib1(
-				rankShape,
-				"the only output is a score for each image, "+formatTensor(out),
-				tensor{roleScore, out},
-			),
+			anomalib1(rankShape, "the only output is a score for each image, "+formatTensor(out),
+				tensor{roleScore, out}),
 		}
 	// else rows of what was found
 	case isFloat(out) && len(out.Shape) == 2 && (out.Shape[0] > 0 || f.firstImage().batch == 0):
@@ -201,11 +191,8 @@ func imageScoreHypotheses(f *graphFacts, out onnx.Tensor) []hypothesis {
 	if out.Shape[1] == 1 && len(f.options.Labels) != 2 {
 		cs = append(
 			cs,
-			anomalib1(
-				rankShape,
-				"the only score, "+formatTensor(out)+", may say how anomalous the image is",
-				tensor{roleScore, out},
-			),
+			anomalib1(rankShape, "the only score, "+formatTensor(out)+", may say how anomalous the image is",
+				tensor{roleScore, out}),
 		)
 	}
 	return cs
@@ -230,11 +217,8 @@ func pixelScoreHypotheses(f *graphFacts, out onnx.Tensor) []hypothesis {
 	case slices.Contains(sigmoidOps, maker):
 		c.output = append(
 			c.output,
-			known(
-				"region_at",
-				"0.5",
-				fmt.Sprintf("%s decides each class alone, and the strongest may be next to nothing", maker),
-			),
+			known("region_at", "0.5",
+				fmt.Sprintf("%s decides each class alone, and the strongest may be next to nothing", maker)),
 		)
 	case maker == "Softmax" && classes != 1:
 		c.output = append(c.output, known("region_at", "0", "the classes share one total, and the strongest is enough"))
@@ -248,11 +232,8 @@ func pixelScoreHypotheses(f *graphFacts, out onnx.Tensor) []hypothesis {
 	if classes <= 1 {
 		cs = append(
 			cs,
-			anomalib1(
-				rankShape,
-				"the only output, "+formatTensor(out)+", may be a map of how anomalous each pixel is",
-				tensor{roleMap, out},
-			),
+			anomalib1(rankShape, "the only output, "+formatTensor(out)+", may be a map of how anomalous each pixel is",
+				tensor{roleMap, out}),
 		)
 	}
 	return cs

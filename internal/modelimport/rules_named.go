@@ -33,10 +33,8 @@ func gridRule(f *graphFacts) []hypothesis {
 	}
 	if f.firstImage().channels == 3 {
 		c.preprocessing.color = unknown("color", "gray with sources, or rgb or bgr without")
-		c.preprocessing.sources = unknown(
-			"sources",
-			"[frame, reference, difference] with gray; remove it for rgb or bgr",
-		)
+		c.preprocessing.sources = unknown("sources",
+			"[frame, reference, difference] with gray; remove it for rgb or bgr")
 	}
 	stride := unknown("strides", "px for each cell, as in [4]")
 	if w, cells := f.firstImage().w, int(ts[0].Shape[3]); w > 0 && cells > 0 && w%cells == 0 {
@@ -79,16 +77,9 @@ func labelOffsetField(v int, why string) field {
 func detectionsRule(f *graphFacts) []hypothesis {
 	if ts, ok := f.outputsNamed("detection_boxes", "detection_scores", "detection_classes"); ok {
 		const family = "TensorFlow's Object Detection API"
-		c := detectionsHypothesis(
-			family,
-			"the outputs have its names",
-			ts[0],
-			ts[1],
-			ts[2],
-			boxFormatField(models.BoxYXYX, family),
-			boxUnitField(models.BoxNormalized, family),
-			labelOffsetField(1, "its label maps begin with 1"),
-		)
+		c := detectionsHypothesis(family, "the outputs have its names", ts[0], ts[1], ts[2],
+			boxFormatField(models.BoxYXYX, family), boxUnitField(models.BoxNormalized, family),
+			labelOffsetField(1, "its label maps begin with 1"))
 		if n, ok := f.output("num_detections"); ok {
 			c.tensors = append(c.tensors, tensor{roleCount, n})
 		}
@@ -98,16 +89,9 @@ func detectionsRule(f *graphFacts) []hypothesis {
 	}
 	if ts, ok := f.outputsNamed("bboxes", "scores", "labels"); ok {
 		const family = "SSD of the ONNX model zoo"
-		c := detectionsHypothesis(
-			family,
-			"the outputs are "+formatTensors(ts),
-			ts[0],
-			ts[1],
-			ts[2],
-			boxFormatField(models.BoxXYXY, family),
-			boxUnitField(models.BoxNormalized, family),
-			labelOffsetField(1, "its class 0 is the background"),
-		)
+		c := detectionsHypothesis(family, "the outputs are "+formatTensors(ts), ts[0], ts[1], ts[2],
+			boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxNormalized, family),
+			labelOffsetField(1, "its class 0 is the background"))
 		c.preprocessing = stretched(family, filterPillow).normalised(family)
 		return []hypothesis{c}
 	}
@@ -142,11 +126,8 @@ func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
 		values := fmt.Sprintf("[%d, %d]", in.w, in.h)
 		why := "width and height of the input, in which boxes then are"
 		name := f.extras[i].Name
-		constant := assumed(
-			name,
-			fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, values),
-			why+", check",
-		)
+		constant := assumed(name, fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, values),
+			why+", check")
 		if in.w == 0 || in.h == 0 {
 			constant = unknown(name, why)
 			constant.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, models.Placeholder)
@@ -156,32 +137,18 @@ func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
 	}
 	if n, ok := f.output("num_dets"); ok {
 		const family = "MMYOLO"
-		c := detectionsHypothesis(
-			family,
-			reason+" and num_dets",
-			ts[0],
-			ts[1],
-			ts[2],
-			boxFormatField(models.BoxXYXY, family),
-			boxUnitField(models.BoxPixel, family),
-			labelOffsetField(0, "its classes begin with 0"),
-		)
+		c := detectionsHypothesis(family, reason+" and num_dets", ts[0], ts[1], ts[2],
+			boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxPixel, family),
+			labelOffsetField(0, "its classes begin with 0"))
 		c.tensors = append(c.tensors, tensor{roleCount, n})
 		c.preprocessing = letterboxed(family, filterArea)
 		return c
 	}
 	if hasShape(ts[0], 0, 4) {
 		const family = "torchvision"
-		c := detectionsHypothesis(
-			family,
-			reason+" without a batch axis",
-			ts[0],
-			ts[1],
-			ts[2],
-			boxFormatField(models.BoxXYXY, family),
-			boxUnitField(models.BoxPixel, family),
-			labelOffsetField(1, "its class 0 is the background"),
-		)
+		c := detectionsHypothesis(family, reason+" without a batch axis", ts[0], ts[1], ts[2],
+			boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxPixel, family),
+			labelOffsetField(1, "its class 0 is the background"))
 		c.singleSample = true
 		c.preprocessing = stretched(family, filterTorch)
 		c.preprocessing.scale = assumed("scale", byteScale, "values of 0..1: it normalises in the graph, check")
@@ -192,16 +159,9 @@ func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
 
 // genericDetector returns a hypothesis that knows only the roles of the outputs.
 func genericDetector(reason string, boxes, scores, labels onnx.Tensor) hypothesis {
-	c := detectionsHypothesis(
-		"a detector with decoded boxes",
-		reason,
-		boxes,
-		scores,
-		labels,
-		unknown("box_format", "xyxy, yxyx or cxcywh"),
-		unknown("box_unit", "normalized (0..1) or pixel"),
-		unknown("label_offset", "0, or 1 if the first class is number 1"),
-	)
+	c := detectionsHypothesis("a detector with decoded boxes", reason, boxes, scores, labels,
+		unknown("box_format", "xyxy, yxyx or cxcywh"), unknown("box_unit", "normalized (0..1) or pixel"),
+		unknown("label_offset", "0, or 1 if the first class is number 1"))
 	c.preprocessing = unknownPreprocessing()
 	return c
 }
@@ -210,26 +170,15 @@ func genericDetector(reason string, boxes, scores, labels onnx.Tensor) hypothesi
 // with the preprocessing was joined of several, which its names say.
 func superGradientsRule(f *graphFacts) []hypothesis {
 	for _, prefix := range []string{"", "graph2_"} {
-		ts, ok := f.outputsNamed(
-			prefix+"pred_boxes",
-			prefix+"pred_scores",
-			prefix+"pred_classes",
-			prefix+"num_predictions",
-		)
+		ts, ok := f.outputsNamed(prefix+"pred_boxes", prefix+"pred_scores", prefix+"pred_classes",
+			prefix+"num_predictions")
 		if !ok || !hasShape(ts[0], 0, 0, 4) || !hasShape(ts[1], 0, 0) || !hasShape(ts[2], 0, 0) {
 			continue
 		}
 		const family = "YOLO-NAS"
-		c := detectionsHypothesis(
-			family,
-			"the outputs "+formatTensors(ts)+" have the names that SuperGradients gives",
-			ts[0],
-			ts[1],
-			ts[2],
-			boxFormatField(models.BoxXYXY, family),
-			boxUnitField(models.BoxPixel, family),
-			labelOffsetField(0, "its classes begin with 0"),
-		)
+		c := detectionsHypothesis(family, "the outputs "+formatTensors(ts)+" have the names that SuperGradients gives",
+			ts[0], ts[1], ts[2], boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxPixel, family),
+			labelOffsetField(0, "its classes begin with 0"))
 		c.tensors = append(c.tensors, tensor{roleCount, ts[3]})
 		c.preprocessing = letterboxed(family+" with the weights of COCO", filterOpenCV)
 		c.preprocessing.anchor.Why += "; top-left where training had DetectionPaddedRescale"

@@ -234,20 +234,11 @@ func yoloxRule(f *graphFacts) []hypothesis {
 		r.grid == "" {
 		return nil
 	}
-	why := fmt.Sprintf(
-		"the input is images, the output %s has one row for each cell of strides %s",
-		formatTensor(r.Tensor),
-		r.grid,
-	)
+	why := fmt.Sprintf("the input is images, the output %s has one row for each cell of strides %s",
+		formatTensor(r.Tensor), r.grid)
 	if f.model.Uses("Exp") {
-		c := yolo(
-			rankName,
-			"YOLOX, decoded",
-			yolov5,
-			why+", and boxes are decoded in the graph, which has an Exp",
-			r.b-5,
-			r,
-		)
+		c := yolo(rankName, "YOLOX, decoded",
+			yolov5, why+", and boxes are decoded in the graph, which has an Exp", r.b-5, r)
 		c.preprocessing = yoloxPreprocessing()
 		return []hypothesis{c}
 	}
@@ -297,14 +288,9 @@ func yolov6Rule(f *graphFacts) []hypothesis {
 		return nil
 	}
 	return []hypothesis{
-		yolo(
-			rankName,
-			"YOLOv6",
-			yolov5,
+		yolo(rankName, "YOLOv6", yolov5,
 			fmt.Sprintf("the input is images, the output %s has one decoded row for each cell", formatTensor(r.Tensor)),
-			r.b-5,
-			r,
-		),
+			r.b-5, r),
 	}
 }
 

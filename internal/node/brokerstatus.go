@@ -46,15 +46,12 @@ func (n *Node) stationJob(ctx context.Context, at station, connected time.Time) 
 	if connected.IsZero() {
 		return s
 	}
-	page, err := n.store.ListParts(
-		ctx,
-		inspection.PartQuery{
-			Line:    at.line,
-			Station: at.name,
-			From:    n.store.WallClock().Add(-time.Since(connected) - time.Second),
-			Limit:   1,
-		},
-	)
+	page, err := n.store.ListParts(ctx, inspection.PartQuery{
+		Line:    at.line,
+		Station: at.name,
+		From:    n.store.WallClock().Add(-time.Since(connected) - time.Second),
+		Limit:   1,
+	})
 	if err == nil && len(page.Parts) > 0 && page.Parts[0].First.After(order.At) {
 		s.Recipe = cmp.Or(page.Parts[0].Recipe, s.Recipe)
 		s.Lot = cmp.Or(page.Parts[0].Lot, s.Lot)

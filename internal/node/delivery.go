@@ -18,7 +18,14 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 		Readiness: n.brokerReadiness,
 		Site:      n.site(),
 	}
-	n.outbox, err = delivery.New(ctx, self, n.settings.Current().Delivery.Destinations(), delivery.SQLStore{Store: n.store}, n.log, n.reg)
+	n.outbox, err = delivery.New(
+		ctx,
+		self,
+		n.settings.Current().Delivery.Destinations(),
+		delivery.SQLStore{Store: n.store},
+		n.log,
+		n.reg,
+	)
 	return err
 }
 

@@ -55,10 +55,7 @@ func AcceptDatabase(ctx context.Context, cfg config.Config, out io.Writer) error
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(
-		out,
-		"Accepted the database at %s. The nodes now ship their journals to it, and refuse its other copies.\n",
-		host,
-	)
+	fmt.Fprintf(out,
+		"Accepted the database at %s. The nodes now ship their journals to it, and refuse its other copies.\n", host)
 	return nil
 }

@@ -83,11 +83,8 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 	for _, o := range orders {
 		at := station{o.Line, o.Station}
 		known := j.history[at]
-		i, found := slices.BinarySearchFunc(
-			known,
-			o,
-			func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) },
-		)
+		i, found := slices.BinarySearchFunc(known, o,
+			func(a, b inspection.JobOrder) int { return cmp.Compare(b.Since, a.Since) })
 		if !found {
 			j.history[at] = slices.Insert(known, i, o)[:min(len(known)+1, orderHistory)]
 		}

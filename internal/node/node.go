@@ -234,14 +234,8 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
 	cfg.CutOff = n.cutOff.refusal
-	coordinator, err := pipeline.New(
-		cfg,
-		n.catalog.WaitForModel(n.inspector()),
-		withFailpoint(n.recorder()),
-		imageSink{n.images},
-		n.log,
-		n.reg,
-	)
+	coordinator, err := pipeline.New(cfg, n.catalog.WaitForModel(n.inspector()), withFailpoint(n.recorder()),
+		imageSink{n.images}, n.log, n.reg)
 	if err != nil {
 		return err
 	}

@@ -25,8 +25,7 @@ func (n *Node) openLocalCerts() (err error) {
 		dir, err := os.UserConfigDir()
 		if err != nil {
 			return fmt.Errorf(
-				"find the CA of this user's nodes: %w: give them all the same path in cluster.local_ca_file",
-				err,
+				"find the CA of this user's nodes: %w: give them all the same path in cluster.local_ca_file", err,
 			)
 		}
 		ca = filepath.Join(dir, "assay", "local-ca.pem")

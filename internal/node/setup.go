@@ -77,12 +77,8 @@ func (d stationDirectory) Station(ctx context.Context, line, name string) (info 
 			return info, err
 		}
 		if !produced {
-			return info, fmt.Errorf(
-				"station %s/%s: %w: 'assay stations' lists them",
-				line,
-				name,
-				inspection.ErrNotFound,
-			)
+			return info, fmt.Errorf("station %s/%s: %w: 'assay stations' lists them",
+				line, name, inspection.ErrNotFound)
 		}
 	}
 	info = d.describe(at)

@@ -46,10 +46,8 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("model %s@%s: %s", m.Model.Name, m.Model.Version, m.Aliasing))
 		}
 		for _, f := range m.Fallbacks {
-			s.Warnings = append(
-				s.Warnings,
-				fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f),
-			)
+			s.Warnings = append(s.Warnings,
+				fmt.Sprintf("model %s@%s runs on %s: %s", m.Model.Name, m.Model.Version, m.Device, f))
 		}
 	}
 	var err error
@@ -67,12 +65,8 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	if notKept != "" {
 		s.Warnings = append(
 			s.Warnings,
-			fmt.Sprintf(
-				"no images are kept: %s free, images.min_free is %v: %s",
-				humanize.IBytes(s.Storage.Free),
-				n.cfg.Images.MinFree,
-				notKept,
-			),
+			fmt.Sprintf("no images are kept: %s free, images.min_free is %v: %s",
+				humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept),
 		)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings(), n.alarms.Warnings())

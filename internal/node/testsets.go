@@ -19,7 +19,12 @@ func (n *Node) startTestSetTasks(ctx context.Context, work *sync.WaitGroup) {
 		n.runEvery(ctx, 5*time.Second, "images cannot be copied into test sets", n.testSets.CopyImages)
 	})
 	work.Go(func() {
-		n.runEvery(ctx, 10*time.Minute, "images that no test set needs stay in the database", n.testSetStore().SweepTestImages)
+		n.runEvery(
+			ctx,
+			10*time.Minute,
+			"images that no test set needs stay in the database",
+			n.testSetStore().SweepTestImages,
+		)
 	})
 }
 

@@ -63,10 +63,8 @@ func BenchmarkCoordinator(b *testing.B) {
 					cameras.Go(func() {
 						for n := seq.Add(1); n <= uint64(b.N); n = seq.Add(1) {
 							began := time.Now()
-							if a, err := d.Inspect(
-								b.Context(),
-								job(n, "a", 500*time.Millisecond),
-							); err != nil ||
+							a, err := d.Inspect(b.Context(), job(n, "a", 500*time.Millisecond))
+							if err != nil ||
 								!a.Recorded {
 								b.Errorf("frame %d: recorded %v, %v", n, a.Recorded, err)
 							}

@@ -50,12 +50,8 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		data := pattern(100_000)
 		b.inspect(t, withImage(1, data))
-		check(
-			t,
-			"the same bytes",
-			b.inspect(t, withImage(1, bytes.Clone(data))),
-			answer{inspection.Pass, inspection.SourceModel, "", true, true},
-		)
+		check(t, "the same bytes", b.inspect(t, withImage(1, bytes.Clone(data))),
+			answer{inspection.Pass, inspection.SourceModel, "", true, true})
 		for i, at := range []int{0, 16<<10 - 1, 16 << 10, 50_000, len(data) - 1} {
 			seq := uint64(10 + i)
 			b.inspect(t, withImage(seq, data))
@@ -64,11 +60,8 @@ func TestRepeatAndConflictByTheBytes(t *testing.T) {
 			check(t, fmt.Sprintf("byte %d differs", at), b.inspect(t, withImage(seq, other)), conflicting)
 			job := withImage(seq, other)
 			js := b.store.result(t, job.Frame.Key).Judgements
-			want := fmt.Sprintf(
-				"delivered again with another image: XXH128 %s, recorded is %s",
-				xxh128Of(job.Frame.Image.Data),
-				xxh128Of(withImage(seq, data).Frame.Image.Data),
-			)
+			want := fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s",
+				xxh128Of(job.Frame.Image.Data), xxh128Of(withImage(seq, data).Frame.Image.Data))
 			if got := js[len(js)-1].Detail; got != want {
 				t.Errorf("byte %d differs: detail %q, want %q", at, got, want)
 			}
@@ -101,12 +94,8 @@ func TestRecordWithoutAChecksum(t *testing.T) {
 			r.Frame.Image.Data = nil
 			r.Image = inspection.ImageInfo{XXH128: c.known, State: inspection.ImageShed}
 			b.store.results[job.Frame.Key] = &r
-			check(
-				t,
-				fmt.Sprintf("%d bytes on a record with checksum %q", len(c.came), c.known),
-				b.inspect(t, withImage(seq, c.came)),
-				c.want,
-			)
+			check(t, fmt.Sprintf("%d bytes on a record with checksum %q", len(c.came), c.known),
+				b.inspect(t, withImage(seq, c.came)), c.want)
 			if n := b.engine.count(job.Frame.Key); n != 0 {
 				t.Errorf("frame %d was judged %d times, want the record's answer", seq, n)
 			}

@@ -81,31 +81,20 @@ func (c Config) Validate() error {
 		{"Unrecorded", c.Unrecorded, 1},
 	} {
 		if f.value < f.min {
-			return fmt.Errorf(
-				"%w: pipeline.Config.%s is %d: give at least %d",
-				inspection.ErrInvalid,
-				f.name,
-				f.value,
-				f.min,
-			)
+			return fmt.Errorf("%w: pipeline.Config.%s is %d: give at least %d",
+				inspection.ErrInvalid, f.name, f.value, f.min)
 		}
 	}
 	if c.CommitReserve <= 0 {
-		return fmt.Errorf(
-			"%w: pipeline.Config.CommitReserve is %v: give what a commit lasts at worst, such as 10ms",
-			inspection.ErrInvalid,
-			c.CommitReserve,
-		)
+		return fmt.Errorf("%w: pipeline.Config.CommitReserve is %v: give what a commit lasts at worst, such as 10ms",
+			inspection.ErrInvalid, c.CommitReserve)
 	}
 	if c.ReplyMargin < 0 {
 		return fmt.Errorf("%w: pipeline.Config.ReplyMargin is %v: give 0 or more", inspection.ErrInvalid, c.ReplyMargin)
 	}
 	if c.CommitSpacing < 0 || c.CommitSpacing >= time.Second {
-		return fmt.Errorf(
-			"%w: pipeline.Config.CommitSpacing is %v: give 0 to a second, such as 15ms",
-			inspection.ErrInvalid,
-			c.CommitSpacing,
-		)
+		return fmt.Errorf("%w: pipeline.Config.CommitSpacing is %v: give 0 to a second, such as 15ms",
+			inspection.ErrInvalid, c.CommitSpacing)
 	}
 	if c.Busy < 0 {
 		return fmt.Errorf("%w: pipeline.Config.Busy is %d: give 0 or more", inspection.ErrInvalid, c.Busy)

@@ -139,12 +139,8 @@ func (c *Coordinator) Announce(
 		return fmt.Errorf("record announcement of %s: %w", key, err)
 	}
 	if !a.Verdict.FallbackVerdict() {
-		return fmt.Errorf(
-			"%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED",
-			inspection.ErrInvalid,
-			key,
-			a.Verdict,
-		)
+		return fmt.Errorf("%w: announcement of %s says %s: a camera may announce FAIL, REVIEW or UNDETERMINED",
+			inspection.ErrInvalid, key, a.Verdict)
 	}
 	return c.commitEntry(ctx, "announcement", inspection.Entry{
 		Key:          key,

@@ -59,21 +59,15 @@ func TestModelAnswerIsRecordedThenSent(t *testing.T) {
 			}
 			r := b.store.result(t, job.Frame.Key)
 			if r.Frame.Image.Data != nil || r.Image.XXH128 != xxh128Of(job.Frame.Image.Data) || r.Image.Size != 1 {
-				t.Errorf(
-					"recorded image %+v with data %v, want checksum and size of the bytes and no data",
-					r.Image,
-					r.Frame.Image.Data,
-				)
+				t.Errorf("recorded image %+v with data %v, want checksum and size of the bytes and no data",
+					r.Image, r.Frame.Image.Data)
 			}
 			if r.Image.SHA256 != "" {
 				t.Errorf("recorded SHA-256 %q, want none: only an image that is kept gets it", r.Image.SHA256)
 			}
 			if r.Image.State != inspection.ImageShed || len(b.album.keptImages()) != 0 {
-				t.Errorf(
-					"PASS image is %s and %d were kept, want shed and none: the recipe keeps none",
-					r.Image.State,
-					len(b.album.keptImages()),
-				)
+				t.Errorf("PASS image is %s and %d were kept, want shed and none: the recipe keeps none",
+					r.Image.State, len(b.album.keptImages()))
 			}
 			if !r.Received.Equal(job.Received) {
 				t.Errorf("Received %v, want %v", r.Received, job.Received)
@@ -115,12 +109,8 @@ func TestOnlyAModelMayPass(t *testing.T) {
 				judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { return 0, j, nil },
 			}
 			withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
-				check(
-					t,
-					"answer",
-					b.inspect(t, newJob(1, "a")),
-					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false},
-				)
+				check(t, "answer", b.inspect(t, newJob(1, "a")),
+					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false})
 			})
 		})
 	}
@@ -129,12 +119,8 @@ func TestOnlyAModelMayPass(t *testing.T) {
 func TestPanickingEngine(t *testing.T) {
 	engine := &fakeEngine{judge: func(inspection.Job) (time.Duration, inspection.Judgement, error) { panic("boom") }}
 	withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
-		check(
-			t,
-			"answer",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false},
-		)
+		check(t, "answer", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonInternal, true, false})
 	})
 }
 
@@ -193,24 +179,16 @@ func TestRefusedWithoutJudging(t *testing.T) {
 		withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			job.Frame.Attempt = 2
-			check(
-				t,
-				"answer",
-				b.inspect(t, job),
-				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
-			)
+			check(t, "answer", b.inspect(t, job),
+				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
 		})
 	})
 	t.Run("a recipe that falls back to PASS", func(t *testing.T) {
 		withFixture(t, failing(0, inspection.ErrOverloaded), nil, func(t *testing.T, b *fixture) {
 			job := newJob(1, "a")
 			job.Recipe = &passFallback
-			check(
-				t,
-				"answer",
-				b.inspect(t, job),
-				answer{inspection.Undetermined, inspection.SourceFallback, inspection.ReasonOverloaded, true, false},
-			)
+			check(t, "answer", b.inspect(t, job),
+				answer{inspection.Undetermined, inspection.SourceFallback, inspection.ReasonOverloaded, true, false})
 		})
 	})
 }
@@ -218,10 +196,8 @@ func TestRefusedWithoutJudging(t *testing.T) {
 func TestInvalidIdentityIsAnError(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(0, "a")
-		if a, err := b.Inspect(
-			t.Context(),
-			job,
-		); !errors.Is(err, inspection.ErrInvalid) ||
+		a, err := b.Inspect(t.Context(), job)
+		if !errors.Is(err, inspection.ErrInvalid) ||
 			a.Verdict != inspection.Undetermined {
 			t.Errorf("got %s, %v; want UNDETERMINED and ErrInvalid", a.Verdict, err)
 		}
@@ -231,17 +207,12 @@ func TestInvalidIdentityIsAnError(t *testing.T) {
 func TestLateEngine(t *testing.T) {
 	withFixture(t, after(3*budget, inspection.Fail), slowCommit(time.Millisecond), func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
-		check(
-			t,
-			"answer",
-			b.inspect(t, job),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false},
-		)
+		check(t, "answer", b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false})
 		// decide_by is the deadline less the reply margin and the configured reserve; the commit takes 1 ms.
 		cfg := Default()
-		if got, want := time.Since(
-			job.Received,
-		), budget-cfg.ReplyMargin-cfg.CommitReserve+time.Millisecond; got != want {
+		got, want := time.Since(job.Received), budget-cfg.ReplyMargin-cfg.CommitReserve+time.Millisecond
+		if got != want {
 			t.Errorf("answered after %v, want %v", got, want)
 		}
 		time.Sleep(3 * budget)
@@ -252,12 +223,8 @@ func TestLateEngine(t *testing.T) {
 			t.Fatalf("judgements %+v, want the fallback and a late FAIL", r.Judgements)
 		}
 		again := newJob(1, "a")
-		check(
-			t,
-			"repeat",
-			b.inspect(t, again),
-			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true},
-		)
+		check(t, "repeat", b.inspect(t, again),
+			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true})
 		if n := b.engine.count(job.Frame.Key); n != 1 {
 			t.Errorf("engine was asked %d times, want once", n)
 		}
@@ -286,12 +253,8 @@ func TestLateModel(t *testing.T) {
 	withFixture(t, after(3*budget, inspection.Fail), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		job.Model = inspection.ModelRef{}
-		check(
-			t,
-			"answer",
-			b.inspect(t, job),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonModelNotReady, true, false},
-		)
+		check(t, "answer", b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonModelNotReady, true, false})
 		time.Sleep(3 * budget)
 		synctest.Wait()
 	})
@@ -308,12 +271,8 @@ func TestStuckCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, after(time.Millisecond, c.model), slowCommit(2*budget), func(t *testing.T, b *fixture) {
 				job := newJob(1, "a")
-				check(
-					t,
-					"answer",
-					b.inspect(t, job),
-					answer{c.told, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-				)
+				check(t, "answer", b.inspect(t, job),
+					answer{c.told, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 				if got, want := time.Since(job.Received), budget-Default().ReplyMargin; got != want {
 					t.Errorf("answered after %v, want %v", got, want)
 				}
@@ -352,32 +311,20 @@ func TestAnnouncementThatCannotBeRecorded(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			check(
-				t,
-				"patient",
-				b.inspect(t, newJob(1, "a")),
-				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-			)
+			check(t, "patient", b.inspect(t, newJob(1, "a")),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		})
 		synctest.Wait()
 		hasty := newJob(1, "a")
 		hasty.Deadline = hasty.Received.Add(20 * time.Millisecond)
-		check(
-			t,
-			"hasty",
-			b.inspect(t, hasty),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-		)
+		check(t, "hasty", b.inspect(t, hasty),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		wg.Wait()
 		mu.Lock()
 		full = false
 		mu.Unlock()
-		check(
-			t,
-			"again",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, true},
-		)
+		check(t, "again", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, true})
 	})
 }
 
@@ -386,12 +333,8 @@ func TestStuckLookup(t *testing.T) {
 		s.lookup = func(inspection.FrameKey) (time.Duration, error) { return 2 * budget, nil }
 	}
 	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
-		check(
-			t,
-			"answer",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false},
-		)
+		check(t, "answer", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false})
 	})
 }
 
@@ -402,12 +345,8 @@ func TestUnreadableRecord(t *testing.T) {
 	}
 	withFixture(t, after(0, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
-		check(
-			t,
-			"answer",
-			b.inspect(t, job),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-		)
+		check(t, "answer", b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		if n := b.engine.count(job.Frame.Key); n != 0 {
 			t.Errorf("engine was asked %d times, want never", n)
 		}
@@ -430,24 +369,13 @@ func TestRecoversFromFullDisk(t *testing.T) {
 	withFixture(t, after(time.Millisecond, inspection.Pass), change, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")
 		job.Frame.Serial = "SN1"
-		check(
-			t,
-			"full",
-			b.inspect(t, job),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-		)
+		check(t, "full", b.inspect(t, job),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		if got, want := time.Since(job.Received), 2*time.Millisecond; got != want {
 			t.Errorf("answered after %v, want %v: a failed commit is no reason to wait", got, want)
 		}
-		if err := b.Announce(
-			t.Context(),
-			job.Frame.Key,
-			inspection.Announcement{Verdict: inspection.Fail},
-			false,
-		); !errors.Is(
-			err,
-			inspection.ErrDiskFull,
-		) {
+		err := b.Announce(t.Context(), job.Frame.Key, inspection.Announcement{Verdict: inspection.Fail}, false)
+		if !errors.Is(err, inspection.ErrDiskFull) {
 			t.Errorf("Announce: %v, want ErrDiskFull", err)
 		}
 		unrecorded := func() bool {
@@ -470,30 +398,19 @@ func TestRecoversFromFullDisk(t *testing.T) {
 		full = false
 		mu.Unlock()
 		// The line was told REVIEW. The model says PASS now, and PASS must not be the effective verdict any more.
-		check(
-			t,
-			"again",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, false},
-		)
+		check(t, "again", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, true, false})
 		r := b.store.result(t, job.Frame.Key)
 		if len(r.Announced) != 1 || r.Announced[0].Verdict != inspection.Review ||
 			r.Judgements[0].Verdict != inspection.Pass {
-			t.Errorf(
-				"recorded %+v announced %+v, want the model's PASS and the announced REVIEW",
-				r.Judgements,
-				r.Announced,
-			)
+			t.Errorf("recorded %+v announced %+v, want the model's PASS and the announced REVIEW",
+				r.Judgements, r.Announced)
 		}
 		if n := len(b.album.keptImages()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
-		check(
-			t,
-			"next frame",
-			b.inspect(t, newJob(2, "b")),
-			answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
-		)
+		check(t, "next frame", b.inspect(t, newJob(2, "b")),
+			answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
 	})
 }
 
@@ -531,22 +448,14 @@ func TestJoinedRepeatKeepsItsDeadline(t *testing.T) {
 		first := newJob(1, "a")
 		wg.Go(func() {
 			// By then the line has been told REVIEW under this key: the first delivery is answered no milder.
-			check(
-				t,
-				"first",
-				b.inspect(t, first),
-				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false},
-			)
+			check(t, "first", b.inspect(t, first),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, true, false})
 		})
 		synctest.Wait()
 		second := newJob(1, "a")
 		second.Deadline = second.Received.Add(10 * time.Millisecond)
-		check(
-			t,
-			"second",
-			b.inspect(t, second),
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false},
-		)
+		check(t, "second", b.inspect(t, second),
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonDeadline, false, false})
 		wg.Wait()
 	})
 }
@@ -578,32 +487,20 @@ func TestConflictInFlight(t *testing.T) {
 	withFixture(t, after(20*time.Millisecond, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			check(
-				t,
-				"first",
-				b.inspect(t, newJob(1, "a")),
-				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
-			)
+			check(t, "first", b.inspect(t, newJob(1, "a")),
+				answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
 		})
 		synctest.Wait()
-		check(
-			t,
-			"other image",
-			b.inspect(t, newJob(1, "other")),
-			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, true, false},
-		)
+		check(t, "other image", b.inspect(t, newJob(1, "other")),
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, true, false})
 		wg.Wait()
 		hasty := newJob(2, "a")
 		wg.Go(func() { b.inspect(t, hasty) })
 		synctest.Wait()
 		other := newJob(2, "other")
 		other.Deadline = other.Received.Add(8 * time.Millisecond)
-		check(
-			t,
-			"other image in a hurry",
-			b.inspect(t, other),
-			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, false, false},
-		)
+		check(t, "other image in a hurry", b.inspect(t, other),
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonConflict, false, false})
 		wg.Wait()
 	})
 }
@@ -713,22 +610,14 @@ func TestAnnounceAndDrop(t *testing.T) {
 		if err := b.Announce(t.Context(), job.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
-		check(
-			t,
-			"repeat",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Fail, inspection.SourceCamera, "", true, true},
-		)
+		check(t, "repeat", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Fail, inspection.SourceCamera, "", true, true})
 		early := newJob(6, "a") // announced before its frame came
 		if err := b.Announce(t.Context(), early.Frame.Key, a, false); err != nil {
 			t.Fatal(err)
 		}
-		check(
-			t,
-			"after its announcement",
-			b.inspect(t, early),
-			answer{inspection.Fail, inspection.SourceCamera, "", true, false},
-		)
+		check(t, "after its announcement",
+			b.inspect(t, early), answer{inspection.Fail, inspection.SourceCamera, "", true, false})
 		if n := len(b.album.keptImages()); n != 1 {
 			t.Errorf("%d images kept, want 1: what was announced is not PASS", n)
 		}
@@ -756,12 +645,8 @@ func TestDispositionDoesNotLetAPartThrough(t *testing.T) {
 			{Kind: inspection.JudgedGood, Operator: "o"},
 		}
 		b.store.mu.Unlock()
-		check(
-			t,
-			"repeat",
-			b.inspect(t, newJob(1, "a")),
-			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true},
-		)
+		check(t, "repeat", b.inspect(t, newJob(1, "a")),
+			answer{inspection.Fail, inspection.SourceModel, inspection.ReasonDefect, true, true})
 	})
 }
 
@@ -774,12 +659,8 @@ func TestClose(t *testing.T) {
 			func(t *testing.T, b *fixture) {
 				var wg sync.WaitGroup
 				wg.Go(func() {
-					check(
-						t,
-						"answer",
-						b.inspect(t, newJob(1, "a")),
-						answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true},
-					)
+					check(t, "answer", b.inspect(t, newJob(1, "a")),
+						answer{Verdict: inspection.Pass, Source: inspection.SourceModel, Recorded: true})
 				})
 				synctest.Wait()
 				if err := b.Close(t.Context()); err != nil {
@@ -789,13 +670,8 @@ func TestClose(t *testing.T) {
 				if _, err := b.Inspect(t.Context(), newJob(2, "a")); !errors.Is(err, inspection.ErrClosed) {
 					t.Errorf("Inspect after Close: %v, want ErrClosed", err)
 				}
-				if err := b.Drop(
-					t.Context(),
-					inspection.Drop{Key: newJob(1, "").Frame.Key, First: 1, Last: 1},
-				); !errors.Is(
-					err,
-					inspection.ErrClosed,
-				) {
+				err := b.Drop(t.Context(), inspection.Drop{Key: newJob(1, "").Frame.Key, First: 1, Last: 1})
+				if !errors.Is(err, inspection.ErrClosed) {
 					t.Errorf("Drop after Close: %v, want ErrClosed", err)
 				}
 			},
@@ -807,12 +683,8 @@ func TestClose(t *testing.T) {
 			job.Deadline = time.Time{} // never: only the shutdown ends it
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				check(
-					t,
-					"answer",
-					b.inspect(t, job),
-					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonShutdown, true, false},
-				)
+				check(t, "answer", b.inspect(t, job),
+					answer{inspection.Review, inspection.SourceFallback, inspection.ReasonShutdown, true, false})
 			})
 			synctest.Wait()
 			ctx, cancel := context.WithTimeout(t.Context(), budget)
@@ -828,14 +700,8 @@ func TestClose(t *testing.T) {
 func TestNewRefuses(t *testing.T) {
 	cfg := Default()
 	cfg.PoisonAttempts = 1
-	if _, err := New(
-		cfg,
-		after(0, inspection.Pass),
-		newMemStore(),
-		&fakeImages{},
-		nil,
-		nil,
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	_, err := New(cfg, after(0, inspection.Pass), newMemStore(), &fakeImages{}, nil, nil)
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "PoisonAttempts") {
 		t.Errorf("got %v, want ErrInvalid that names PoisonAttempts", err)
 	}

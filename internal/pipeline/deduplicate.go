@@ -32,11 +32,8 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 		c.complete(f, rec, true)
 		return
 	}
-	c.recordConflict(
-		f,
-		rec,
-		fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known),
-	)
+	c.recordConflict(f, rec,
+		fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known))
 }
 
 // refuseIfStopped keeps a station from repeating an earlier PASS while it is stopped. The frame's record gets the new

@@ -299,11 +299,8 @@ func withFixture(
 			t.Errorf("Close: %v", err)
 		}
 		if store.doubles > 0 || store.orphans > 0 {
-			t.Errorf(
-				"store got %d second results and %d pieces of evidence without a result, want none",
-				store.doubles,
-				store.orphans,
-			)
+			t.Errorf("store got %d second results and %d pieces of evidence without a result, want none",
+				store.doubles, store.orphans)
 		}
 		if engine.gone > 0 {
 			t.Errorf("the bytes of %d frames were given back while the engine had them", engine.gone)

@@ -54,10 +54,8 @@ func TestFallbackReportsRepeatedImage(t *testing.T) {
 		job := newJob(1, "a")
 		job.Recipe = &reviewing
 		job.Repeated = true
-		if a := b.inspect(
-			t,
-			job,
-		); a.Verdict != inspection.Undetermined ||
+		a := b.inspect(t, job)
+		if a.Verdict != inspection.Undetermined ||
 			a.Effect.Reason != inspection.ReasonRepeatedImage {
 			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
 		}

@@ -48,11 +48,8 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 		return f.engineResult.judgement, nil
 	case <-by.c:
 		if f.job.Model == (inspection.ModelRef{}) { // the frame arrived before its model was loaded
-			return c.fallbackJudgement(
-				f.job,
-				inspection.ReasonModelNotReady,
-				"the recipe's model was not ready in time",
-			), answer
+			return c.fallbackJudgement(f.job, inspection.ReasonModelNotReady,
+				"the recipe's model was not ready in time"), answer
 		}
 		return c.fallbackJudgement(f.job, inspection.ReasonDeadline, "no judgement in time"), answer
 	}
@@ -63,11 +60,8 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 	frame := f.job.Frame
 	if frame.Attempt >= c.cfg.PoisonAttempts {
 		c.metrics.poison.Inc()
-		return c.ruleJudgement(
-			f.job,
-			inspection.ReasonPoison,
-			fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt),
-		), true
+		return c.ruleJudgement(f.job, inspection.ReasonPoison,
+			fmt.Sprintf("delivery %d of a frame that never got an answer", frame.Attempt)), true
 	}
 	if f.job.ArmDoubt != "" {
 		return c.ruleJudgement(f.job, inspection.ReasonArming, f.job.ArmDoubt), true
@@ -76,21 +70,15 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 		return c.ruleJudgement(f.job, inspection.ReasonChangeover, f.job.OrderDoubt), true
 	}
 	if f.job.Recipe == nil {
-		return c.ruleJudgement(
-			f.job,
-			inspection.ReasonUnknownRecipe,
-			fmt.Sprintf("this node has no recipe %q", frame.Recipe),
-		), true
+		return c.ruleJudgement(f.job, inspection.ReasonUnknownRecipe,
+			fmt.Sprintf("this node has no recipe %q", frame.Recipe)), true
 	}
 	if f.invalid != nil {
 		return inspection.ErrorJudgement(f.job, f.invalid, c.cfg.Node, time.Now()), true
 	}
 	if !f.hasSlot {
-		return c.fallbackJudgement(
-			f.job,
-			inspection.ReasonOverloaded,
-			fmt.Sprintf("%d frames are in flight", c.cfg.InFlight),
-		), true
+		return c.fallbackJudgement(f.job, inspection.ReasonOverloaded,
+			fmt.Sprintf("%d frames are in flight", c.cfg.InFlight)), true
 	}
 	return inspection.Judgement{}, false
 }
@@ -133,11 +121,8 @@ func (c *Coordinator) inspectRepeat(job inspection.Job, xxh128 string) engineRes
 	r := c.inspect(job)
 	if r.err == nil && resend == inspection.ResentJudged && r.judgement.Verdict == inspection.Pass {
 		// The serial may be as stale as the image, and the camera acts on this verdict.
-		r.judgement = c.ruleJudgement(
-			job,
-			inspection.ReasonRepeatedImage,
-			"the image equals the camera's previous frame",
-		)
+		r.judgement = c.ruleJudgement(job, inspection.ReasonRepeatedImage,
+			"the image equals the camera's previous frame")
 	}
 	return r
 }
@@ -145,15 +130,8 @@ func (c *Coordinator) inspectRepeat(job inspection.Job, xxh128 string) engineRes
 // logPanic logs err with its stack if it is a recovered panic.
 func (c *Coordinator) logPanic(f *inFlightFrame, err error) {
 	if stack := inspection.PanicStack(err); stack != "" {
-		c.log.Error(
-			"a frame caused a panic; please report it",
-			"frame",
-			f.job.Frame.Key.String(),
-			"err",
-			err,
-			"stack",
-			stack,
-		)
+		c.log.Error("a frame caused a panic; please report it",
+			"frame", f.job.Frame.Key.String(), "err", err, "stack", stack)
 	}
 }
 

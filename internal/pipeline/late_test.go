@@ -45,12 +45,8 @@ func TestLateDeliveryTimesOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		check(
-			t,
-			"answer",
-			a,
-			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-		)
+		check(t, "answer", a,
+			answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		if got := time.Since(job.Received); got != recordWait {
 			t.Errorf("answered after %v, want %v", got, recordWait)
 		}
@@ -63,12 +59,8 @@ func TestIdenticalAnnouncementsAreRecordedOnce(t *testing.T) {
 		var job inspection.Job
 		for range 4 {
 			job = newJob(1, "a")
-			check(
-				t,
-				"answer",
-				b.inspect(t, job),
-				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false},
-			)
+			check(t, "answer", b.inspect(t, job),
+				answer{inspection.Review, inspection.SourceFallback, inspection.ReasonNotRecorded, false, false})
 		}
 		time.Sleep(time.Minute) // virtual: the disk has all by then
 		if announced := b.store.result(t, job.Frame.Key).Announced; len(announced) != 1 {

@@ -45,19 +45,14 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			"simulated",
 		),
 		unrecorded: vec("unrecorded_answers_total", "Fallback answers sent without a record.", "reason"),
-		late: vec(
-			"late_judgements_total",
-			"Engine answers that arrived after the fallback was chosen, by outcome.",
-			"outcome",
-		),
+		late: vec("late_judgements_total", "Engine answers that arrived after the fallback was chosen, by outcome.",
+			"outcome"),
 		misses:    counter("deadline_misses_total", "Answers sent after their deadline."),
 		repeats:   counter("repeats_total", "Answers to frames that were delivered before."),
 		conflicts: counter("conflicts_total", "Deliveries of a recorded key with another image."),
 		poison:    counter("poison_total", "Frames not judged because too many deliveries ended without an answer."),
-		forgotten: counter(
-			"forgotten_announcements_total",
-			"Unrecorded answers that were forgotten before their frame came again.",
-		),
+		forgotten: counter("forgotten_announcements_total",
+			"Unrecorded answers that were forgotten before their frame came again."),
 		commitErrors: counter("commit_errors_total", "Commits that failed."),
 		commitTime: with.NewHistogram(prometheus.HistogramOpts{
 			Name:    "assay_pipeline_commit_seconds",

@@ -19,9 +19,7 @@ func (c *Coordinator) reply(
 	select {
 	case <-f.done:
 	case <-due.c:
-		answer := unrecordedAnswer(
-			job,
-			c.fallbackJudgement(job, f.delayReason(), "no record by the deadline"),
+		answer := unrecordedAnswer(job, c.fallbackJudgement(job, f.delayReason(), "no record by the deadline"),
 			f.pendingVerdict()...)
 		if f.announce(toAnnouncement(answer)) {
 			c.observeAnswer(job, answer)
@@ -32,9 +30,7 @@ func (c *Coordinator) reply(
 		return inspection.Answer{}, context.Cause(ctx)
 	}
 	if f.err != nil {
-		return c.answerUnrecorded(
-			job,
-			c.fallbackJudgement(job, inspection.ReasonNotRecorded, f.err.Error()),
+		return c.answerUnrecorded(job, c.fallbackJudgement(job, inspection.ReasonNotRecorded, f.err.Error()),
 			f.pendingVerdict()...), nil
 	}
 	answer := f.answer

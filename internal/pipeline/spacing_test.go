@@ -186,11 +186,8 @@ func TestCloseEndsTheCommitDelay(t *testing.T) {
 		}
 		w.close()
 		if got := seen(); time.Since(began) > 0 || len(got) != 2 || len(got[1].Seqs) != 2 {
-			t.Errorf(
-				"closed after %v with commits %v, want at once with the first alone and the others in one",
-				time.Since(began),
-				got,
-			)
+			t.Errorf("closed after %v with commits %v, want at once with the first alone and the others in one",
+				time.Since(began), got)
 		}
 	})
 }

@@ -101,19 +101,14 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 		}
 	}
 	work.Wait()
-	if a, err := d.Inspect(
-		t.Context(),
-		job(2, "other", time.Minute),
-	); err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict ||
+	a, err := d.Inspect(t.Context(), job(2, "other", time.Minute))
+	if err != nil || a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonConflict ||
 		!a.Recorded {
 		t.Errorf("another image under key 2: %+v, %v; want a recorded conflict", a.Effect, err)
 	}
-	if err := d.Announce(
-		t.Context(),
-		job(4, "", 0).Frame.Key,
-		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()},
-		false,
-	); err != nil {
+	err = d.Announce(t.Context(), job(4, "", 0).Frame.Key,
+		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false)
+	if err != nil {
 		t.Error(err)
 	}
 	if err := d.Drop(t.Context(), inspection.Drop{
@@ -145,14 +140,8 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 			want = inspection.Undetermined
 		}
 		if r.Effective.Verdict != want || len(r.Judgements) != judgements {
-			t.Errorf(
-				"frame %d: %s by %d judgements, want %s by %d",
-				r.Frame.Key.Seq,
-				r.Effective.Verdict,
-				len(r.Judgements),
-				want,
-				judgements,
-			)
+			t.Errorf("frame %d: %s by %d judgements, want %s by %d",
+				r.Frame.Key.Seq, r.Effective.Verdict, len(r.Judgements), want, judgements)
 		}
 	}
 }
@@ -172,26 +161,15 @@ func TestEvidenceWithRealStore(t *testing.T) {
 	}
 	close(e.gate)
 	early := job(2, "a", time.Minute)
-	if err := d.Announce(
-		t.Context(),
-		early.Frame.Key,
-		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()},
-		false,
-	); err != nil {
+	err = d.Announce(t.Context(), early.Frame.Key,
+		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if a, err := d.Inspect(
-		t.Context(),
-		early,
-	); err != nil || a.Verdict != inspection.Review || !a.Recorded ||
+	if a, err := d.Inspect(t.Context(), early); err != nil || a.Verdict != inspection.Review || !a.Recorded ||
 		a.Repeated {
-		t.Errorf(
-			"announced frame: %s, recorded %v, repeated %v, %v; want it judged, and REVIEW",
-			a.Verdict,
-			a.Recorded,
-			a.Repeated,
-			err,
-		)
+		t.Errorf("announced frame: %s, recorded %v, repeated %v, %v; want it judged, and REVIEW",
+			a.Verdict, a.Recorded, a.Repeated, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

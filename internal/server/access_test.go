@@ -120,8 +120,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
 	secure.client = &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
 	t.Cleanup(secure.client.CloseIdleConnections)
-	secure.tlsConn, err = proto.Connect(
-		secure.GRPCAddr(),
+	secure.tlsConn, err = proto.Connect(secure.GRPCAddr(),
 		append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
 	if err != nil {
 		t.Fatal(err)
@@ -212,11 +211,8 @@ func withKey(ctx context.Context, key string) context.Context {
 func (secure *secureServer) probe(t *testing.T, call, key string) codes.Code {
 	t.Helper()
 	if strings.HasPrefix(call, "/") {
-		stream, err := secure.tlsConn.NewStream(
-			withKey(testContext(t), key),
-			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true},
-			call,
-		)
+		stream, err := secure.tlsConn.NewStream(withKey(testContext(t), key),
+			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, call)
 		if err == nil {
 			_ = stream.CloseSend()
 			err = stream.RecvMsg(&assayv1.GetStatusResponse{})
@@ -320,12 +316,8 @@ func TestOtherLinesAreHidden(t *testing.T) {
 			t.Errorf("a disposition on a result of %s: got %v, want %v", line, err, want)
 		}
 		for _, what := range []string{"image", "heatmap", "view", "png"} {
-			req, err := http.NewRequestWithContext(
-				testContext(t),
-				http.MethodGet,
-				"https://"+secure.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what,
-				nil,
-			)
+			req, err := http.NewRequestWithContext(testContext(t), http.MethodGet,
+				"https://"+secure.HTTPAddr()+"/v1/results/"+string(r.ID)+"/"+what, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -351,10 +343,8 @@ func TestOtherLinesAreHidden(t *testing.T) {
 	if got := secure.results.lastQuery.Lines; len(got) != 1 || got[0] != "L3" {
 		t.Errorf("results of lines %q were asked for, want L3 alone", got)
 	}
-	_, err := results.ListResults(
-		ctx,
-		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}},
-	)
+	_, err := results.ListResults(ctx,
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Lines: []string{"L4"}}})
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("results of L4: got %v, want PermissionDenied", err)
 	}
@@ -423,9 +413,8 @@ func TestRevokingAKeyEndsItsStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	hello := &assayv1.Hello{Line: "L3", Station: "s", Camera: "top", Session: "1"}
-	if err := stream.SendMsg(
-		&proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}},
-	); err != nil {
+	first := &proto.Upstream{Msg: &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}}
+	if err := stream.SendMsg(first); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := stream.Recv(); err != nil {

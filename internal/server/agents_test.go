@@ -40,10 +40,8 @@ func attachAgent(
 	announced := &assayv1.Agent{Id: "chosen", CanAdd: true, Problem: "a typo"}
 	for _, place := range places {
 		line, station, _ := strings.Cut(place, "/")
-		announced.Cameras = append(
-			announced.Cameras,
-			&assayv1.AgentCamera{Name: line + station, Line: line, Station: station},
-		)
+		announced.Cameras = append(announced.Cameras,
+			&assayv1.AgentCamera{Name: line + station, Line: line, Station: station})
 	}
 	stream.Send(&assayv1.AttachRequest{Message: &assayv1.AttachRequest_Announcement{Announcement: announced}})
 	if _, err := stream.Recv(); err != nil {
@@ -86,15 +84,8 @@ func TestAgentsAndCallersStayWithinTheirLines(t *testing.T) {
 		})
 	}
 	camera := access.Principal{Name: "pc", Role: access.Camera, Lines: []string{"L1", "L2"}, Station: "aoi"}
-	attachAgent(
-		withKey(testContext(t), secure.createKey(t, camera)),
-		t,
-		secure.tlsConn,
-		"L1/aoi",
-		"L2/aoi",
-		"L3/aoi",
-		"L1/ict",
-	)
+	attachAgent(withKey(testContext(t), secure.createKey(t, camera)), t, secure.tlsConn, "L1/aoi", "L2/aoi", "L3/aoi",
+		"L1/ict")
 	all := secure.createKey(t, access.Principal{Name: "all", Role: access.Engineer})
 	one := secure.createKey(t, access.Principal{Name: "one", Role: access.Engineer, Lines: []string{"L1"}})
 
@@ -204,12 +195,8 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	closed.Close()
 	url := "rtsp://" + closed.Addr().String() + "/stream"
 	file := filepath.Join(t.TempDir(), "cameras.yaml")
-	entry := "cameras:\n  door: {line: l, station: s, rtsp: {url: '" + strings.Replace(
-		url,
-		"//",
-		"//u:s3cret@",
-		1,
-	) + "'}}"
+	entry := "cameras:\n  door: {line: l, station: s, rtsp: {url: '" + strings.Replace(url, "//", "//u:s3cret@",
+		1) + "'}}"
 	os.WriteFile(file, []byte(entry), 0o644)
 	audit := &fakeAudit{}
 	var setup atomic.Bool
@@ -232,8 +219,7 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	post("/door/remove", `{"inProduction": true}`, 409, "and a reason")
 	setup.Store(true)
 	add := fmt.Sprintf(
-		`{"name": "n", "line": "l", "station": "s", "source": {"kind": "rtsp", "user": "u", "password": %q, `,
-		password,
+		`{"name": "n", "line": "l", "station": "s", "source": {"kind": "rtsp", "user": "u", "password": %q, `, password,
 	)
 	post("", add+`"device": "`+url+`"}}`, 409, "connection refused")
 	post("", add+`"device": "http://h/x"}}`, 400, "url is not of the form")
@@ -250,15 +236,8 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	if got := awaitAgent(t, front.listAgents(t)); got.Node != "node-1" || len(got.Cameras) != 0 {
 		t.Errorf("got %v", got)
 	}
-	if all := fmt.Sprint(
-		seen,
-		audit.entries,
-		front.log.lines(""),
-		home.log.lines(""),
-	); strings.Contains(
-		all,
-		"s3cret",
-	) {
+	all := fmt.Sprint(seen, audit.entries, front.log.lines(""), home.log.lines(""))
+	if strings.Contains(all, "s3cret") {
 		t.Errorf("a password was shown: %s", all)
 	}
 }

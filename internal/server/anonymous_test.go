@@ -82,10 +82,8 @@ func TestAnonymousBytesAreBounded(t *testing.T) {
 	ctx := testContext(t)
 	padding := strings.Repeat("x", server.AnonymousBytes/8)
 	for range 32 { // a probe may send any amount over time
-		_, err := health.Check(
-			metadata.AppendToOutgoingContext(ctx, "padding", padding),
-			&healthgrpc.HealthCheckRequest{},
-		)
+		_, err := health.Check(metadata.AppendToOutgoingContext(ctx, "padding", padding),
+			&healthgrpc.HealthCheckRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -121,11 +119,8 @@ func TestIdleConnectionsDoNotBlockCameras(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 	}
-	poll.UntilTrue(
-		t,
-		"idle connections are closed",
-		func() bool { return metricValue(t, secure.testServer, evictions) > 0 },
-	)
+	poll.UntilTrue(t, "idle connections are closed",
+		func() bool { return metricValue(t, secure.testServer, evictions) > 0 })
 	for _, c := range []*cameraClient{before, secure.dialWithKey(t, "after")} {
 		c.sendFrame(1, make([]byte, 4*server.AnonymousBytes))
 		c.recvAnswer()
@@ -157,11 +152,8 @@ func (s *countingStatus) Status(context.Context) inspection.NodeStatus {
 
 func TestProbesShareOneStatus(t *testing.T) {
 	counted := &countingStatus{}
-	ts := startServerWith(
-		t,
-		func(c *server.Config) { c.PollInterval = time.Hour },
-		func(deps *server.Deps) { deps.Status = counted },
-	)
+	ts := startServerWith(t, func(c *server.Config) { c.PollInterval = time.Hour },
+		func(deps *server.Deps) { deps.Status = counted })
 	for range 5 {
 		watch, err := healthgrpc.NewHealthClient(ts.conn).Watch(testContext(t), &healthgrpc.HealthCheckRequest{})
 		if err != nil {

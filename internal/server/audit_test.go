@@ -127,10 +127,8 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 		Certificate: &assayv1.Certificate{Name: "cam", Role: "camera"},
 	})
 	if err == nil {
-		_, err = certificates.RevokeCertificate(
-			admin,
-			&assayv1.RevokeCertificateRequest{Certificate: "cam", Reason: "stolen"},
-		)
+		_, err = certificates.RevokeCertificate(admin,
+			&assayv1.RevokeCertificateRequest{Certificate: "cam", Reason: "stolen"})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -145,11 +143,8 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 		resp.Body.Close()
 		t.Fatal("a revoked certificate was accepted")
 	}
-	want(
-		"certificate.issue cam by root/admin",
-		"certificate.revoke cam by root/admin stolen",
-		"access.deny TLS handshake by /",
-	)
+	want("certificate.issue cam by root/admin",
+		"certificate.revoke cam by root/admin stolen", "access.deny TLS handshake by /")
 }
 
 // auditedRoutes lists the routes that change something by the action that they record. A gRPC method has its short name.

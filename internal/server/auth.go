@@ -186,8 +186,7 @@ func identifySocketUser(conn net.Conn) (access.Principal, error) {
 	}
 	if uid != 0 && int(uid) != os.Geteuid() { // somebody changed the socket's mode
 		return access.Principal{}, fmt.Errorf(
-			"control.sock: user %d is refused: the socket is for the node's own user and root",
-			uid,
+			"control.sock: user %d is refused: the socket is for the node's own user and root", uid,
 		)
 	}
 	name := strconv.FormatUint(uint64(uid), 10)

@@ -41,8 +41,7 @@ func TestCertificateAuthenticatesTheCaller(t *testing.T) {
 	trusted.AppendCertsFromPEM([]byte(made.GetCa()))
 	connect := func() *grpc.ClientConn {
 		config := &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}
-		conn, err := proto.Connect(
-			secure.GRPCAddr(),
+		conn, err := proto.Connect(secure.GRPCAddr(),
 			append(proto.DialOptions(), grpc.WithTransportCredentials(credentials.NewTLS(config)))...)
 		if err != nil {
 			t.Fatal(err)

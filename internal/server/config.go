@@ -77,11 +77,8 @@ func (c Config) Validate() error {
 	case c.Credits < 1 || c.Credits > 1<<16:
 		return invalid("Credits is %d: give 1 to 65536", c.Credits)
 	case c.InFlightBytes < int64(c.MaxFrameBytes):
-		return invalid(
-			"InFlightBytes is %d, less than MaxFrameBytes %d: one frame must fit",
-			c.InFlightBytes,
-			c.MaxFrameBytes,
-		)
+		return invalid("InFlightBytes is %d, less than MaxFrameBytes %d: one frame must fit",
+			c.InFlightBytes, c.MaxFrameBytes)
 	case c.MaxStreams < 1:
 		return invalid("MaxStreams is %d: give at least 1", c.MaxStreams)
 	case c.CredentialStreams < 1 || c.CredentialBytes < 1:

@@ -72,10 +72,8 @@ func TestContainmentsAreConfinedToTheCallersLines(t *testing.T) {
 	if _, err := client.CreateContainment(ctx, other); status.Code(err) != codes.PermissionDenied {
 		t.Errorf("holding another line: got %v, want PermissionDenied", err)
 	}
-	c, err := client.CreateContainment(
-		ctx,
-		&assayv1.CreateContainmentRequest{Scope: &assayv1.ContainmentScope{Lot: "7"}},
-	)
+	c, err := client.CreateContainment(ctx,
+		&assayv1.CreateContainmentRequest{Scope: &assayv1.ContainmentScope{Lot: "7"}})
 	if lines := c.GetScope().GetLines(); err != nil || len(lines) != 1 || lines[0] != "L1" {
 		t.Errorf("holding a lot: got the lines %q, %v; want only L1", lines, err)
 	}

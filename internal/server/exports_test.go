@@ -104,11 +104,8 @@ func TestExportRefusesHTTP10(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	fmt.Fprintf(
-		conn,
-		"GET /v1/export/parts HTTP/1.0\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n",
-		secure.createKey(t, access.Principal{Name: "a", Role: access.Viewer}),
-	)
+	fmt.Fprintf(conn, "GET /v1/export/parts HTTP/1.0\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n",
+		secure.createKey(t, access.Principal{Name: "a", Role: access.Viewer}))
 	if got, _ := io.ReadAll(conn); !strings.Contains(string(got), "would look complete") {
 		t.Errorf("got %s", got)
 	}

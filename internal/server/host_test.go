@@ -69,30 +69,20 @@ func TestOnlyKnownHostsAreServed(t *testing.T) {
 	for _, path := range []string{"/readyz", "/metrics", "/v1/results", "/v1/models", "/v1/activations", "/nowhere"} {
 		got, header := ts.requestWithHost(t, "GET", path, "evil.example", "")
 		if got != 421 || header.Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf(
-				"%s of a foreign host: got %d with %v, want 421 and the headers of every answer",
-				path,
-				got,
-				header,
-			)
+			t.Errorf("%s of a foreign host: got %d with %v, want 421 and the headers of every answer",
+				path, got, header)
 		}
 	}
 	const body = `{"version":"2","by":"ann"}`
 	got, _ := ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "evil.example", body)
 	if got != 421 || len(ts.versions.activations) != 0 {
-		t.Errorf(
-			"activate for a foreign host: got %d and activations %v, want 421 and none",
-			got,
-			ts.versions.activations,
-		)
+		t.Errorf("activate for a foreign host: got %d and activations %v, want 421 and none",
+			got, ts.versions.activations)
 	}
 	got, _ = ts.requestWithHost(t, "POST", "/v1/models/pair/activate", "node1.plant", body)
 	if got != 200 || len(ts.versions.activations) != 1 {
-		t.Errorf(
-			"activate for the node's own name: got %d and activations %v, want 200 and one",
-			got,
-			ts.versions.activations,
-		)
+		t.Errorf("activate for the node's own name: got %d and activations %v, want 200 and one",
+			got, ts.versions.activations)
 	}
 }
 

@@ -17,11 +17,8 @@ func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *ht
 	errs := routes.authz.errs
 	csrf := http.NewCrossOriginProtection()
 	csrf.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		errs.WriteHTTP(
-			w,
-			r,
-			fmt.Errorf("%w: a cross-origin request: another site's page sent it", inspection.ErrForbidden),
-		)
+		errs.WriteHTTP(w, r,
+			fmt.Errorf("%w: a cross-origin request: another site's page sent it", inspection.ErrForbidden))
 	}))
 	handler := withHostCheck(cfg.Hosts, errs, csrf.Handler(routes.mux))
 	if !cfg.RequiresAuth(cfg.HTTPAddress) {

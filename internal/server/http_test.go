@@ -181,12 +181,8 @@ func TestHTTPImage(t *testing.T) {
 	resp, body := ts.get(t, "/v1/results/"+id(1)+"/image")
 	if resp.StatusCode != 200 || body != string(data) || resp.Header.Get("Content-Type") != "image/jpeg" ||
 		resp.Header.Get("ETag") != etag {
-		t.Errorf(
-			"got %d, %d bytes, %v; want the bytes as a JPEG under their digest",
-			resp.StatusCode,
-			len(body),
-			resp.Header,
-		)
+		t.Errorf("got %d, %d bytes, %v; want the bytes as a JPEG under their digest",
+			resp.StatusCode, len(body), resp.Header)
 	}
 	if resp.Header.Get("X-Content-Type-Options") != "nosniff" ||
 		!strings.Contains(resp.Header.Get("Content-Security-Policy"), "sandbox") {

@@ -132,23 +132,12 @@ func TestInspectFrames(t *testing.T) {
 	} {
 		j := jobs[i]
 		if got := j.Deadline.Sub(j.Received); got != want.budget || j.Class != want.class {
-			t.Errorf(
-				"job %d: got %v until the deadline and class %v, want %v and %v",
-				i+1,
-				got,
-				j.Class,
-				want.budget,
-				want.class,
-			)
+			t.Errorf("job %d: got %v until the deadline and class %v, want %v and %v",
+				i+1, got, j.Class, want.budget, want.class)
 		}
 		if j.Received.Before(before) || j.Recipe == nil || j.Recipe.Revision != 3 || j.Model.Version != "1" {
-			t.Errorf(
-				"job %d: received %v, recipe %+v, model %v: want it resolved by the server",
-				i+1,
-				j.Received,
-				j.Recipe.Ref(),
-				j.Model,
-			)
+			t.Errorf("job %d: received %v, recipe %+v, model %v: want it resolved by the server",
+				i+1, j.Received, j.Recipe.Ref(), j.Model)
 		}
 	}
 	if got := metricValue(t, ts, "assay_server_answers_total", "recorded=true", "reason=", "verdict=PASS"); got != 3 {
@@ -157,11 +146,8 @@ func TestInspectFrames(t *testing.T) {
 	if got, want := metricValue(t, ts, "assay_server_image_bytes_received_total"), float64(3*len(image)); got != want {
 		t.Errorf("%v image bytes are counted, want %v", got, want)
 	}
-	poll.UntilTrue(
-		t,
-		"all image bytes are given back",
-		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 0 },
-	)
+	poll.UntilTrue(t, "all image bytes are given back",
+		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 0 })
 }
 
 // What is wrong with one frame is said in its answer, and the stream goes on.
@@ -386,11 +372,8 @@ func TestInspectProtocolErrors(t *testing.T) {
 			poll.UntilTrue(t, "the error is counted", func() bool {
 				return metricValue(t, ts, "assay_server_protocol_errors_total", "code="+tc.code.String()) == 1
 			})
-			poll.UntilTrue(
-				t,
-				"no stream is counted",
-				func() bool { return metricValue(t, ts, "assay_server_streams") == 0 },
-			)
+			poll.UntilTrue(t, "no stream is counted",
+				func() bool { return metricValue(t, ts, "assay_server_streams") == 0 })
 		})
 	}
 }
@@ -480,11 +463,8 @@ func TestInspectRecordsAnnouncedAndDropped(t *testing.T) {
 	}
 	c.send(announce)
 	c.send(drop)
-	poll.UntilTrue(
-		t,
-		"both are refused",
-		func() bool { return metricValue(t, ts, "assay_server_notes_total", "recorded=false") == 2 },
-	)
+	poll.UntilTrue(t, "both are refused",
+		func() bool { return metricValue(t, ts, "assay_server_notes_total", "recorded=false") == 2 })
 	mu.Lock()
 	broken = false
 	mu.Unlock()
@@ -542,11 +522,8 @@ func TestInspectBytesInFlight(t *testing.T) {
 			c.sendFrame(seq, image)
 		}
 	}()
-	poll.UntilTrue(
-		t,
-		"the limit is passed by one frame",
-		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 3*size },
-	)
+	poll.UntilTrue(t, "the limit is passed by one frame",
+		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 3*size })
 	for range 40 {
 		if got := metricValue(t, ts, "assay_server_image_bytes_in_flight"); got > 3*size {
 			t.Fatalf("%v bytes in flight, want at most the limit and one frame", got)
@@ -592,11 +569,8 @@ func TestInspectBytesOfAbandonedStream(t *testing.T) {
 		t.Errorf("%v bytes in flight while the pipeline holds the image, want 5000", got)
 	}
 	(<-kept).Release()
-	poll.UntilTrue(
-		t,
-		"the bytes are given back",
-		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 0 },
-	)
+	poll.UntilTrue(t, "the bytes are given back",
+		func() bool { return metricValue(t, ts, "assay_server_image_bytes_in_flight") == 0 })
 }
 
 // Frames that were taken are answered after the camera has closed its side.

@@ -55,11 +55,8 @@ func TestQuotaLimitsConcurrentReceives(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := reading.Load(); got != quota.MaxReceiving+1 {
-			t.Errorf(
-				"%d requests are being read, want %d of one credential and the one of the other",
-				got,
-				quota.MaxReceiving,
-			)
+			t.Errorf("%d requests are being read, want %d of one credential and the one of the other",
+				got, quota.MaxReceiving)
 		}
 		close(arrived)
 		all.Wait()

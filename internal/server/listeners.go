@@ -24,11 +24,8 @@ type listeners struct {
 func openListeners(cfg Config, deps Deps) (*listeners, error) {
 	for _, address := range []string{cfg.GRPCAddress, cfg.HTTPAddress} {
 		if cfg.RequiresAuth(address) && deps.Certificates == nil {
-			return nil, fmt.Errorf(
-				"%w: server.Deps.Certificates is nil, and %s wants TLS: fill it in",
-				inspection.ErrInvalid,
-				address,
-			)
+			return nil, fmt.Errorf("%w: server.Deps.Certificates is nil, and %s wants TLS: fill it in",
+				inspection.ErrInvalid, address)
 		}
 	}
 
@@ -123,16 +120,13 @@ func listenSocket(field, path string, mode os.FileMode) (net.Listener, error) {
 			_ = conn.Close()
 			return nil, fmt.Errorf(
 				"listen on socket %s: it is in use: is another node running? Stop it, or give another path in %s",
-				path,
-				field,
+				path, field,
 			)
 		}
 		info, statErr := os.Lstat(path)
 		if statErr != nil || info.Mode().Type() != os.ModeSocket {
 			return nil, fmt.Errorf(
-				"listen on socket %s: the file is not a socket: remove it, or give another path in %s",
-				path,
-				field,
+				"listen on socket %s: the file is not a socket: remove it, or give another path in %s", path, field,
 			)
 		}
 		if err := os.Remove(path); err != nil {

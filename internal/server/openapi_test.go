@@ -151,13 +151,8 @@ func TestReferencePageLoadsOnlyFromTheNode(t *testing.T) {
 		_, compressed := ts.get(t, "/docs/"+file[1])
 		code, plain := ts.do(t, "GET", "/docs/"+file[1], "", "Accept-Encoding", "identity")
 		if code != http.StatusOK || plain == "" || plain != compressed {
-			t.Errorf(
-				"%s: got %d and %d bytes, want the %d bytes that gzip gives",
-				file[1],
-				code,
-				len(plain),
-				len(compressed),
-			)
+			t.Errorf("%s: got %d and %d bytes, want the %d bytes that gzip gives",
+				file[1], code, len(plain), len(compressed))
 		}
 	}
 }

@@ -44,14 +44,8 @@ func TestPageHasItsOwnContentSecurityPolicy(t *testing.T) {
 		resp, text := ts.get(t, path)
 		policy := resp.Header.Get("Content-Security-Policy")
 		if resp.StatusCode != want || !strings.Contains(policy, "sandbox") || strings.Contains(text, "page of") {
-			t.Errorf(
-				"%s: got %d %q under %q, want %d of the API, in the sandbox",
-				path,
-				resp.StatusCode,
-				text,
-				policy,
-				want,
-			)
+			t.Errorf("%s: got %d %q under %q, want %d of the API, in the sandbox",
+				path, resp.StatusCode, text, policy, want)
 		}
 	}
 	if code, _ := ts.do(t, "POST", "/", ""); code != http.StatusMethodNotAllowed {

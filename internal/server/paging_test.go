@@ -48,11 +48,8 @@ func TestAlarmEventsArePaged(t *testing.T) {
 func TestActivationPagesDoNotShiftWhenOneIsAdded(t *testing.T) {
 	ts := startServer(t, nil)
 	activate := func(version int) {
-		ts.versions.activations = slices.Insert(
-			ts.versions.activations,
-			0,
-			inspection.Activation{To: strconv.Itoa(version)},
-		)
+		ts.versions.activations = slices.Insert(ts.versions.activations, 0,
+			inspection.Activation{To: strconv.Itoa(version)})
 	}
 	for version := 1; version <= 4; version++ {
 		activate(version)

@@ -157,10 +157,7 @@ func newPart(serial string, v inspection.Verdict, asked ...string) inspection.Pa
 func TestInterlock(t *testing.T) {
 	ts := startServer(t, nil)
 	ts.parts.rows = []inspection.Part{
-		newPart(
-			"GOOD/1",
-			inspection.Pass,
-		),
+		newPart("GOOD/1", inspection.Pass),
 		newPart("BAD", inspection.Fail),
 		newPart("HALF", inspection.Pass, "top", "bottom"),
 	}
@@ -198,10 +195,8 @@ func TestInterlock(t *testing.T) {
 		}
 	}
 	client := assayv1.NewPartServiceClient(ts.conn)
-	resp, err := client.CheckInterlock(
-		testContext(t),
-		&assayv1.CheckInterlockRequest{Serial: "BAD", Line: "l", Station: "s"},
-	)
+	resp, err := client.CheckInterlock(testContext(t),
+		&assayv1.CheckInterlockRequest{Serial: "BAD", Line: "l", Station: "s"})
 	if err != nil || resp.GetAllowed() || resp.GetRefusal() != "VERDICT" || resp.GetPart().GetRun() != 2 {
 		t.Errorf("by gRPC: got %v, %v; want a no that names run 2", resp, err)
 	}

@@ -106,11 +106,8 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 			Model:    inspection.ModelRef{Digest: "m"},
 			Deadline: time.Now().Add(5 * time.Hour),
 		}
-		answer, err := ts.judge(
-			t,
-			&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, 0)}},
-			c.image,
-		)
+		answer, err := ts.judge(t,
+			&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: proto.FromJob(job, 0)}}, c.image)
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
@@ -135,11 +132,8 @@ func TestPeerServiceJudgesForwardedFrames(t *testing.T) {
 	if n := len(ts.pipeline.receivedJobs()); n > 0 {
 		t.Errorf("the pipeline got %d frames of another node, want none: they are recorded there", n)
 	}
-	_, err := ts.judge(
-		t,
-		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
-		"jpeg",
-	)
+	_, err := ts.judge(t, &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
+		"jpeg")
 	if status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a frame without a job: got %v, want INVALID_ARGUMENT", err)
 	}
@@ -159,12 +153,8 @@ func TestPeerServiceRefusesLocalCallers(t *testing.T) {
 func TestPeerServiceRefusesOtherProtocolVersions(t *testing.T) {
 	ts := startServer(t, nil)
 	for protocol, ctx := range map[int]context.Context{0: testContext(t), 99: proto.WithProtocol(testContext(t), 99)} {
-		err := ts.nodeConn.Invoke(
-			ctx,
-			"/assay.v1.PeerService/Judge",
-			&assayv1.InspectRequest{},
-			&assayv1.JudgeResponse{},
-		)
+		err := ts.nodeConn.Invoke(ctx, "/assay.v1.PeerService/Judge", &assayv1.InspectRequest{},
+			&assayv1.JudgeResponse{})
 		wantCode(t, "Judge", err, codes.FailedPrecondition, fmt.Sprint("has protocol ", protocol))
 	}
 }

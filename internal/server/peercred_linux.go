@@ -19,11 +19,9 @@ func peerUID(conn net.Conn) (uint32, error) {
 	}
 	var cred *unix.Ucred
 	var credErr error
-	err = raw.Control(
-		func(fd uintptr) {
-			cred, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
-		},
-	)
+	err = raw.Control(func(fd uintptr) {
+		cred, credErr = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
+	})
 	if err != nil {
 		return 0, err
 	}

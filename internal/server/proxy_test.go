@@ -82,11 +82,8 @@ func TestIntegrationNginxProxyIsNotLocal(t *testing.T) {
 	secure := startSecureServer(t) // for its keys and its client
 	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Access = secure.registry })
 	const at = "http://127.0.0.1"
-	secure.startNginx(
-		t,
-		"server { listen LISTEN; location / { proxy_pass http://"+ts.HTTPAddr()+"; } }",
-		map[string][]byte{},
-	)
+	secure.startNginx(t, "server { listen LISTEN; location / { proxy_pass http://"+ts.HTTPAddr()+"; } }",
+		map[string][]byte{})
 	resp, body := secure.request(t, "GET", at+"/v1/results", "", "")
 	if resp.StatusCode != 403 || !strings.Contains(body, "access.require") {
 		t.Errorf("got %d %s, want 403 with the remedy", resp.StatusCode, body)
@@ -112,11 +109,9 @@ func TestIntegrationNginxExampleFromDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	const at = "https://127.0.0.1"
-	secure.startNginx(
-		t,
+	secure.startNginx(t,
 		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(string(block)),
-		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()},
-	)
+		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()})
 	for key, want := range map[string]int{
 		"": 401,
 		secure.createKey(t, access.Principal{Name: "mes", Role: access.MES}): 200,

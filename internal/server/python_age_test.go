@@ -42,14 +42,8 @@ camera.close(300)
 	for i, want := range wants {
 		got := jobs[i].Frame.Capture
 		if got.Age <= 0 || got.Age.Round(time.Hour) != want.Age || got.Doubt.Round(time.Hour) != want.Doubt {
-			t.Errorf(
-				"%s: got age %v and doubt %v, want about %v and %v",
-				jobs[i].Frame.Serial,
-				got.Age,
-				got.Doubt,
-				want.Age,
-				want.Doubt,
-			)
+			t.Errorf("%s: got age %v and doubt %v, want about %v and %v",
+				jobs[i].Frame.Serial, got.Age, got.Doubt, want.Age, want.Doubt)
 		}
 	}
 	if first, again := jobs[2].Frame.Age, jobs[3].Frame.Age; again <= first {

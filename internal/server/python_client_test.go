@@ -57,10 +57,8 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 		}
 		switch n := arrived.Add(1); {
 		case n == 3: // the client hears of the second node while all its credits are in use
-			first.members.set(
-				inspection.MemberStatus{Name: "node-1"},
-				inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true},
-			)
+			first.members.set(inspection.MemberStatus{Name: "node-1"},
+				inspection.MemberStatus{GRPC: second.GRPCAddr(), Verified: true})
 			fallthrough
 		case n < 3:
 			full.Done()
@@ -155,8 +153,7 @@ func TestIntegrationPythonClientFallsBackAtDeadline(t *testing.T) {
 			return inspection.Answer{}, ctx.Err()
 		}
 	})
-	args := append(
-		[]string{"--address", ts.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
+	args := append([]string{"--address", ts.GRPCAddr(), "--recipe", "pcb", "--budget", "0.5"},
 		writeImageFiles(t, []string{"slow"}, 0)...)
 	got := runClient(t, 3, args...)["slow.jpg"]
 	if got.Verdict != "REVIEW" || got.By != "camera" {
@@ -311,11 +308,8 @@ func TestIntegrationPythonClientMatchesProtoFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !proto.Equal(&got, withoutJSONNames(protodesc.ToFileDescriptorProto(want))) {
-			t.Errorf(
-				"%s is not what %s generates: run scripts/python-proto.sh and commit the result",
-				module,
-				want.Path(),
-			)
+			t.Errorf("%s is not what %s generates: run scripts/python-proto.sh and commit the result",
+				module, want.Path())
 		}
 	}
 }
@@ -335,8 +329,7 @@ func withoutJSONNames(file *descriptorpb.FileDescriptorProto) *descriptorpb.File
 // A recipe that no node has would have every part undetermined: the client does not begin.
 func TestIntegrationPythonClientRefusesUnknownRecipe(t *testing.T) {
 	ts := startServer(t, nil)
-	args := append(
-		[]string{"-m", "assay_camera", "--address", ts.GRPCAddr(), "--recipe", "pbc"},
+	args := append([]string{"-m", "assay_camera", "--address", ts.GRPCAddr(), "--recipe", "pbc"},
 		writeImageFiles(t, []string{"a"}, 0)...)
 	cmd := pythontest.Command(t.Context(), t, args...)
 	out, err := cmd.CombinedOutput()
@@ -368,14 +361,8 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 `
 	cmd := pythontest.Command(t.Context(), t, "-c", script, ts.GRPCAddr())
 	// Frames go to the node and to no proxy; 127.0.0.1 is no exception for this gRPC.
-	cmd.Env = append(
-		cmd.Env,
-		"http_proxy=http://127.0.0.1:1",
-		"https_proxy=http://127.0.0.1:1",
-		"grpc_proxy=http://127.0.0.1:1",
-		"no_proxy=",
-		"no_grpc_proxy=",
-	)
+	cmd.Env = append(cmd.Env, "http_proxy=http://127.0.0.1:1", "https_proxy=http://127.0.0.1:1",
+		"grpc_proxy=http://127.0.0.1:1", "no_proxy=", "no_grpc_proxy=")
 	out, err := cmd.CombinedOutput()
 	wantOutput := "PASS True PASS\n" +
 		"an array of (2, 4, 3) is raw pixels: name their order, such as pixels='BGR8'\nFalse\n"

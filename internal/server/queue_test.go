@@ -67,12 +67,8 @@ func (r reviewServer) record(t *testing.T, seq uint64, v inspection.Verdict) ins
 
 func (r reviewServer) request(t *testing.T, who, call, body, lastEvent string) (int, io.Reader) {
 	method, path, _ := strings.Cut(call, " ")
-	req, err := http.NewRequestWithContext(
-		testContext(t),
-		method,
-		"https://"+r.HTTPAddr()+path,
-		strings.NewReader(body),
-	)
+	req, err := http.NewRequestWithContext(testContext(t), method, "https://"+r.HTTPAddr()+path,
+		strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,14 +89,8 @@ func TestQueueCalls(t *testing.T) {
 	claim := " /v1/results/" + string(first.ID) + "/claim"
 	bulk := " /v1/bulk-decisions/b"
 	body := func(res inspection.Result, kind, comment string, shown bool) string {
-		return fmt.Sprintf(
-			`{"kind":%q,"comment":%q,"results":[{"id":%q,"revision":%d,"shown":%t}]}`,
-			kind,
-			comment,
-			res.ID,
-			res.Revision,
-			shown,
-		)
+		return fmt.Sprintf(`{"kind":%q,"comment":%q,"results":[{"id":%q,"revision":%d,"shown":%t}]}`, kind, comment,
+			res.ID, res.Revision, shown)
 	}
 	for _, c := range []struct {
 		who, call, body string
@@ -130,17 +120,8 @@ func TestQueueCalls(t *testing.T) {
 		status, answer := r.request(t, c.who, c.call, c.body, "")
 		text, err := io.ReadAll(answer)
 		if err != nil || status != c.status || !strings.Contains(string(text), c.wantText) {
-			t.Errorf(
-				"%s by %s %s: got %d %.200s, %v; want %d with %s",
-				c.call,
-				c.who,
-				c.body,
-				status,
-				text,
-				err,
-				c.status,
-				c.wantText,
-			)
+			t.Errorf("%s by %s %s: got %d %.200s, %v; want %d with %s",
+				c.call, c.who, c.body, status, text, err, c.status, c.wantText)
 		}
 	}
 }
@@ -224,9 +205,7 @@ func TestQueueBulkGoodRespectsHolds(t *testing.T) {
 			fmt.Sprint("POST /v1/bulk-decisions/b", i),
 			fmt.Sprintf(
 				`{"kind":"DISPOSITION_KIND_JUDGED_GOOD","comment":%q,"results":[{"id":%q,"revision":%d,"shown":true}]}`,
-				c.comment,
-				res.ID,
-				res.Revision,
+				c.comment, res.ID, res.Revision,
 			),
 			"",
 		)

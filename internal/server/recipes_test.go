@@ -60,14 +60,8 @@ func TestReferencesOverHTTP(t *testing.T) {
 		h := resp.Header
 		if resp.StatusCode != 200 || text != "image" || h.Get("Content-Type") != "image/png" ||
 			h.Get("Cache-Control") != cached {
-			t.Errorf(
-				"revision %s: got %d %q %v, want the image as PNG, cached %q",
-				revision,
-				resp.StatusCode,
-				text,
-				h,
-				cached,
-			)
+			t.Errorf("revision %s: got %d %q %v, want the image as PNG, cached %q",
+				revision, resp.StatusCode, text, h, cached)
 		}
 		if resp, _ := ts.get(t, path, "If-None-Match", resp.Header.Get("ETag")); resp.StatusCode != 304 {
 			t.Errorf("revision %s again: got %d, want 304", revision, resp.StatusCode)

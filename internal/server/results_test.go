@@ -76,20 +76,10 @@ func TestGetResult(t *testing.T) {
 	}
 	wantCode(t, "nothing", get(&assayv1.GetResultRequest{}), codes.InvalidArgument, "either id or key")
 	wantCode(t, "both", get(&assayv1.GetResultRequest{Id: "x", Key: key}), codes.InvalidArgument, "either id or key")
-	wantCode(
-		t,
-		"no id",
-		get(&assayv1.GetResultRequest{Id: "../../etc/passwd"}),
-		codes.InvalidArgument,
-		"32 hexadecimal digits",
-	)
-	wantCode(
-		t,
-		"half a key",
-		get(&assayv1.GetResultRequest{Key: &assayv1.FrameKey{Line: "l"}}),
-		codes.InvalidArgument,
-		"station is empty",
-	)
+	wantCode(t, "no id",
+		get(&assayv1.GetResultRequest{Id: "../../etc/passwd"}), codes.InvalidArgument, "32 hexadecimal digits")
+	wantCode(t, "half a key",
+		get(&assayv1.GetResultRequest{Key: &assayv1.FrameKey{Line: "l"}}), codes.InvalidArgument, "station is empty")
 	wantCode(t, "unknown", get(&assayv1.GetResultRequest{Id: strings.Repeat("0", 32)}), codes.NotFound, "not found")
 	ts.results.err = fmt.Errorf("open /var/lib/assay: %w", inspection.ErrClosed)
 	wantCode(t, "closed store", get(&assayv1.GetResultRequest{Id: string(want.ID)}), codes.Unavailable, "shutting down")
@@ -186,13 +176,8 @@ func TestWatchResults(t *testing.T) {
 		return err
 	}
 	wantCode(t, "bad cursor", end(&assayv1.WatchResultsRequest{Cursor: "x"}), codes.InvalidArgument, "cursor")
-	wantCode(
-		t,
-		"bad filter",
-		end(&assayv1.WatchResultsRequest{Filter: &assayv1.ResultFilter{Lot: "a\u2028b"}}),
-		codes.InvalidArgument,
-		"lot",
-	)
+	wantCode(t, "bad filter",
+		end(&assayv1.WatchResultsRequest{Filter: &assayv1.ResultFilter{Lot: "a\u2028b"}}), codes.InvalidArgument, "lot")
 	go func() { _ = ts.Close(testContext(t)) }()
 	_, err = watch.Recv()
 	wantCode(t, "shutdown", err, codes.Unavailable, "shutting down")

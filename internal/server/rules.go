@@ -225,7 +225,6 @@ func checkRules(routes []string) error {
 	slices.Sort(calls)
 	return fmt.Errorf(
 		"%w: there is no access rule for %s: give it the option (call), or list it in internal/server/rules.go",
-		inspection.ErrInvalid,
-		strings.Join(calls, ", "),
+		inspection.ErrInvalid, strings.Join(calls, ", "),
 	)
 }

@@ -40,22 +40,13 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 // The cache may hold images of another user's lines.
 func TestLoginClearsCachedImages(t *testing.T) {
 	secure := startSecureServer(t)
-	err := secure.registry.AddAccount(
-		t.Context(),
-		"test",
-		access.Principal{Name: "anna", Role: access.Viewer},
-		"correct horse",
-	)
+	err := secure.registry.AddAccount(t.Context(), "test", access.Principal{Name: "anna", Role: access.Viewer},
+		"correct horse")
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, _ := secure.request(
-		t,
-		"POST",
-		"https://"+secure.HTTPAddr()+"/v1/login",
-		"",
-		`{"name":"anna","password":"correct horse"}`,
-	)
+	resp, _ := secure.request(t, "POST", "https://"+secure.HTTPAddr()+"/v1/login", "",
+		`{"name":"anna","password":"correct horse"}`)
 	if got := resp.Header.Get("Clear-Site-Data"); resp.StatusCode != 200 || got != `"cache"` {
 		t.Errorf("got %d and Clear-Site-Data %s, want the cache cleared and nothing else", resp.StatusCode, got)
 	}

@@ -34,10 +34,8 @@ func TestScannedSerialsAreNormalisedEverywhere(t *testing.T) {
 		t.Errorf("the drop's serial is %q, want %q", got, kept)
 	}
 	client := assayv1.NewResultServiceClient(ts.conn)
-	_, err := client.ListResults(
-		testContext(t),
-		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}},
-	)
+	_, err := client.ListResults(testContext(t),
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: scanned}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -90,7 +90,12 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 	}
 
 	mux := &router{authz: authz, limits: limits, mux: http.NewServeMux()}
-	grpcServer := registrar{Server: newGRPCServer(cfg, deps, authz, recovery{errs}), http: mux, limits: limits, errs: errs}
+	grpcServer := registrar{
+		Server: newGRPCServer(cfg, deps, authz, recovery{errs}),
+		http:   mux,
+		limits: limits,
+		errs:   errs,
+	}
 	for _, service := range services {
 		service.Register(grpcServer, mux)
 	}

@@ -96,16 +96,8 @@ func (secure *secureServer) wantAnswer(
 	defer resp.Body.Close()
 	got, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != status || !strings.Contains(string(got), text) {
-		t.Errorf(
-			"%s with %q: got %d %.300s, %v; want %d with %s",
-			call,
-			headers,
-			resp.StatusCode,
-			got,
-			err,
-			status,
-			text,
-		)
+		t.Errorf("%s with %q: got %d %.300s, %v; want %d with %s",
+			call, headers, resp.StatusCode, got, err, status, text)
 	}
 	return resp.Header
 }

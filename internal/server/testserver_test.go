@@ -63,10 +63,8 @@ func (l *logBuffer) Write(p []byte) (int, error) {
 func (l *logBuffer) lines(what string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(
-		strings.Split(l.text.String(), "\n"),
-		func(line string) bool { return !strings.Contains(line, what) },
-	)
+	return slices.DeleteFunc(strings.Split(l.text.String(), "\n"),
+		func(line string) bool { return !strings.Contains(line, what) })
 }
 
 // startServer starts a server on loopback; configure may change its config. It is closed with the test.
@@ -162,8 +160,7 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve() }()
 	options := proto.DialOptions()
-	ts.conn, err = grpc.NewClient(
-		srv.GRPCAddr(),
+	ts.conn, err = grpc.NewClient(srv.GRPCAddr(),
 		append(options, grpc.WithTransportCredentials(insecure.NewCredentials()))...)
 	if err != nil {
 		t.Fatal(err)

@@ -50,12 +50,8 @@ func TestTestImagesOfOtherLinesAreHidden(t *testing.T) {
 		"L4/items/ID/view":        http.StatusNotFound,
 		"L4/items/ID/tiles/0/0_0": http.StatusNotFound,
 	} {
-		url := "https://" + secure.HTTPAddr() + "/v1/testsets/" + strings.Replace(
-			path,
-			"ID",
-			strings.Repeat("a", 32),
-			1,
-		)
+		url := "https://" + secure.HTTPAddr() + "/v1/testsets/" + strings.Replace(path, "ID", strings.Repeat("a", 32),
+			1)
 		req, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, nil)
 		if err != nil {
 			t.Fatal(err)

@@ -162,11 +162,8 @@ func TestPushModelForwardsFiles(t *testing.T) {
 			}
 			for _, u := range ts.versions.uploads {
 				if u.closed != 1 || u.committed != (c.want == codes.OK) {
-					t.Errorf(
-						"closed %d times, committed %v; want once, and committed only a whole one",
-						u.closed,
-						u.committed,
-					)
+					t.Errorf("closed %d times, committed %v; want once, and committed only a whole one",
+						u.closed, u.committed)
 				}
 			}
 			if c.want != codes.OK {
@@ -286,12 +283,8 @@ func TestActivationsCarryAuthorAndReason(t *testing.T) {
 // do sends a request with a JSON body to the HTTP side.
 func (ts *testServer) do(t *testing.T, method, path, body string, headers ...string) (int, string) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(
-		testContext(t),
-		method,
-		"http://"+ts.HTTPAddr()+path,
-		strings.NewReader(body),
-	)
+	req, err := http.NewRequestWithContext(testContext(t), method, "http://"+ts.HTTPAddr()+path,
+		strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -138,17 +138,8 @@ func TestTilesCoverTheImage(t *testing.T) {
 				x := (column*tileSize)<<down + 1<<down/2
 				y := (row*tileSize)<<down + 1<<down/2
 				if im.Bounds().Size() != want || level > 4 && !near(im, 0, 0, 255*x/w, 255*y/h) {
-					t.Errorf(
-						"level %d, %d_%d: got %v, first colour %v; want %v, %d %d",
-						level,
-						column,
-						row,
-						im.Bounds().Size(),
-						im.At(0, 0),
-						want,
-						255*x/w,
-						255*y/h,
-					)
+					t.Errorf("level %d, %d_%d: got %v, first colour %v; want %v, %d %d",
+						level, column, row, im.Bounds().Size(), im.At(0, 0), want, 255*x/w, 255*y/h)
 				}
 			}
 		}
@@ -223,14 +214,8 @@ func TestViewRendersRawAndDamagedImages(t *testing.T) {
 		ts.images[inspection.ResultID(id)] = c.storedImage
 		im := ts.getJPEG(t, "/v1/results/"+id+"/view")
 		if im.Bounds().Size() != image.Pt(64, 64) || !near(im, 60, 4, c.red, c.green) {
-			t.Errorf(
-				"%s: got %v, colour %v; want 64 x 64 px, %d %d",
-				name,
-				im.Bounds().Size(),
-				im.At(60, 4),
-				c.red,
-				c.green,
-			)
+			t.Errorf("%s: got %v, colour %v; want 64 x 64 px, %d %d",
+				name, im.Bounds().Size(), im.At(60, 4), c.red, c.green)
 		}
 	}
 	ts.images[unknownID] = storedImage{
@@ -270,11 +255,8 @@ func TestViewCachesDecodedImages(t *testing.T) {
 func TestImageSizeIsReadFromHeader(t *testing.T) {
 	ts := startServer(t, nil)
 	c := ts.dial(t, "cam")
-	c.sendFrame(
-		1,
-		encodePNG(t, newGradient(30, 20)),
-		func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG },
-	)
+	c.sendFrame(1, encodePNG(t, newGradient(30, 20)),
+		func(h *assayv1.FrameHeader) { h.Format = assayv1.ImageFormat_IMAGE_FORMAT_PNG })
 	c.recvAnswer()
 	c.sendFrame(2, []byte("no image"))
 	c.recvAnswer()

@@ -68,10 +68,8 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 			changed[r.part] = append(changed[r.part], r)
 		}
 	}
-	parts, err := selectParts(
-		"parts p WHERE "+q.Dialect().InIntegers("p.n", "$1")+" ORDER BY p.n",
-		JSONList(numbers),
-	).All(ctx, q)
+	parts, err := selectParts("parts p WHERE "+q.Dialect().InIntegers("p.n", "$1")+" ORDER BY p.n",
+		JSONList(numbers)).All(ctx, q)
 	if err != nil {
 		return err
 	}

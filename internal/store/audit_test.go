@@ -33,12 +33,8 @@ var discardLog = slog.New(slog.DiscardHandler)
 
 func openAuditStore(t *testing.T, dir string, shared postgres.Config) *store.Store {
 	t.Helper()
-	s, err := store.Open(
-		t.Context(),
-		store.Config{Dir: dir, Node: "a", Shared: shared},
-		discardLog,
-		prometheus.NewRegistry(),
-	)
+	s, err := store.Open(t.Context(), store.Config{Dir: dir, Node: "a", Shared: shared}, discardLog,
+		prometheus.NewRegistry())
 	noError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
@@ -110,11 +106,8 @@ func changesAreAudited(t *testing.T, db postgres.Config) {
 	}
 	_, err := s.AddRevisions(ctx, storetest.RecipeChange(0, "one"), forced, settings)
 	noError(t, err)
-	if _, err := s.AddRevisions(
-		ctx,
-		storetest.RecipeChange(2, "three"),
-		storetest.RecipeChange(1, "stale"),
-	); err == nil {
+	_, err = s.AddRevisions(ctx, storetest.RecipeChange(2, "three"), storetest.RecipeChange(1, "stale"))
+	if err == nil {
 		t.Fatal("a stale change was taken")
 	}
 	_, err = s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "A", Lot: "LOT"})
@@ -211,14 +204,8 @@ func TestARewrittenChainIsFoundByTheCopyAndByANotedHead(t *testing.T) {
 	if r := verifyLog(t, withoutCopy, audit.Check{}); r.Fault != "" {
 		t.Fatalf("got %+v, want the forged chain to be valid in itself", r)
 	}
-	if r := verifyLog(
-		t,
-		withoutCopy,
-		audit.Check{Noted: noted},
-	); !strings.Contains(
-		r.Fault,
-		"not the one that was noted",
-	) {
+	check := audit.Check{Noted: noted}
+	if r := verifyLog(t, withoutCopy, check); !strings.Contains(r.Fault, "not the one that was noted") {
 		t.Errorf("got %+v, want the noted head missed", r)
 	}
 	restarted := openAuditLog(t, s, "a", dir, time.Now)
@@ -271,11 +258,8 @@ func TestAChangeDoesNotReplaceARecordThatItHasNotSeen(t *testing.T) {
 func wantRewind(t *testing.T, s *store.Store, logs ...*audit.Log) {
 	t.Helper()
 	for _, l := range logs {
-		if r := verifyLog(
-			t,
-			l,
-			audit.Check{},
-		); r.Fault != "" ||
+		r := verifyLog(t, l, audit.Check{})
+		if r.Fault != "" ||
 			!strings.Contains(fmt.Sprint(r.Notes), "went back in time") {
 			t.Errorf("got %+v, want an intact log that names the restore", r)
 		}
@@ -390,13 +374,8 @@ func TestDenialsAreCountedPerCallerAndMinuteWithinBounds(t *testing.T) {
 		size += len(e.After)
 	}
 	if count != flood+3 || len(entries) != 23 || size > 2000 {
-		t.Errorf(
-			"got %d denials in %d entries with %d bytes, want %d in 23 short ones",
-			count,
-			len(entries),
-			size,
-			flood+3,
-		)
+		t.Errorf("got %d denials in %d entries with %d bytes, want %d in 23 short ones",
+			count, len(entries), size, flood+3)
 	}
 }
 

@@ -29,9 +29,7 @@ func (s *Store) DisposeBulk(
 	if d.Bulk == "" || !d.AppliesToWholeFrame() || d.Kind == inspection.Withdrawn {
 		return inspection.BulkOutcome{}, fmt.Errorf(
 			"%w: bulk decision %q of kind %q: give an id, and judged_good, judged_bad or inconclusive",
-			inspection.ErrInvalid,
-			d.Bulk,
-			d.Kind,
+			inspection.ErrInvalid, d.Bulk, d.Kind,
 		)
 	}
 	d.ID = "bulk-" + d.Bulk

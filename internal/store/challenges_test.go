@@ -219,11 +219,8 @@ func TestWhatAMastersRunProves(t *testing.T) {
 		}
 	}
 
-	incomplete := c.inspect(
-		"BAD",
-		inspection.Pass,
-		func(e *inspection.Entry) { e.Part.Views = []string{"top", "bottom"} },
-	)
+	incomplete := c.inspect("BAD", inspection.Pass,
+		func(e *inspection.Entry) { e.Part.Views = []string{"top", "bottom"} })
 	events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
 	if err != nil || events[0].Number > incomplete.Number {
 		t.Errorf("an incomplete run: got %+v (%v), want no event", events, err)

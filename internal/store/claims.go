@@ -33,16 +33,8 @@ func (s *Store) Claim(
 		if _, err := t.Exec("DELETE FROM review_claims WHERE NOT ("+claimLasts+")", claimWindow(now)...); err != nil {
 			return err
 		}
-		others, err := readClaims(
-			t.ctx,
-			t,
-			now,
-			"(id = $1 OR part = $2) AND (operator <> $3 OR client <> $4)",
-			c.Result,
-			part,
-			c.Operator,
-			c.Client,
-		)
+		others, err := readClaims(t.ctx, t, now, "(id = $1 OR part = $2) AND (operator <> $3 OR client <> $4)",
+			c.Result, part, c.Operator, c.Client)
 		if err != nil {
 			return err
 		}
@@ -69,12 +61,8 @@ func (s *Store) Claim(
 // ReleaseClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
 func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
 	if err := s.w.transact(ctx, func(t *Tx) error {
-		_, err := t.Exec(
-			"DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
-			c.Result,
-			c.Operator,
-			c.Client,
-		)
+		_, err := t.Exec("DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
+			c.Result, c.Operator, c.Client)
 		return err
 	}); err != nil {
 		return fmt.Errorf("store: release the claim on result %s: %w", c.Result, err)

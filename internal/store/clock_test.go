@@ -60,8 +60,7 @@ func TestWatchClockDetectsAStepDuringDowntime(t *testing.T) {
 	if before, after := set(s, "SN1"), set(s, "SN2"); before < 12*time.Hour || after != 0 {
 		t.Errorf(
 			"the clock was set back by a day: got %v for a part before and %v for one after, want about a day and 0",
-			before,
-			after,
+			before, after,
 		)
 	}
 }

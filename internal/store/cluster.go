@@ -64,12 +64,9 @@ func (p *clusterState) hasLease(j journalRow) bool {
 
 // isReplaced reports whether the journal's node has gone on with another journal.
 func (p *clusterState) isReplaced(j journalRow) bool {
-	return slices.ContainsFunc(
-		p.journals,
-		func(n journalRow) bool {
-			return n.node == j.node && n.id != j.id && n.renewed > j.renewed
-		},
-	)
+	return slices.ContainsFunc(p.journals, func(n journalRow) bool {
+		return n.node == j.node && n.id != j.id && n.renewed > j.renewed
+	})
 }
 
 // hasRegistrations reports whether a journal's registrations are just these connections.
@@ -106,17 +103,11 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 			doubt(j, "the database lost commits, and %s passes until node %s has shipped its journal again",
 				j.describeStopped(), j.node)
 		case j.mayHaveLost(station) && began <= j.dataLoss:
-			doubt(
-				j,
-				"the database may have lost images of node %s, so parts from before %s must be measured again",
-				j.node,
-				p.formatInstant(j.dataLoss),
-			)
+			doubt(j, "the database may have lost images of node %s, so parts from before %s must be measured again",
+				j.node, p.formatInstant(j.dataLoss))
 		case p.isStarting() && !p.isReplaced(j):
-			doubts = append(
-				doubts,
-				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node),
-			)
+			doubts = append(doubts,
+				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node))
 		}
 	}
 	// The database may even have lost a node's row.
@@ -127,21 +118,11 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
 		case p.hasLease(j):
 		case r.moved == 0:
-			doubt(
-				j,
-				"node %s, which has camera %s, has not reached the database since %s",
-				j.node,
-				camera,
-				p.formatInstant(j.renewed),
-			)
+			doubt(j, "node %s, which has camera %s, has not reached the database since %s",
+				j.node, camera, p.formatInstant(j.renewed))
 		case began <= r.moved && !omitted("marks"):
-			doubt(
-				j,
-				"node %s may have later images of camera %s, so parts from before %s must be measured again",
-				j.node,
-				camera,
-				p.formatInstant(r.moved),
-			)
+			doubt(j, "node %s may have later images of camera %s, so parts from before %s must be measured again",
+				j.node, camera, p.formatInstant(r.moved))
 		}
 	}
 	return slices.Compact(doubts)
@@ -169,10 +150,8 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	defer j.mu.Unlock()
 	if failure := cmp.Or(j.failure, err); failure != nil {
 		failure := strings.Join(strings.Fields(failure.Error()), " ") // the driver writes a line for each host
-		warnings = append(
-			warnings,
-			fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped),
-		)
+		warnings = append(warnings,
+			fmt.Sprintf("%v; %d records wait in this node's journal", failure, j.last-j.shipped))
 	}
 	if err != nil {
 		return warnings
@@ -201,11 +180,8 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		isRunning := func(j journalRow) bool { return p.hasLease(j) || t.arrivedBefore(j.renewed) }
 		forget := func(j journalRow, query string, args ...any) {
 			if isRunning(j) {
-				refusal = fmt.Errorf(
-					"%w: node %s is running, and nothing waits for it: stop it first",
-					inspection.ErrRefused,
-					j.node,
-				)
+				refusal = fmt.Errorf("%w: node %s is running, and nothing waits for it: stop it first",
+					inspection.ErrRefused, j.node)
 				return
 			}
 			_, err := t.Exec(query, args...)
@@ -213,12 +189,8 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		}
 		for _, j := range p.journals {
 			if nodes = append(nodes, j.node); j.node == name {
-				forget(
-					j,
-					"UPDATE journals SET forgotten = $2, expires = 0 WHERE id = $1",
-					j.id,
-					fmt.Sprintf("by %s at %s", by, p.formatInstant(p.now)),
-				)
+				forget(j, "UPDATE journals SET forgotten = $2, expires = 0 WHERE id = $1",
+					j.id, fmt.Sprintf("by %s at %s", by, p.formatInstant(p.now)))
 			}
 		}
 		for _, r := range p.registrations {

@@ -56,11 +56,8 @@ func (c Config) Validate() error {
 	case c.Readers < 0 || c.Readers > 64:
 		return fmt.Errorf("%w: store: readers is %d: use 1 to 64, or 0 for 4", inspection.ErrInvalid, c.Readers)
 	case c.QueryTime < 0:
-		return fmt.Errorf(
-			"%w: store: query time %v is negative: use a positive one, or 0 for 20 s",
-			inspection.ErrInvalid,
-			c.QueryTime,
-		)
+		return fmt.Errorf("%w: store: query time %v is negative: use a positive one, or 0 for 20 s",
+			inspection.ErrInvalid, c.QueryTime)
 	case c.BusyTimeout < 0:
 		return fmt.Errorf("%w: store: busy timeout %v is negative", inspection.ErrInvalid, c.BusyTimeout)
 	}

@@ -188,12 +188,8 @@ func (t *Tx) revisionFloor() (floor int, err error) {
 func (t *Tx) raiseRevisionFloor(lost inspection.Instant) (floor int, err error) {
 	var highest int
 	const last = "(SELECT coalesce(max(revision), 0) FROM config_revisions)"
-	if err := ReadRow(
-		t.ctx,
-		t,
-		[]Column{{"floor", &floor}, {last, &highest}},
-		"config_state WHERE one = 1",
-	); err != nil {
+	err = ReadRow(t.ctx, t, []Column{{"floor", &floor}, {last, &highest}}, "config_state WHERE one = 1")
+	if err != nil {
 		return 0, err
 	}
 	floor = max(max(floor, highest)+numberJump, int(t.w.wall().Sub(numberEpoch).Minutes()))

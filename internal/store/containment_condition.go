@@ -92,10 +92,8 @@ func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
 	case err != nil:
 		return "", err
 	case it.state == itemListed:
-		return fmt.Sprintf(
-			"containment %s is about to hold the part: decide it on the review page",
-			it.containment,
-		), nil
+		return fmt.Sprintf("containment %s is about to hold the part: decide it on the review page",
+			it.containment), nil
 	case it.node != "":
 		return fmt.Sprintf(unjudged, it.containment, " (its image is on node "+it.node+")"), nil
 	case it.state == itemPending:

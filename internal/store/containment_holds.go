@@ -132,12 +132,8 @@ func (t *Tx) workOnContainment(id string, now time.Time) error {
 			return fmt.Errorf("result %s: %w", it.id, err)
 		}
 		set := []Column{{"state", state}, {"judgement", nil}}
-		if err := t.Update(
-			"containment_items",
-			set,
-			Column{"containment", id},
-			Column{"result", it.result},
-		); err != nil {
+		err = t.Update("containment_items", set, Column{"containment", id}, Column{"result", it.result})
+		if err != nil {
 			return err
 		}
 	}

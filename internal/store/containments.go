@@ -279,10 +279,8 @@ func (s *Store) UndoContainment(ctx context.Context, id string, step inspection.
 			return nil, nil
 		}
 		if c.State != inspection.ContainmentApplied {
-			return nil, fmt.Errorf(
-				"%w: it is a dry run, which holds nothing and expires by itself",
-				inspection.ErrRefused,
-			)
+			return nil, fmt.Errorf("%w: it is a dry run, which holds nothing and expires by itself",
+				inspection.ErrRefused)
 		}
 		return []Column{{"state", inspection.ContainmentUndone}, {"undone", containmentJSON(step)}}, nil
 	})

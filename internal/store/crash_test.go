@@ -38,13 +38,8 @@ func crashChild(dir string) int {
 	if err != nil {
 		return fail(err)
 	}
-	im, err := images.New(
-		ctx,
-		images.Config{SyncEvery: 2 * time.Millisecond},
-		s.ImageIndex(),
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	)
+	im, err := images.New(ctx, images.Config{SyncEvery: 2 * time.Millisecond}, s.ImageIndex(),
+		slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		return fail(err)
 	}
@@ -59,18 +54,14 @@ func crashChild(dir string) int {
 			e := storetest.Entry(seq+i, inspection.Fail)
 			e.Image.Size = 3000
 			e.Image.XXH128 = storetest.XXH128(storetest.ImageBytes(seq+i, 3000))
-			group = append(
-				group,
-				e,
-				inspection.Entry{
-					Key: e.Key,
-					Announcement: &inspection.Announcement{
-						Verdict: inspection.Fail,
-						Source:  inspection.SourceModel,
-						At:      e.Received,
-					},
+			group = append(group, e, inspection.Entry{
+				Key: e.Key,
+				Announcement: &inspection.Announcement{
+					Verdict: inspection.Fail,
+					Source:  inspection.SourceModel,
+					At:      e.Received,
 				},
-			)
+			})
 		}
 		if err := s.Commit(ctx, group); err != nil {
 			return fail(err)
@@ -165,13 +156,8 @@ func checkAfterCrash(t *testing.T, dir string, acked [][2]uint64) {
 				continue
 			}
 			if len(r.Judgements) != 1 || len(r.Announced) != 1 || r.Effective.Verdict != inspection.Fail {
-				t.Errorf(
-					"frame %d: got %d judgements, %d announcements, %s; want one of each and FAIL",
-					seq,
-					len(r.Judgements),
-					len(r.Announced),
-					r.Effective.Verdict,
-				)
+				t.Errorf("frame %d: got %d judgements, %d announcements, %s; want one of each and FAIL",
+					seq, len(r.Judgements), len(r.Announced), r.Effective.Verdict)
 			}
 			if r.Image.State == inspection.ImagePending {
 				t.Errorf("frame %d: its image is still pending after a restart", seq)

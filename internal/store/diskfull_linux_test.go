@@ -68,10 +68,8 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 			if n == 5000 {
 				t.Fatalf("round %d: 5000 commits on a full disk and none was refused", round)
 			}
-			err := s.Commit(
-				t.Context(),
-				[]inspection.Entry{storetest.Entry(seq, inspection.Fail), storetest.Entry(seq+1, inspection.Pass)},
-			)
+			err := s.Commit(t.Context(),
+				[]inspection.Entry{storetest.Entry(seq, inspection.Fail), storetest.Entry(seq+1, inspection.Pass)})
 			if err == nil {
 				recorded = append(recorded, seq, seq+1)
 				seq += 2
@@ -192,20 +190,14 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	disk := smallDisk(t, "16m")
 	dir := filepath.Join(disk, "data")
 	s := storetest.Open(t, dir)
-	im := storetest.OpenImages(
-		t,
-		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20},
-	)
+	im := storetest.OpenImages(t, s,
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20})
 	const size = 300_000
 	const many = 20
 	for seq := uint64(1); seq <= many; seq++ {
 		im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
-		storetest.WaitUntil(
-			t,
-			"image to be kept",
-			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept })
 	}
 	pending := []images.Pending{
 		storetest.CommitWithImage(t, s, many+1, inspection.Fail, size, nil),
@@ -216,22 +208,16 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		im.Keep(p)
 	}
 	for _, p := range pending {
-		storetest.WaitUntil(
-			t,
-			"image to be shed",
-			func() bool { return storetest.ImageState(t, s, p.Key.Seq) == inspection.ImageShed },
-		)
+		storetest.WaitUntil(t, "image to be shed",
+			func() bool { return storetest.ImageState(t, s, p.Key.Seq) == inspection.ImageShed })
 	}
 	storetest.CheckKeptImages(t, s, im)
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
 	}
 
-	im = storetest.OpenImages(
-		t,
-		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20, MinFree: 2 * size},
-	)
+	im = storetest.OpenImages(t, s,
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20, MinFree: 2 * size})
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatalf("make room on a full disk: %v", err)
 	}
@@ -241,12 +227,8 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	}
 	// twice the reserve file and the reserve are 9 images
 	if st.FreeBytes < 2*size || st.Images[inspection.ImageKept].Count < many/2 {
-		t.Errorf(
-			"got %d bytes free and %d images kept: want %d free, and no more evicted than that takes",
-			st.FreeBytes,
-			st.Images[inspection.ImageKept].Count,
-			2*size,
-		)
+		t.Errorf("got %d bytes free and %d images kept: want %d free, and no more evicted than that takes",
+			st.FreeBytes, st.Images[inspection.ImageKept].Count, 2*size)
 	}
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
@@ -256,11 +238,8 @@ func TestImagesOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	im.Keep(storetest.CommitWithImage(t, s, many+3, inspection.Fail, size, nil))
-	storetest.WaitUntil(
-		t,
-		"image to be kept when there is space again",
-		func() bool { return storetest.ImageState(t, s, many+3) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(t, "image to be kept when there is space again",
+		func() bool { return storetest.ImageState(t, s, many+3) == inspection.ImageKept })
 	storetest.CheckKeptImages(t, s, im)
 	for _, err := range []error{im.Close(), s.Close()} {
 		if err != nil {
@@ -277,11 +256,8 @@ func leave(t *testing.T, disk string, bytes int64) {
 	if err := syscall.Statfs(disk, &st); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(
-		filepath.Join(disk, "filler"),
-		make([]byte, int64(st.Bavail)*st.Bsize-bytes),
-		0o600,
-	); err != nil {
+	err := os.WriteFile(filepath.Join(disk, "filler"), make([]byte, int64(st.Bavail)*st.Bsize-bytes), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -310,11 +286,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			im := storetest.OpenImages(t, s, cfg)
 			for seq := uint64(1); seq <= many; seq++ {
 				im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
-				storetest.WaitUntil(
-					t,
-					"image to be kept",
-					func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
-				)
+				storetest.WaitUntil(t, "image to be kept",
+					func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept })
 			}
 			if err := im.Close(); err != nil {
 				t.Fatal(err)
@@ -328,11 +301,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			im = storetest.OpenImages(t, s, cfg)
 			for seq := uint64(many + 1); ; seq++ {
 				im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
-				storetest.WaitUntil(
-					t,
-					"image to be settled",
-					func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending },
-				)
+				storetest.WaitUntil(t, "image to be settled",
+					func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending })
 				if storetest.ImageState(t, s, seq) == inspection.ImageKept {
 					break
 				}
@@ -354,11 +324,8 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			}
 			t.Logf("%d bytes free, %d images kept", st.FreeBytes, st.Images[inspection.ImageKept].Count)
 			if st.Images[inspection.ImageKept].Count < many/4 {
-				t.Errorf(
-					"%d images are kept of %d: more were evicted than that takes",
-					st.Images[inspection.ImageKept].Count,
-					many,
-				)
+				t.Errorf("%d images are kept of %d: more were evicted than that takes",
+					st.Images[inspection.ImageKept].Count, many)
 			}
 		})
 	}
@@ -372,17 +339,11 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	dir := filepath.Join(disk, "data")
 	s := storetest.Open(t, dir)
 	leave(t, disk, minFree+reserve/2)
-	im := storetest.OpenImages(
-		t,
-		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: reserve, MinFree: minFree},
-	)
+	im := storetest.OpenImages(t, s,
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: reserve, MinFree: minFree})
 	im.Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, size, nil))
-	storetest.WaitUntil(
-		t,
-		"image to be shed",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed },
-	)
+	storetest.WaitUntil(t, "image to be shed",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed })
 	st, err := im.Stats(t.Context())
 	if want := "free 2 MiB on the data disk, or lower images.min_free by as much"; err != nil || st.NotKept != want {
 		t.Fatalf("the status says %q, %v; want %q", st.NotKept, err, want)
@@ -395,11 +356,8 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	im.Keep(storetest.CommitWithImage(t, s, 2, inspection.Fail, size, nil))
-	storetest.WaitUntil(
-		t,
-		"image to be kept again",
-		func() bool { return storetest.ImageState(t, s, 2) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(t, "image to be kept again",
+		func() bool { return storetest.ImageState(t, s, 2) == inspection.ImageKept })
 	if st, err = im.Stats(t.Context()); err != nil || st.NotKept != "" {
 		t.Errorf("images are kept again, and the status says %q, %v", st.NotKept, err)
 	}

@@ -131,11 +131,8 @@ func (t *Tx) addPartDispositions(
 	}
 	for of, known := range withdrawn {
 		if !known {
-			return fmt.Errorf(
-				"%w: disposition %q cannot be withdrawn: it does not exist on this part",
-				inspection.ErrInvalid,
-				of,
-			)
+			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this part",
+				inspection.ErrInvalid, of)
 		}
 	}
 	return nil
@@ -287,8 +284,7 @@ func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 		if same != r.Dispositions[i] {
 			return fmt.Errorf(
 				"%w: disposition %q of this result has different content: give every disposition its own id",
-				inspection.ErrExists,
-				d.ID,
+				inspection.ErrExists, d.ID,
 			)
 		}
 		return nil
@@ -352,29 +348,18 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 	switch d.Kind {
 	case inspection.RealDefect, inspection.FalseCall:
 		if d.Judgement < 0 || d.Judgement >= len(r.Judgements) {
-			return fmt.Errorf(
-				"%w: judgement %d: the result has %d, counted from 0",
-				inspection.ErrInvalid,
-				d.Judgement,
-				len(r.Judgements),
-			)
+			return fmt.Errorf("%w: judgement %d: the result has %d, counted from 0",
+				inspection.ErrInvalid, d.Judgement, len(r.Judgements))
 		}
-		if !slices.ContainsFunc(
-			r.Judgements[d.Judgement].Defects,
-			func(c inspection.Defect) bool { return c.ID == d.DefectID },
-		) {
+		isDefect := func(c inspection.Defect) bool { return c.ID == d.DefectID }
+		if !slices.ContainsFunc(r.Judgements[d.Judgement].Defects, isDefect) {
 			return fmt.Errorf("%w: judgement %d has no defect %d", inspection.ErrInvalid, d.Judgement, d.DefectID)
 		}
 	case inspection.Withdrawn:
-		if !slices.ContainsFunc(
-			r.Dispositions,
-			func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID },
-		) {
-			return fmt.Errorf(
-				"%w: disposition %q cannot be withdrawn: it does not exist on this result",
-				inspection.ErrInvalid,
-				d.Of,
-			)
+		isWithdrawn := func(w inspection.Disposition) bool { return w.ID == d.Of && w.ID != d.ID }
+		if !slices.ContainsFunc(r.Dispositions, isWithdrawn) {
+			return fmt.Errorf("%w: disposition %q cannot be withdrawn: it does not exist on this result",
+				inspection.ErrInvalid, d.Of)
 		}
 	// they refer to nothing
 	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad, inspection.Contained:

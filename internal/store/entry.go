@@ -82,18 +82,13 @@ func checkFrame(e *inspection.Entry) error {
 	case im.Size < 0:
 		return fmt.Errorf("%w: image size %d is negative", inspection.ErrInvalid, im.Size)
 	case im.State == inspection.ImageKept:
-		return fmt.Errorf(
-			"%w: image state kept: commit it as pending, the store says kept when the bytes are on disk",
-			inspection.ErrInvalid,
-		)
+		return fmt.Errorf("%w: image state kept: commit it as pending, the store says kept when the bytes are on disk",
+			inspection.ErrInvalid)
 	case im.State > inspection.ImageLost:
 		return fmt.Errorf("%w: image state %s", inspection.ErrInvalid, im.State)
 	case im.Size > 0 && im.State == inspection.ImagePending && len(im.XXH128) != 32:
-		return fmt.Errorf(
-			"%w: a pending image needs its XXH128 in 32 hexadecimal digits, not %q",
-			inspection.ErrInvalid,
-			im.XXH128,
-		)
+		return fmt.Errorf("%w: a pending image needs its XXH128 in 32 hexadecimal digits, not %q",
+			inspection.ErrInvalid, im.XXH128)
 	}
 	return nil
 }

@@ -68,13 +68,8 @@ func TestIntegrationAnOldPrimaryIsFencedUntilItIsAccepted(t *testing.T) {
 		t.Errorf("the interlock on the old primary: got %q, want no answer", got)
 	}
 	b.warns("it is on timeline 1, and a failover has begun timeline 2")
-	if err := b.journal.Commit(
-		ctx,
-		[]inspection.Entry{entryAt("B", "LATER", bad)},
-	); !errors.Is(
-		err,
-		inspection.ErrNotReady,
-	) {
+	err = b.journal.Commit(ctx, []inspection.Entry{entryAt("B", "LATER", bad)})
+	if !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("a camera that only the old primary may have registered: got %v, want ErrNotReady", err)
 	}
 	b.kill()

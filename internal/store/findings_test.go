@@ -122,10 +122,8 @@ func (f *factory) passesAt(serial, stations string) {
 			f.must(err)
 		}
 		want := strings.Contains(stations, station)
-		if got := inspection.MayPass(
-			&p,
-			inspection.InterlockConditions{},
-		); got.Yes != want ||
+		got := inspection.MayPass(&p, inspection.InterlockConditions{})
+		if got.Yes != want ||
 			(p.Verdict == good) != want {
 			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
 		}

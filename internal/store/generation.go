@@ -97,13 +97,10 @@ func (t *Tx) flagDataLoss() error {
 			return err
 		}
 	}
-	if _, err := t.Exec(
-		"UPDATE journals SET data_loss = $2 WHERE generation <> $1",
-		t.server.generation,
-		now,
-	); err != nil {
+	_, err := t.Exec("UPDATE journals SET data_loss = $2 WHERE generation <> $1", t.server.generation, now)
+	if err != nil {
 		return err
 	}
-	_, err := t.Exec("UPDATE server SET data_loss = $1", now)
+	_, err = t.Exec("UPDATE server SET data_loss = $1", now)
 	return err
 }

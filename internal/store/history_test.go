@@ -29,30 +29,18 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	before, err := s.watchStart(ctx, "")
 	check(err)
 	check(
-		s.w.transact(
-			ctx,
-			func(t *Tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) },
-		),
+		s.w.transact(ctx,
+			func(t *Tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) }),
 	)
 	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {
-		if _, err := s.PartsAfter(
-			ctx,
-			inspection.PartChanges{After: c.String()},
-			inspection.PartQuery{},
-		); !errors.Is(
-			err,
-			want,
-		) {
+		_, err := s.PartsAfter(ctx, inspection.PartChanges{After: c.String()}, inspection.PartQuery{})
+		if !errors.Is(err, want) {
 			t.Errorf("cursor %s: got %v, want %v", c, err, want)
 		}
 	}
 	for _, held := range []bool{true, false} {
-		if p, err := s.LatestRun(
-			ctx,
-			"l",
-			"s",
-			"SN1",
-		); err != nil || p.Restored != held ||
+		p, err := s.LatestRun(ctx, "l", "s", "SN1")
+		if err != nil || p.Restored != held ||
 			(len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}

@@ -154,9 +154,10 @@ func (t *Tx) checkReceipt(r *receipt) error {
 		return err
 	}
 	for _, serial := range r.Serials {
-		if err := t.insertHolds(
+		err := t.insertHolds(
 			hold{serial: serial, reason: "the database lost a disposition or a serial binding that stopped it"},
-		); err != nil {
+		)
+		if err != nil {
 			return err
 		}
 	}

@@ -92,11 +92,8 @@ func (t *Tx) changeImageState(m images.StateChange) error {
 			return err
 		}
 		if len(objects) > 0 {
-			return t.writeImageState(
-				&r,
-				images.StateChange{To: inspection.ImageKept, Ref: objects[0].Name},
-				images.BucketNode,
-			)
+			return t.writeImageState(&r, images.StateChange{To: inspection.ImageKept, Ref: objects[0].Name},
+				images.BucketNode)
 		}
 	}
 	return t.writeImageState(&r, m, t.imageNode)

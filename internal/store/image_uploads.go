@@ -59,11 +59,8 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 		return false, err
 	}
 	return len(parts) == limit, s.w.transact(ctx, func(t *Tx) error {
-		n, err := t.ExecCounting(
-			"UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
-			after,
-			parts[len(parts)-1].Revision,
-		)
+		n, err := t.ExecCounting("UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
+			after, parts[len(parts)-1].Revision)
 		if err != nil || n == 0 { // another node was first
 			return err
 		}

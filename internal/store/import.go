@@ -183,12 +183,8 @@ func (im *importer) exec(ctx context.Context, statements ...string) error {
 
 // begin takes the write lock, and checks that the database is new. A node's first write begins a generation.
 func (im *importer) begin(ctx context.Context) error {
-	err := im.exec(
-		ctx,
-		"BEGIN ISOLATION LEVEL READ COMMITTED",
-		"SET LOCAL idle_in_transaction_session_timeout = 0",
-		lockRevision.Text,
-	)
+	err := im.exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED",
+		"SET LOCAL idle_in_transaction_session_timeout = 0", lockRevision.Text)
 	if err != nil {
 		return err
 	}
@@ -321,10 +317,8 @@ func (im *importer) continueTimeline(ctx context.Context) error {
 	}
 
 	start := max(server.now(), last+1)
-	return errors.Join(
-		im.target.queue("UPDATE server SET clock_offset = clock_offset + $1", int64(start-server.now())),
-		im.target.queue(insertEpoch, int64(start), int64(start.Sub(last))),
-	)
+	return errors.Join(im.target.queue("UPDATE server SET clock_offset = clock_offset + $1", int64(start-server.now())),
+		im.target.queue(insertEpoch, int64(start), int64(start.Sub(last))))
 }
 
 // holdIfRestored holds the imported parts where a node that starts on the source would hold them.

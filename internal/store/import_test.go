@@ -190,10 +190,8 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 	s, err := storetest.TryOpenShared(t, cfg.Shared, "a", cfg.Dir)
 	noError(t, err)
 	storetest.WantPassage(t, s, false, "BEFORE") // its request is open
-	if r, err := s.Get(
-		t.Context(),
-		storetest.Key(15).ID(),
-	); err != nil ||
+	r, err := s.Get(t.Context(), storetest.Key(15).ID())
+	if err != nil ||
 		r.Effective.Reason != inspection.ReasonSourceGap {
 		t.Errorf("a frame inside the gap: got %+v, %v; want SOURCE_GAP", r.Effective, err)
 	}
@@ -209,13 +207,8 @@ func TestIntegrationImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T)
 		early := storetest.RunEntry(1, "LATE", "0", good) // taken before the fallback, and delivered after the import
 		early.Key.Session = "other"
 		early.Frame.Key = early.Key
-		record(
-			t,
-			old,
-			storetest.RunEntry(2, "GOOD", "1", good),
-			storetest.RunEntry(3, "BAD", "1", bad),
-			storetest.RunEntry(4, "LATE", "1", notJudged),
-		)
+		record(t, old, storetest.RunEntry(2, "GOOD", "1", good), storetest.RunEntry(3, "BAD", "1", bad),
+			storetest.RunEntry(4, "LATE", "1", notJudged))
 		noError(t, old.Close())
 
 		s := importInto(t, pgtest.Database(t), cfg.Dir, t.TempDir())
@@ -225,12 +218,8 @@ func TestIntegrationImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T)
 		early.Frame.Capture = inspection.Capture{Received: time.Now(), Age: time.Since(early.Frame.Capture.Received)}
 		record(t, s, early)
 		storetest.Repair(t, s, "BAD")
-		record(
-			t,
-			s,
-			storetest.TakenNow(storetest.RunEntry(5, "BAD", "2", good), s),
-			storetest.RunEntry(6, "GOOD", "2", bad),
-		)
+		record(t, s, storetest.TakenNow(storetest.RunEntry(5, "BAD", "2", good), s),
+			storetest.RunEntry(6, "GOOD", "2", bad))
 		storetest.WantPassage(t, s, true, "BAD")
 		storetest.WantPassage(t, s, false, "GOOD", "LATE")
 	}
@@ -249,11 +238,8 @@ func TestIntegrationImportBringsTheImages(t *testing.T) {
 			to = t.TempDir()
 		}
 		s := importInto(t, pgtest.Database(t), from, to)
-		if got := storetest.ImageState(
-			t,
-			s,
-			1,
-		); got != inspection.ImageKept ||
+		got := storetest.ImageState(t, s, 1)
+		if got != inspection.ImageKept ||
 			len(storetest.ImageFiles(t, from)) != 1 {
 			t.Errorf("in place %v: the image is %s, and the source has %v", inPlace, got, storetest.ImageFiles(t, from))
 		}

@@ -18,11 +18,8 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 	})
 	// Parts may have been recorded under the text before it was listed. The read has brought the rules up to date.
 	if s.w.rules.Load().isNoRead(serial) {
-		return inspection.Part{}, fmt.Errorf(
-			"store: %q stands for a code that was not read: %w",
-			serial,
-			inspection.ErrNotFound,
-		)
+		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w",
+			serial, inspection.ErrNotFound)
 	}
 	return run, err
 }
@@ -70,11 +67,8 @@ func (s *Store) interlockRun(
 		return applyRules(limited)
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf(
-			"%w: the shared database gave no answer within %v: check the server that record.url names",
-			inspection.ErrNotReady,
-			shortTimeout,
-		)
+		err = fmt.Errorf("%w: the shared database gave no answer within %v: check the server that record.url names",
+			inspection.ErrNotReady, shortTimeout)
 	}
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)

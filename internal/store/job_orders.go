@@ -182,10 +182,8 @@ func (t *Tx) checkOrders(items []preparedEntry) (err error) {
 				Reason: inspection.ReasonChangeover,
 				Node:   it.Judgement.Node,
 				At:     it.Judgement.At,
-				Detail: fmt.Sprintf(
-					"the node missed the changeover to recipe %q: measure the part again",
-					later[key][i].Recipe,
-				),
+				Detail: fmt.Sprintf("the node missed the changeover to recipe %q: measure the part again",
+					later[key][i].Recipe),
 			},
 		})
 		if err == nil {

@@ -404,16 +404,14 @@ func (j *Journal) Close(ctx context.Context) (err error) {
 		}) // writeLease checks it
 		j.stop()
 		j.work.Wait()
-		if err := j.writeLease(
-			ctx,
-			lease{
-				generation:  j.generation,
-				position:    j.last,
-				renewed:     j.renewed,
-				register:    true,
-				lastProcess: j.stations.stopped(j.file.starts).encode(),
-			},
-		); err != nil {
+		last := lease{
+			generation:  j.generation,
+			position:    j.last,
+			renewed:     j.renewed,
+			register:    true,
+			lastProcess: j.stations.stopped(j.file.starts).encode(),
+		}
+		if err := j.writeLease(ctx, last); err != nil {
 			j.store.log.Warn("the lease was not released: parts of this node's stations wait until it is started again",
 				"unshipped_records", j.last-j.shipped, "error", err)
 		}

@@ -70,11 +70,8 @@ func TestIntegrationJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	second := b.connectDuplicate("pc2", "two")
 	second.measure(bad)
 	b.awaitHeartbeat()
-	storetest.WaitUntil(
-		t,
-		"both nodes warn",
-		func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 },
-	)
+	storetest.WaitUntil(t, "both nodes warn",
+		func() bool { return len(a.cameras.Warnings()) > 0 && len(b.cameras.Warnings()) > 0 })
 	storetest.Repair(t, a.store, "SN") // only the conflict keeps the next image from clearing the defect
 	a.awaitHeartbeat()
 	first.measure(good)

@@ -67,13 +67,8 @@ func (f *journalFile) rename(ctx context.Context) error {
 
 // append is durable on return. It replaces a record whose write was reported as failed.
 func (f *journalFile) append(ctx context.Context, position, shipped int64, body []byte) error {
-	_, err := f.db.ExecContext(
-		context.WithoutCancel(ctx),
-		"INSERT OR REPLACE INTO records (position, shipped, body) VALUES ($1, $2, $3)",
-		position,
-		shipped,
-		body,
-	)
+	_, err := f.db.ExecContext(context.WithoutCancel(ctx),
+		"INSERT OR REPLACE INTO records (position, shipped, body) VALUES ($1, $2, $3)", position, shipped, body)
 	return classify(err)
 }
 

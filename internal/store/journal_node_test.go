@@ -50,20 +50,12 @@ func (n *journalNode) start() {
 	n.t.Helper()
 	n.link.Cut(false)
 	var err error
-	n.store, err = store.Open(
-		background,
-		store.Config{Dir: n.dir, Node: n.name, Shared: n.link.Database},
-		slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("node", n.name),
-		prometheus.NewRegistry(),
-	)
+	n.store, err = store.Open(background, store.Config{Dir: n.dir, Node: n.name, Shared: n.link.Database},
+		slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("node", n.name), prometheus.NewRegistry())
 	noError(n.t, err)
 	n.cameras = cameras.NewRegistry(nil, time.Now)
-	n.journal, err = store.OpenJournal(
-		n.t.Context(),
-		store.JournalConfig{Cameras: n.cameras},
-		n.store,
-		prometheus.NewRegistry(),
-	)
+	n.journal, err = store.OpenJournal(n.t.Context(), store.JournalConfig{Cameras: n.cameras}, n.store,
+		prometheus.NewRegistry())
 	noError(n.t, err)
 }
 
@@ -171,9 +163,7 @@ func backUp(t *testing.T, server *pgserver.Server) (restore func()) {
 	noError(t, exec.CommandContext(t.Context(), "cp", "-a", data, data+".old").Run())
 	noError(t, server.Restart(t.Context()))
 	return func() {
-		noError(
-			t,
-			errors.Join(server.Kill(), os.RemoveAll(data), os.Rename(data+".old", data), server.Restart(t.Context())),
-		)
+		noError(t,
+			errors.Join(server.Kill(), os.RemoveAll(data), os.Rename(data+".old", data), server.Restart(t.Context())))
 	}
 }

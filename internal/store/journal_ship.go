@@ -129,9 +129,7 @@ func (j *Journal) shipNext(ctx context.Context) error {
 		if err := json.Unmarshal(s.body, &r); err != nil {
 			return fmt.Errorf(
 				"record %d of the journal cannot be read: %w: start the version that wrote it, or move %s away",
-				s.position,
-				err,
-				datadir.JournalFile,
+				s.position, err, datadir.JournalFile,
 			)
 		}
 		b.records = append(b.records, r)
@@ -185,22 +183,14 @@ func (j *Journal) shipOneByOne(ctx context.Context, b shipment) error {
 	j.mu.Unlock()
 	for i, r := range b.records {
 		for _, e := range r.Entries {
-			err := j.applyAndAdvance(
-				ctx,
-				shipment{
-					from:    b.from,
-					to:      b.from,
-					records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}},
-				},
-			)
+			err := j.applyAndAdvance(ctx, shipment{
+				from:    b.from,
+				to:      b.from,
+				records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}},
+			})
 			if isPermanent(err) {
-				j.store.log.Error(
-					"the shared database refuses an entry: it is set aside in the table holds",
-					"frame",
-					e.Key.String(),
-					"error",
-					err,
-				)
+				j.store.log.Error("the shared database refuses an entry: it is set aside in the table holds",
+					"frame", e.Key.String(), "error", err)
 				b.refused = append(b.refused, refusedEntry(e, err))
 			} else if err != nil {
 				return err
@@ -318,11 +308,8 @@ func (j *Journal) attach(t *Tx, known journalRow) (journalRow, error) {
 	if row.position >= known.position && row.renewed >= known.renewed {
 		return row, nil
 	}
-	j.store.log.Warn(
-		"the shared database was failed over or restored, and lost commits: they are shipped again",
-		"records",
-		max(known.position-row.position, 0),
-	)
+	j.store.log.Warn("the shared database was failed over or restored, and lost commits: they are shipped again",
+		"records", max(known.position-row.position, 0))
 	// it went back without a restart
 	if known.generation == t.server.generation || row.generation == t.server.generation {
 		if err := t.beginGeneration(); err != nil {

@@ -19,11 +19,8 @@ func TestIntegrationJournalShipsABacklogToASlowDatabase(t *testing.T) {
 	// A statement with more than 40 results never ends in time.
 	execShared(t, db, `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
 		'BEGIN PERFORM pg_sleep(5) FROM added HAVING count(*) > 40; RETURN NULL; END'`)
-	execShared(
-		t,
-		db,
-		"CREATE TRIGGER slow AFTER INSERT ON results REFERENCING NEW TABLE AS added EXECUTE FUNCTION slow()",
-	)
+	execShared(t, db,
+		"CREATE TRIGGER slow AFTER INSERT ON results REFERENCING NEW TABLE AS added EXECUTE FUNCTION slow()")
 	n.link.Cut(false)
 	n.answers("A", "SN59", yes)
 }

@@ -47,13 +47,8 @@ func TestIntegrationJournalOfANodeThatIsCutOff(t *testing.T) {
 	a.answers("A", "SN", yes)
 	b.answers("A", "SN", "not ready")
 	b.cameras.Connect(cameraOf("A"), "", nil)
-	if err := b.journal.Commit(
-		t.Context(),
-		[]inspection.Entry{entryAt("A", "SN", bad)},
-	); !errors.Is(
-		err,
-		inspection.ErrNotReady,
-	) {
+	err := b.journal.Commit(t.Context(), []inspection.Entry{entryAt("A", "SN", bad)})
+	if !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("a camera that is registered elsewhere: got %v, want ErrNotReady", err)
 	}
 
@@ -169,11 +164,8 @@ func TestIntegrationJournalsReplayIntoARestoredDatabase(t *testing.T) {
 	b.measure("B", "SN", bad)
 	a.measure("A", "LATER", good)
 	a.answers("A", "LATER", yes)
-	_, err := a.store.Dispose(
-		t.Context(),
-		escape,
-		inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "op"},
-	)
+	_, err := a.store.Dispose(t.Context(), escape,
+		inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "op"})
 	noError(t, err)
 	_, err = a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "A", Lot: "LOT-2"})
 	noError(t, err)

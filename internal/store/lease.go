@@ -251,19 +251,12 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 			remote = append(remote, r.conn)
 			continue
 		}
-		i := slices.IndexFunc(
-			conns,
-			func(c inspection.CameraConn) bool {
-				return j.movedHere(c, r, holder) && !p.isDistinctCamera(c, r)
-			},
-		)
+		i := slices.IndexFunc(conns, func(c inspection.CameraConn) bool {
+			return j.movedHere(c, r, holder) && !p.isDistinctCamera(c, r)
+		})
 		if i < 0 {
-			if slices.ContainsFunc(
-				conns,
-				func(c inspection.CameraConn) bool {
-					return j.conflictsWith(c, r, holder) || p.isDistinctCamera(c, r)
-				},
-			) {
+			conflicts := func(c inspection.CameraConn) bool { return j.conflictsWith(c, r, holder) || p.isDistinctCamera(c, r) }
+			if slices.ContainsFunc(conns, conflicts) {
 				remote = append(remote, r.conn)
 			}
 			continue

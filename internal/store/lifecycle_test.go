@@ -117,15 +117,8 @@ func TestIntegrationAnUpgradeWaitsForABackupAndOldNodesGoOn(t *testing.T) {
 	const breaking = "UPDATE server SET oldest_version = 9999;"
 	noError(t, store.UpgradeForTest(ctx, db, slog.New(&log), compatible, breaking))
 	old.answers("A", "NEVER-MEASURED", "upgrade this node")
-	if _, err := storetest.TryOpenShared(
-		t,
-		db,
-		"b",
-		t.TempDir(),
-	); !strings.Contains(
-		fmt.Sprint(err),
-		"upgrade this node",
-	) {
+	_, err = storetest.TryOpenShared(t, db, "b", t.TempDir())
+	if !strings.Contains(fmt.Sprint(err), "upgrade this node") {
 		t.Errorf("a start on an incompatible schema: got %v, want it refused", err)
 	}
 }
@@ -165,12 +158,13 @@ func TestIntegrationOnlyItsOwnStationsWaitForAStoppedNode(t *testing.T) {
 				return
 			}
 			a.eventually("the other station goes on", func() error {
-				if got, count := a.ask(
+				got, count := a.ask(
 					"A",
 					"SN",
 				), a.journal.StationsInDoubtForTest(
 					t.Context(),
-				); got != yes ||
+				)
+				if got != yes ||
 					count != 1 {
 					return fmt.Errorf("got %q and %d stations in doubt, want 1", got, count)
 				}

@@ -41,9 +41,7 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 			found := Query[*resultRow]{
 				sel.pageStatement(after, q.Ascending, limit+1),
 				scanResult,
-			}.cancellable(
-				sel.dialect,
-			)
+			}.cancellable(sel.dialect)
 			if rs, err = found.All(ctx, qr); err != nil {
 				return err
 			}
@@ -73,13 +71,8 @@ func PageSize(limit int) (int, error) {
 	case limit == 0:
 		return inspection.DefaultLimit, nil
 	case limit < 0 || limit > maxLimit:
-		return 0, fmt.Errorf(
-			"%w: limit %d: ask for 1 to %d at a time, or 0 for %d",
-			inspection.ErrInvalid,
-			limit,
-			maxLimit,
-			inspection.DefaultLimit,
-		)
+		return 0, fmt.Errorf("%w: limit %d: ask for 1 to %d at a time, or 0 for %d",
+			inspection.ErrInvalid, limit, maxLimit, inspection.DefaultLimit)
 	}
 	return limit, nil
 }
@@ -194,12 +187,8 @@ func checkFilter(verdicts []inspection.Verdict, from, to time.Time) error {
 		}
 	}
 	if !from.IsZero() && !to.IsZero() && to.Before(from) {
-		return fmt.Errorf(
-			"%w: the time range ends at %s, before it begins at %s",
-			inspection.ErrInvalid,
-			to.Format(time.RFC3339),
-			from.Format(time.RFC3339),
-		)
+		return fmt.Errorf("%w: the time range ends at %s, before it begins at %s",
+			inspection.ErrInvalid, to.Format(time.RFC3339), from.Format(time.RFC3339))
 	}
 	return nil
 }

@@ -97,13 +97,8 @@ func (g *groupIndex) distinct(d Dialect, prefix []string) Query[string] {
 	from := " FROM " + d.Indexed(g.table, g.index) + " WHERE " + g.match(&s, prefix)
 	keep := "d.v IS NOT NULL"
 	if i+1 < len(g.columns) && len(g.values[i+1]) == 1 {
-		keep = fmt.Sprintf(
-			"(SELECT 1%s AND %s = d.v AND %s = %s LIMIT 1) = 1",
-			from,
-			column,
-			g.columns[i+1],
-			s.addArg(g.values[i+1][0]),
-		)
+		keep = fmt.Sprintf("(SELECT 1%s AND %s = d.v AND %s = %s LIMIT 1) = 1",
+			from, column, g.columns[i+1], s.addArg(g.values[i+1][0]))
 	}
 	text := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
 		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)

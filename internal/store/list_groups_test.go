@@ -81,19 +81,11 @@ func testGroupLists(t *testing.T, db postgres.Config) {
 		noError(t, err)
 		parts, err := s.ListParts(t.Context(), partQuery(q))
 		noError(t, err)
-		newestFirst := slices.IsSortedFunc(
-			results.Results,
-			func(a, b inspection.Result) int { return b.Received.Compare(a.Received) },
-		)
+		newestFirst := slices.IsSortedFunc(results.Results,
+			func(a, b inspection.Result) int { return b.Received.Compare(a.Received) })
 		if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
-			t.Errorf(
-				"%+v: got %d results and %d parts, in order: %v; want %d",
-				q,
-				len(results.Results),
-				len(parts.Parts),
-				newestFirst,
-				want,
-			)
+			t.Errorf("%+v: got %d results and %d parts, in order: %v; want %d",
+				q, len(results.Results), len(parts.Parts), newestFirst, want)
 		}
 	}
 }

@@ -53,13 +53,8 @@ func checkCompatible(oldest, own int64) error {
 }
 
 func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provider, error) {
-	p, err := goose.NewProvider(
-		dialect,
-		db,
-		files,
-		goose.WithTableName(versionTable),
-		goose.WithDisableGlobalRegistry(true),
-	)
+	p, err := goose.NewProvider(dialect, db, files, goose.WithTableName(versionTable),
+		goose.WithDisableGlobalRegistry(true))
 	if err != nil {
 		return nil, fmt.Errorf("prepare migrations: %w", err)
 	}

@@ -201,10 +201,8 @@ func (t *Tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 			return c, err
 		}
 	}
-	if _, err := t.Exec(
-		"DELETE FROM setup_failures WHERE taken < $1",
-		int64(c.Since.Add(-setupFailureAge)),
-	); err != nil {
+	_, err = t.Exec("DELETE FROM setup_failures WHERE taken < $1", int64(c.Since.Add(-setupFailureAge)))
+	if err != nil {
 		return c, err
 	}
 	t.modes = append(t.modes, c)

@@ -44,11 +44,8 @@ func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	if err := storetest.Open(t, damaged).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(
-		filepath.Join(damaged, "assay.db"),
-		[]byte(strings.Repeat("no database", 1000)),
-		0o600,
-	); err != nil {
+	err := os.WriteFile(filepath.Join(damaged, "assay.db"), []byte(strings.Repeat("no database", 1000)), 0o600)
+	if err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
@@ -85,13 +82,8 @@ func TestReopenKeepsTheRecord(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Errorf("close again: %v", err)
 	}
-	if err := s.Commit(
-		t.Context(),
-		[]inspection.Entry{storetest.Entry(2, inspection.Fail)},
-	); !errors.Is(
-		err,
-		inspection.ErrClosed,
-	) {
+	err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(2, inspection.Fail)})
+	if !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("commit after close: got %v, want ErrClosed", err)
 	}
 	if _, err := s.List(t.Context(), inspection.Query{}); !errors.Is(err, inspection.ErrClosed) {

@@ -52,12 +52,8 @@ func (t *Tx) ensurePartition() error {
 	if !t.w.shared || t.revision < t.bounds.next {
 		return nil
 	}
-	if _, err := t.Exec(
-		addPartition,
-		t.revision,
-		t.w.wall().UnixMicro(),
-		int64(t.w.timeline.now()),
-	); err != nil {
+	_, err := t.Exec(addPartition, t.revision, t.w.wall().UnixMicro(), int64(t.w.timeline.now()))
+	if err != nil {
 		return err
 	}
 	return t.readBounds()
@@ -96,11 +92,9 @@ func (s *Store) queryInt(ctx context.Context, query string, args ...any) (int64,
 
 // rotatePartition begins a new partition if the newest one had a result by a revision.
 func (s *Store) rotatePartition(ctx context.Context, revision int64) error {
-	next, err := s.queryInt(
-		ctx,
+	next, err := s.queryInt(ctx,
 		"SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= $1)",
-		revision,
-	)
+		revision)
 	if err != nil || next == 0 {
 		return err
 	}

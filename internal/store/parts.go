@@ -260,10 +260,8 @@ func (s *Store) awaitParts(
 		return nil, after, err
 	}
 	if q.Cursor != "" {
-		return nil, after, fmt.Errorf(
-			"%w: cursor of the query is for lists: changes have a cursor of their own",
-			inspection.ErrInvalid,
-		)
+		return nil, after, fmt.Errorf("%w: cursor of the query is for lists: changes have a cursor of their own",
+			inspection.ErrInvalid)
 	}
 	sel, err := newPartFilter(s.dialect(), q)
 	if err != nil {

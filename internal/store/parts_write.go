@@ -163,11 +163,8 @@ func (t *Tx) assignPart(r *resultRow, m frameInfo) error {
 		}
 		r.part = to.part.n
 	}
-	return t.Update(
-		"results",
-		[]Column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
-		Column{"n", r.n},
-	)
+	return t.Update("results", []Column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
+		Column{"n", r.n})
 }
 
 // writePart writes a part under a revision. before is its previous state.

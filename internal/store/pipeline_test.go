@@ -78,28 +78,21 @@ func TestIntegrationSharedRoundTrips(t *testing.T) {
 		before := roundTrips(pipeline{s.w.conn})
 		noError(t, write())
 		if got := roundTrips(pipeline{s.w.conn}) - before; got != 2 {
-			t.Errorf(
-				"%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does",
-				what,
-				got,
-			)
+			t.Errorf("%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does",
+				what, got)
 		}
 	}
 	group := newParts(9, 39)
 	takesTwo("39 frames", func() error { return s.Commit(ctx, group) })
 	var marks []images.StateChange
 	for _, e := range group {
-		marks = append(
-			marks,
-			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed},
-		)
+		marks = append(marks,
+			images.StateChange{ID: e.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed})
 	}
 	takesTwo("39 images", func() error { return s.ImageIndex().ChangeStates(ctx, marks) })
 	gap := inspection.Drop{Key: group[0].Key, First: 100, Last: 199, Reason: "buffer_full"}
-	takesTwo(
-		"a gap of 100 frames",
-		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) },
-	)
+	takesTwo("a gap of 100 frames",
+		func() error { return s.Commit(ctx, []inspection.Entry{{Key: gap.Key, Drop: &gap}}) })
 }
 
 func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
@@ -120,11 +113,8 @@ func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 	before := roundTrips(pipeline{s.w.conn})
 	noError(
 		t,
-		s.w.transactFirst(
-			ctx,
-			func(t *Tx) { t.prefetchShipment(b, items) },
-			func(t *Tx) error { return t.applyShipment(b, items) },
-		),
+		s.w.transactFirst(ctx, func(t *Tx) { t.prefetchShipment(b, items) },
+			func(t *Tx) error { return t.applyShipment(b, items) }),
 	)
 	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
 		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchKnownSerials does", got)
@@ -158,11 +148,8 @@ func TestIntegrationSharedFrozenWriterLosesTheLock(t *testing.T) {
 		_, err := frozen.Exec("DELETE FROM parts")
 		return err
 	})
-	if got := queryStrings(
-		t,
-		other.queryPool.db,
-		"SELECT n FROM parts",
-	); !errors.Is(err, inspection.ErrNotReady) ||
+	got := queryStrings(t, other.queryPool.db, "SELECT n FROM parts")
+	if !errors.Is(err, inspection.ErrNotReady) ||
 		len(got) != 1 {
 		t.Errorf("got %v and parts %v, want ErrNotReady and nothing written", err, got)
 	}
@@ -201,10 +188,8 @@ func TestIntegrationSharedKeysAllowPartitions(t *testing.T) {
 		"dispositions":   "result",
 		"called_defects": "result",
 	} {
-		noError(
-			t,
-			run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)),
-		)
+		noError(t,
+			run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)))
 	}
 	noError(t, s.Commit(ctx, newParts(1, 2)))
 	for key, repeat := range map[string]string{
@@ -228,11 +213,8 @@ func TestIntegrationSharedPlans(t *testing.T) {
 			noError(t, s.rotatePartition(t.Context(), 1))
 		}
 	}
-	queryStrings(
-		t,
-		s.queryPool.db,
-		"UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990",
-	)
+	queryStrings(t, s.queryPool.db,
+		"UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990")
 	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
 	queryStrings(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
 	t.Run("analyzed", func(t *testing.T) { checkPlans(t, s) })
@@ -339,11 +321,9 @@ func TestIntegrationSharedOrdersAndRecords(t *testing.T) {
 	noError(t, errors.Join(s.Commit(ctx, entries), s.WatchClock(ctx)))
 	_, err := s.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
 	noError(t, err)
-	acts, err1 := s.SaveSharedRecords(
-		ctx,
+	acts, err1 := s.SaveSharedRecords(ctx,
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
-		inspection.SharedRecord{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")},
-	)
+		inspection.SharedRecord{Kind: "k", Name: "n", Count: 2, At: now, Body: []byte("2")})
 	orders, err2 := s.JobOrdersOf(ctx, "l", "s", 5)
 	_, err3 := s.LastImage(ctx, entries[0].Key)
 	noError(t, errors.Join(err1, err2, err3))

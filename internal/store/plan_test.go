@@ -117,11 +117,8 @@ func TestListsScanAnIndex(t *testing.T) {
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
 			st := sel.partChangesQuery(column, 5, 100).Statement
-			if plan := explain(
-				t,
-				s,
-				st,
-			); !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
+			plan := explain(t, s, st)
+			if !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
 				strings.Contains(plan, "TEMP B-TREE") ||
 				strings.Contains(plan, "SCAN p") {
 				t.Errorf("changes of parts, %s: got plan\n%swant the table and %s walked and merged", name, plan, index)

@@ -34,9 +34,8 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 			return err
 		}
 		for i, p := range runs {
-			if runs[i], err = partByNumber(
-				p.n,
-			).One(t.ctx, t); err != nil { // another station's repair may have changed it
+			runs[i], err = partByNumber(p.n).One(t.ctx, t)
+			if err != nil { // another station's repair may have changed it
 				return err
 			}
 			if err := t.addRepair(runs[i], r); err != nil {
@@ -93,10 +92,8 @@ func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 	}
 	switch {
 	case len(runs) == 0:
-		return nil, fmt.Errorf(
-			"%w: it has no run as a product: check serial, line and station with 'assay parts'",
-			inspection.ErrNotFound,
-		)
+		return nil, fmt.Errorf("%w: it has no run as a product: check serial, line and station with 'assay parts'",
+			inspection.ErrNotFound)
 	case slices.ContainsFunc(runs, func(p *partRow) bool { return !t.rules.Findings.SamePart(&p.Part, &runs[0].Part) }):
 		return nil, fmt.Errorf("%w: several products have this serial: name line and station", inspection.ErrInvalid)
 	case len(runs) > maxRepairStations:

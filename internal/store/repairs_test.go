@@ -48,10 +48,8 @@ func (s *station) allowRetests(n int) {
 
 func (s *station) yield() stats.Parts {
 	s.t.Helper()
-	sums, err := s.store.ReadStatistics(
-		background,
-		stats.Query{From: time.Now().Add(-time.Hour), To: time.Now().Add(time.Hour), By: stats.ByLine},
-	)
+	sums, err := s.store.ReadStatistics(background,
+		stats.Query{From: time.Now().Add(-time.Hour), To: time.Now().Add(time.Hour), By: stats.ByLine})
 	s.must(err)
 	var total stats.Parts
 	for _, row := range sums.Rows {
@@ -193,11 +191,8 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.must(err)
 			for _, of := range []string{"2", "1"} {
 				s.want(false, "a decision stands")
-				_, err = s.store.Dispose(
-					background,
-					first,
-					inspection.Disposition{ID: "undo" + of, Kind: inspection.Withdrawn, Of: of, Operator: "op"},
-				)
+				_, err = s.store.Dispose(background, first,
+					inspection.Disposition{ID: "undo" + of, Kind: inspection.Withdrawn, Of: of, Operator: "op"})
 				s.must(err)
 			}
 			s.want(true, "the repair still counts")

@@ -91,11 +91,8 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				return err
 			}
 			if len(runs) == 0 && !r.All {
-				return fmt.Errorf(
-					"serial %q: %w: check its spelling, or measure the part again",
-					serial,
-					inspection.ErrNotFound,
-				)
+				return fmt.Errorf("serial %q: %w: check its spelling, or measure the part again",
+					serial, inspection.ErrNotFound)
 			}
 			err = t.InsertIfNew("releases", []Column{
 				{"restore_revision", last[0]},
@@ -179,11 +176,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	switch {
 	case err == nil && restored:
-		s.log.Warn(
-			"the store was restored: earlier parts need a new measurement or 'assay release'",
-			"evidence",
-			evidence,
-		)
+		s.log.Warn("the store was restored: earlier parts need a new measurement or 'assay release'",
+			"evidence", evidence)
 	case errors.Is(err, inspection.ErrDiskFull) && !restored: // the node must start to make space
 		s.log.Warn("this start is not recorded", "error", err)
 		return nil

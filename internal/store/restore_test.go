@@ -187,12 +187,8 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	}
 	for cursor, remedy := range map[string]string{lost: fork, unknown: "0", "2": "0"} {
 		_, parts := s.PartsAfter(t.Context(), inspection.PartChanges{After: cursor}, inspection.PartQuery{})
-		results := s.Watch(
-			t.Context(),
-			cursor,
-			inspection.Query{},
-			func(inspection.Result, string) error { return errors.New("a result") },
-		)
+		results := s.Watch(t.Context(), cursor, inspection.Query{},
+			func(inspection.Result, string) error { return errors.New("a result") })
 		for _, err := range []error{parts, results} {
 			if !errors.Is(err, inspection.ErrInvalid) ||
 				!strings.Contains(err.Error(), fmt.Sprintf("continue with cursor %q", remedy)) {
@@ -207,27 +203,16 @@ func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 	dir := t.TempDir()
 	backup := t.TempDir()
 	s := storetest.Open(t, dir)
-	storetest.OpenImages(
-		t,
-		s,
-		images.Config{SyncEvery: time.Millisecond},
-	).Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, 100, nil))
-	storetest.WaitUntil(
-		t,
-		"the image is kept",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
-	)
+	storetest.OpenImages(t, s,
+		images.Config{SyncEvery: time.Millisecond}).Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, 100, nil))
+	storetest.WaitUntil(t, "the image is kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
 	noError(t, datadir.Copy(t.Context(), dir, backup))
-	if info, err := os.Stat(
-		filepath.Join(backup, "assay.db"),
-	); err != nil || info.Mode().Perm() != 0o600 ||
+	info, err := os.Stat(filepath.Join(backup, "assay.db"))
+	if err != nil || info.Mode().Perm() != 0o600 ||
 		len(storetest.ImageFiles(t, backup)) != 1 {
-		t.Errorf(
-			"got database %v, %v and images %v; want mode 0600 and one image",
-			info,
-			err,
-			storetest.ImageFiles(t, backup),
-		)
+		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image",
+			info, err, storetest.ImageFiles(t, backup))
 	}
 	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))
 	inside := filepath.Join(dir, "inside")

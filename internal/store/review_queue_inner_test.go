@@ -110,10 +110,8 @@ func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
 		passInBulk() // a retry changes nothing
 		p, err := f.Part(ctx, r.ID)
 		f.must(err)
-		if page, err := f.List(
-			ctx,
-			inspection.Query{Open: true},
-		); err != nil || p.Verdict != v ||
+		page, err := f.List(ctx, inspection.Query{Open: true})
+		if err != nil || p.Verdict != v ||
 			page.Left != waiting {
 			f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
 		}
@@ -133,12 +131,8 @@ func TestIntegrationQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
 func testQueueKeepsTheImagesOfPartsHeldInBulk(f *reviewFixture) {
 	for _, kind := range []inspection.DispositionKind{inspection.Inconclusive, inspection.JudgedBad} {
 		r := f.add(string(kind), inspection.Review)
-		_, err := f.DisposeBulk(
-			f.t.Context(),
-			inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
-			[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}},
-			false,
-		)
+		_, err := f.DisposeBulk(f.t.Context(), inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
+			[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
 		f.must(err)
 	}
 	f.add("waiting", inspection.Review)
@@ -162,35 +156,24 @@ func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
 	key := shed.Frame.Key
 	key.Seq++
 	f.must(
-		f.Commit(
-			ctx,
-			[]inspection.Entry{
-				{
-					Key:      key,
-					Received: time.Now(),
-					Drop:     &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
-				},
+		f.Commit(ctx, []inspection.Entry{
+			{
+				Key:      key,
+				Received: time.Now(),
+				Drop:     &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
 			},
-		),
+		}),
 	)
 	gap, err := f.Get(ctx, key.ID())
 	f.must(err)
 	targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: shed.ID, Revision: shed.Revision}}
-	out, err := f.DisposeBulk(
-		ctx,
-		inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-		targets,
-		true,
-	)
+	out, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+		targets, true)
 	if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {
 		f.t.Errorf("Good: got %+v, %v; want only the gap skipped", out, err)
 	}
-	out, err = f.DisposeBulk(
-		ctx,
-		inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"},
-		targets[:1],
-		false,
-	)
+	out, err = f.DisposeBulk(ctx, inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"},
+		targets[:1], false)
 	if err != nil || out.Recorded != 1 {
 		f.t.Errorf("Bad: got %+v, %v; want it recorded", out, err)
 	}

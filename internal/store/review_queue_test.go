@@ -102,10 +102,8 @@ func testQueueGivesAPartToOnePerson(t *testing.T, a, b *store.Store) {
 			t.Fatalf("lines %v: got %v, %v; want %d claims", lines, got, err, want)
 		}
 	}
-	noError(
-		t,
-		a.ReleaseClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}),
-	)
+	noError(t,
+		a.ReleaseClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}))
 	count(1, "L1")
 	count(0, "L2")
 	decideFrame(t, b, 1, inspection.JudgedBad, "") // a claim refuses nobody
@@ -135,13 +133,8 @@ func TestQueueHeldResults(t *testing.T) { onOneNode(t, testQueueHeldResults) }
 func TestIntegrationQueueHeldResults(t *testing.T) { onTwoNodes(t, testQueueHeldResults) }
 
 func testQueueHeldResults(t *testing.T, a, b *store.Store) {
-	record(
-		t,
-		a,
-		storetest.Entry(1, inspection.Fail),
-		storetest.Entry(2, inspection.Review),
-		storetest.Entry(3, inspection.Pass),
-	)
+	record(t, a, storetest.Entry(1, inspection.Fail), storetest.Entry(2, inspection.Review),
+		storetest.Entry(3, inspection.Pass))
 	decideFrame(t, a, 1, inspection.Inconclusive, "")
 	wantListed(t, b, inspection.Query{Held: true}, 1)
 	wantListed(t, b, inspection.Query{Held: true, Open: true})
@@ -210,12 +203,8 @@ func testQueueBulkDecisions(t *testing.T, a, b *store.Store) {
 	}
 	decideFrame(t, b, 2, inspection.Inconclusive, "") // after it was selected
 	for range 2 {
-		out, err := a.DisposeBulk(
-			t.Context(),
-			inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-			targets,
-			false,
-		)
+		out, err := a.DisposeBulk(t.Context(),
+			inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"}, targets, false)
 		if err != nil || out.Recorded != 18 || len(out.Skipped) != 3 {
 			t.Fatalf("got %+v, %v; want the unknown, the defective and the changed one skipped", out, err)
 		}
@@ -229,15 +218,8 @@ func testQueueBulkDecisions(t *testing.T, a, b *store.Store) {
 	}
 	decideFrame(t, b, 3, inspection.JudgedBad, "")
 	for who, line := range map[string]string{"Wang": "L1", "Li": "L2"} {
-		if _, err := b.WithdrawBulk(
-			t.Context(),
-			"x",
-			who,
-			[]string{line},
-		); !errors.Is(
-			err,
-			inspection.ErrNotFound,
-		) {
+		_, err := b.WithdrawBulk(t.Context(), "x", who, []string{line})
+		if !errors.Is(err, inspection.ErrNotFound) {
 			t.Errorf("undo by %s of %s: got %v, want ErrNotFound", who, line, err)
 		}
 	}

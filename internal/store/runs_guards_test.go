@@ -96,9 +96,8 @@ var singleConditionScenarios = map[string]func(s *station){
 		s.must(err)
 		s.nodeSkew = to1970
 		s.restart(time.Hour)
-		if at := s.store.CaptureTime(
-			inspection.Capture{Received: time.Now(), Age: time.Minute},
-		); at.Latest < order.Since {
+		at := s.store.CaptureTime(inspection.Capture{Received: time.Now(), Age: time.Minute})
+		if at.Latest < order.Since {
 			s.t.Errorf("an image of the downtime counts as surely taken before the changeover")
 		}
 	},

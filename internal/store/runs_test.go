@@ -156,18 +156,12 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 					s.cameraSkew = skew
 					scenario(s)
 					s.want(false, "the part is bad")
-					events, err := s.store.PartsAfter(
-						background,
-						inspection.PartChanges{After: "0", Events: true},
-						inspection.PartQuery{Serial: "A"},
-					)
+					events, err := s.store.PartsAfter(background, inspection.PartChanges{After: "0", Events: true},
+						inspection.PartQuery{Serial: "A"})
 					s.must(err)
 					if last := events.Parts[len(events.Parts)-1]; last.Verdict != bad || last.Replaced {
-						s.t.Errorf(
-							"the last that an MES receives is %s, replaced %v; want the FAIL",
-							last.Verdict,
-							last.Replaced,
-						)
+						s.t.Errorf("the last that an MES receives is %s, replaced %v; want the FAIL",
+							last.Verdict, last.Replaced)
 					}
 					for range 2 { // a camera's offset is known from its second image on
 						s.wait(time.Minute)
@@ -340,11 +334,8 @@ func drawSteps(rt *rapid.T, views int) []string {
 	step := rapid.SampledFrom([]string{"deliver", "measure", "pause", "repeat", "decide", "repair", "clock", "restart"})
 	steps := []string{"measure", "measure", "measure"}
 	for range 3 {
-		steps = slices.Concat(
-			steps,
-			slices.Repeat([]string{"deliver"}, views),
-			rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"),
-		)
+		steps = slices.Concat(steps, slices.Repeat([]string{"deliver"}, views),
+			rapid.SliceOfN(step, 0, 4).Draw(rt, "steps"))
 	}
 	return append(steps, "pause", "repeat", "repeat")
 }

@@ -174,12 +174,8 @@ func (s scaleStore) recordLive(ctx context.Context, b *testing.B, before int64) 
 			return
 		}
 	}
-	fmt.Printf(
-		"the store with %d results recorded %d more, at %.1f frames/s\n",
-		before,
-		sent,
-		float64(sent)/time.Since(began).Seconds(),
-	)
+	fmt.Printf("the store with %d results recorded %d more, at %.1f frames/s\n",
+		before, sent, float64(sent)/time.Since(began).Seconds())
 }
 
 // BenchmarkScale is "make bench BENCH=scale". SCALE_DIR keeps the large SQLite store for the next run.
@@ -211,15 +207,8 @@ func compareScale(b *testing.B, small, large store.Config) {
 
 // compareQueries asks about the last days. The stores take turns, so that other work on the machine hits them alike.
 func compareQueries(b *testing.B, stores []scaleStore, title string, days, samples int, bar float64) {
-	fmt.Printf(
-		"\n%-20s %10s %10s %10s %10s %10s\n",
-		title,
-		"p50 small",
-		"p50 large",
-		"p99 small",
-		"p99 large",
-		"p99 ratio",
-	)
+	fmt.Printf("\n%-20s %10s %10s %10s %10s %10s\n",
+		title, "p50 small", "p50 large", "p99 small", "p99 large", "p99 ratio")
 	for _, q := range scaleQueries {
 		var ms [2][]float64
 		for start := time.Now(); len(ms[0]) < samples || time.Since(start) < 3*time.Second; {
@@ -238,15 +227,8 @@ func compareQueries(b *testing.B, stores []scaleStore, title string, days, sampl
 			return ms[i][len(ms[i])*percent/100]
 		}
 		ratio := at(1, 99) / at(0, 99)
-		fmt.Printf(
-			"%-20s %10.2f %10.2f %10.2f %10.2f %10.2f\n",
-			q.name,
-			at(0, 50),
-			at(1, 50),
-			at(0, 99),
-			at(1, 99),
-			ratio,
-		)
+		fmt.Printf("%-20s %10.2f %10.2f %10.2f %10.2f %10.2f\n",
+			q.name, at(0, 50), at(1, 50), at(0, 99), at(1, 99), ratio)
 		if ratio > bar {
 			b.Errorf("%s: p99 is %.2f times as long in the large store, want at most %v", q.name, ratio, bar)
 		}

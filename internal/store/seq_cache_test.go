@@ -74,28 +74,21 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 			case 0, 1:
 				err = s.Commit(t.Context(), []inspection.Entry{passEntry(key), passEntry(sessionKey(1, 3))})
 			case 2:
-				err = s.Commit(
-					t.Context(),
-					[]inspection.Entry{
-						{
-							Key: key,
-							Announcement: &inspection.Announcement{
-								Verdict: inspection.Review,
-								Source:  inspection.SourceCamera,
-							},
+				err = s.Commit(t.Context(), []inspection.Entry{
+					{
+						Key: key,
+						Announcement: &inspection.Announcement{
+							Verdict: inspection.Review,
+							Source:  inspection.SourceCamera,
 						},
 					},
-				)
+				})
 			case 3:
-				err = s.Commit(
-					t.Context(),
-					[]inspection.Entry{{Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq + 2}}},
-				)
+				err = s.Commit(t.Context(),
+					[]inspection.Entry{{Drop: &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq + 2}}})
 			case 4: // nothing of it is recorded: the second entry has no result
-				err = s.Commit(
-					t.Context(),
-					[]inspection.Entry{passEntry(key), {Key: sessionKey(9, 1), Judgement: passEntry(key).Judgement}},
-				)
+				err = s.Commit(t.Context(),
+					[]inspection.Entry{passEntry(key), {Key: sessionKey(9, 1), Judgement: passEntry(key).Judgement}})
 				if errors.Is(err, inspection.ErrNotFound) {
 					err = nil
 				}
@@ -127,10 +120,8 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 						continue
 					}
 					found := want == nil && !r.stub
-					if _, err := s.Lookup(
-						t.Context(),
-						key,
-					); (err == nil) != found ||
+					_, err := s.Lookup(t.Context(), key)
+					if (err == nil) != found ||
 						err != nil && !errors.Is(err, inspection.ErrNotFound) {
 						rt.Fatalf("look %s up: %v, the database has it: %v", key, err, found)
 					}
@@ -217,13 +208,8 @@ func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 	s.finishLoad(sessionKey(1, 9), 5, seqKnown)
 	for seq, want := range map[uint64]bool{5: false, 8: false, 9: true} {
 		if above, learn := s.isAbove(sessionKey(1, seq)); above != want || learn {
-			t.Errorf(
-				"frame %d of a session that is written up to 8: above %v, learn %v; want %v",
-				seq,
-				above,
-				learn,
-				want,
-			)
+			t.Errorf("frame %d of a session that is written up to 8: above %v, learn %v; want %v",
+				seq, above, learn, want)
 		}
 	}
 }

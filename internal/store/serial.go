@@ -23,11 +23,8 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 		case p.Serial == serial:
 			return nil
 		case p.Serial != "":
-			return fmt.Errorf(
-				"%w: the part has serial %q: check which of the two is on it",
-				inspection.ErrExists,
-				p.Serial,
-			)
+			return fmt.Errorf("%w: the part has serial %q: check which of the two is on it",
+				inspection.ErrExists, p.Serial)
 		case p.Frames() > maxBoundFrames:
 			return fmt.Errorf("%w: the part has %d frames, and a serial can be bound to at most %d: "+
 				"send the serial with the frames", inspection.ErrRefused, p.Frames(), maxBoundFrames)
@@ -73,11 +70,8 @@ func (t *Tx) partOf(id inspection.ResultID) (*partRow, error) {
 
 func (t *Tx) checkSerial(serial string) error {
 	if t.rules.isNoRead(serial) {
-		return fmt.Errorf(
-			"%w: serial %q stands for one that nobody could read: give the one that is on the part",
-			inspection.ErrInvalid,
-			serial,
-		)
+		return fmt.Errorf("%w: serial %q stands for one that nobody could read: give the one that is on the part",
+			inspection.ErrInvalid, serial)
 	}
 	return nil
 }

@@ -50,10 +50,8 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 	s.leases = postgres.Open(cfg.Shared, 2, shortTimeout)
 	s.w = newWriter(postgres.Open(cfg.Shared, 1, roundTripTimeout), cfg)
 	var readers postgres.IdleSessions
-	if s.queryPool, err = s.newReader(
-		ctx,
-		readers.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout),
-	); err != nil {
+	s.queryPool, err = s.newReader(ctx, readers.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout))
+	if err != nil {
 		return err
 	}
 	if s.nodePool, err = s.newReader(ctx, readers.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {

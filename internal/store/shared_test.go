@@ -66,11 +66,8 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		return fmt.Errorf("the watch saw %d of %d results: %w", len(seen), frames, err)
 	})
 	g.Go(func() error {
-		page, err := watcher.PartsAfter(
-			ctx,
-			inspection.PartChanges{After: "0", Wait: 2 * time.Minute},
-			inspection.PartQuery{},
-		)
+		page, err := watcher.PartsAfter(ctx, inspection.PartChanges{After: "0", Wait: 2 * time.Minute},
+			inspection.PartQuery{})
 		if len(page.Parts) != 1 {
 			t.Errorf("long poll: got %d parts, want 1", len(page.Parts))
 		}
@@ -101,12 +98,8 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		})
 	}
 	noError(t, g.Wait())
-	if p, err := watcher.LatestRun(
-		ctx,
-		"L1",
-		"S1",
-		"ONE",
-	); err != nil || p.Frames() != frames ||
+	p, err := watcher.LatestRun(ctx, "L1", "S1", "ONE")
+	if err != nil || p.Frames() != frames ||
 		p.Verdict != inspection.Fail {
 		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
 	}
@@ -170,15 +163,8 @@ func TestIntegrationSharedDatabaseRestarts(t *testing.T) {
 		server.Exec(ctx, "postgres", "INSERT INTO schema_versions (version_id, is_applied) VALUES (9999, true); "+
 			"UPDATE server SET oldest_version = 9999"),
 	)
-	if _, err := storetest.TryOpenShared(
-		t,
-		db,
-		"b",
-		t.TempDir(),
-	); !strings.Contains(
-		fmt.Sprint(err),
-		"upgrade this node",
-	) {
+	_, err := storetest.TryOpenShared(t, db, "b", t.TempDir())
+	if !strings.Contains(fmt.Sprint(err), "upgrade this node") {
 		t.Errorf("a newer schema: got %v, want it refused", err)
 	}
 }
@@ -188,15 +174,8 @@ func TestIntegrationSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 	s, err := storetest.TryOpenShared(t, pgtest.Database(t), "a", dir)
 	noError(t, err)
 	noError(t, s.Close())
-	if _, err := storetest.TryOpenShared(
-		t,
-		postgres.Config{},
-		"a",
-		dir,
-	); !strings.Contains(
-		fmt.Sprint(err),
-		"record.url is empty",
-	) {
+	_, err = storetest.TryOpenShared(t, postgres.Config{}, "a", dir)
+	if !strings.Contains(fmt.Sprint(err), "record.url is empty") {
 		t.Errorf("got %v, want it refused", err)
 	}
 }

@@ -28,12 +28,8 @@ func TestOwnStationsOfAStoppedNode(t *testing.T) {
 	for position, othersWait := range map[int64]bool{13: true, 14: false} {
 		row := journalRow{starts: 3, position: position, dataLoss: 1, lastProcess: log.stopped(3).encode()}
 		if got := row.mayHaveLost("L/other"); got != othersWait || !row.mayHaveLost("L/own") {
-			t.Errorf(
-				"shipped up to %d, with a receipt at 14: other stations wait: %t, want %t",
-				position,
-				got,
-				othersWait,
-			)
+			t.Errorf("shipped up to %d, with a receipt at 14: other stations wait: %t, want %t",
+				position, got, othersWait)
 		}
 	}
 }

@@ -192,11 +192,8 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 	s.t.Helper()
 	r, err := s.store.Get(background, id)
 	s.must(err)
-	_, err = s.store.Dispose(
-		background,
-		id,
-		inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision},
-	)
+	_, err = s.store.Dispose(background, id,
+		inspection.Disposition{ID: fmt.Sprint(r.Revision), Kind: kind, Operator: "op", Revision: r.Revision})
 	s.must(err)
 }
 

@@ -127,8 +127,7 @@ func (ds *statsDeltas) addDefects(r *resultRow) {
 		if cell, ok := d.Cell(r.Image); ok {
 			ds.add(
 				statsKey{locationStats, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}},
-				1,
-				delta,
+				1, delta,
 			)
 		}
 	}

@@ -69,11 +69,8 @@ func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 	for more := true; more; {
 		batch, dropped := s.answers.take()
 		if dropped > 0 {
-			s.log.Warn(
-				"answer times are missing from the statistics: too many waited for the database",
-				"answers",
-				dropped,
-			)
+			s.log.Warn("answer times are missing from the statistics: too many waited for the database",
+				"answers", dropped)
 		}
 		if len(batch) == 0 {
 			break

@@ -63,10 +63,7 @@ func newLineMetrics(reg prometheus.Registerer) *lineMetrics {
 		firstPass: vec(
 			prometheus.CounterOpts{Name: "assay_line_first_pass_total", Help: "First runs that passed without review."},
 		),
-		called: vec(
-			prometheus.CounterOpts{Name: "assay_line_defects_called_total", Help: "Called defects."},
-			"class",
-		),
+		called: vec(prometheus.CounterOpts{Name: "assay_line_defects_called_total", Help: "Called defects."}, "class"),
 		decided: vec(prometheus.CounterOpts{
 			Name: "assay_line_defects_decided_total",
 			Help: "Operator decisions on defects: real, false_call, missed.",

@@ -172,10 +172,8 @@ func oneOf[T any](rt *rapid.T, label string, values ...T) T {
 
 // randomFrame is received around a full hour.
 func randomFrame(rt *rapid.T, line string, seq uint64) inspection.Entry {
-	e := storetest.Entry(
-		seq,
-		oneOf(rt, "verdict", inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined),
-	)
+	e := storetest.Entry(seq,
+		oneOf(rt, "verdict", inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined))
 	e.Key.Line = line
 	e.Key.Station = oneOf(rt, "station", "S1", "S1", "S1", "S2")
 	e.Received = e.Received.Add(oneOf[time.Duration](rt, "second", -10, 0, 70, 1000) * time.Second)

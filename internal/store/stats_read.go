@@ -59,11 +59,8 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 		})
 	})
 	if err == nil && tooMany {
-		err = fmt.Errorf(
-			"%w: there are too many groups by %s: ask for a shorter time, or add a filter",
-			inspection.ErrInvalid,
-			q.By,
-		)
+		err = fmt.Errorf("%w: there are too many groups by %s: ask for a shorter time, or add a filter",
+			inspection.ErrInvalid, q.By)
 	}
 	if err != nil {
 		return stats.Sums{}, fmt.Errorf("store: read statistics: %w", err)

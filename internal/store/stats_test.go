@@ -141,10 +141,8 @@ func TestLineMetricsAreBounded(t *testing.T) {
 		e.Frame.Key = e.Key
 		entries = append(entries, e)
 	}
-	if s.Commit(
-		t.Context(),
-		[]inspection.Entry{entries[0], {Key: storetest.Key(999), Judgement: entries[0].Judgement}},
-	) == nil {
+	invalid := []inspection.Entry{entries[0], {Key: storetest.Key(999), Judgement: entries[0].Judgement}}
+	if s.Commit(t.Context(), invalid) == nil {
 		t.Fatal("a commit that must be rolled back succeeds")
 	}
 	record(t, s, entries...)

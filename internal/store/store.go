@@ -203,9 +203,8 @@ func (s *Store) DiskFree() (int64, error) { return datadir.FreeBytes(s.cfg.Dir) 
 // node can evict images or raise an alarm.
 func (s *Store) makeSpaceToOpen() {
 	const needed = 1 << 20
-	if free, err := datadir.FreeBytes(
-		s.cfg.Dir,
-	); err == nil && free < needed &&
+	free, err := datadir.FreeBytes(s.cfg.Dir)
+	if err == nil && free < needed &&
 		os.Remove(filepath.Join(s.cfg.Dir, datadir.ReserveFile)) == nil {
 		s.log.Warn(
 			"the data disk is full: the reserve file was removed so that the database can be opened; free disk space",

@@ -22,18 +22,8 @@ func TestIntegrationEveryCommitIsSynced(t *testing.T) {
 	}
 	dir := t.TempDir()
 	trace := filepath.Join(t.TempDir(), "trace")
-	cmd := exec.Command(
-		strace,
-		"-f",
-		"-qq",
-		"-y",
-		"-e",
-		"trace=write,pwrite64,pwritev,fsync,fdatasync",
-		"-o",
-		trace,
-		os.Args[0],
-		"-test.run=^$",
-	)
+	cmd := exec.Command(strace, "-f", "-qq", "-y", "-e", "trace=write,pwrite64,pwritev,fsync,fdatasync", "-o", trace,
+		os.Args[0], "-test.run=^$")
 	cmd.Env = append(os.Environ(), crashDirEnv+"="+dir, "ASSAY_STORE_CRASH_FIRST=1", "ASSAY_STORE_CRASH_IMAGES=off")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -57,13 +47,8 @@ func TestIntegrationEveryCommitIsSynced(t *testing.T) {
 	}
 	seen, syncs, problems := readTrace(string(b))
 	if seen < 100 || len(problems) > 0 {
-		t.Errorf(
-			"%d acknowledgements, %d syncs of the log, %d wrong: %s",
-			seen,
-			syncs,
-			len(problems),
-			strings.Join(problems, "; "),
-		)
+		t.Errorf("%d acknowledgements, %d syncs of the log, %d wrong: %s",
+			seen, syncs, len(problems), strings.Join(problems, "; "))
 	}
 	t.Logf("%d acknowledgements, each after its own sync of the log (%d in all)", seen, syncs)
 }

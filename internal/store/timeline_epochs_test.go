@@ -35,14 +35,8 @@ func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T
 			}
 			next.markContinuousEpochs(known)
 			if known = next; (next.widenByEpochs(at, 0) != at) != c.widened {
-				t.Errorf(
-					"%s, look %d: %+v became %+v, want widened %v",
-					name,
-					look,
-					at,
-					next.widenByEpochs(at, 0),
-					c.widened,
-				)
+				t.Errorf("%s, look %d: %+v became %+v, want widened %v",
+					name, look, at, next.widenByEpochs(at, 0), c.widened)
 			}
 		}
 	}

@@ -149,17 +149,11 @@ func (s *Store) correctClock(ctx context.Context, server serverRow, raise time.D
 		}
 	}
 	if raise > 0 {
-		s.log.Warn(
-			"the database's clock was set back: let its machine follow an NTP server",
-			"by",
-			raise.Round(time.Millisecond),
-		)
-		if _, err := s.leases.ExecContext(
-			ctx,
-			"UPDATE server SET clock_offset = $2 WHERE clock_offset = $1",
-			server.offset,
-			server.offset+raise.Microseconds(),
-		); err != nil {
+		s.log.Warn("the database's clock was set back: let its machine follow an NTP server",
+			"by", raise.Round(time.Millisecond))
+		_, err := s.leases.ExecContext(ctx, "UPDATE server SET clock_offset = $2 WHERE clock_offset = $1",
+			server.offset, server.offset+raise.Microseconds())
+		if err != nil {
 			return err
 		}
 	}

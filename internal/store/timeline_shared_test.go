@@ -26,11 +26,8 @@ func TestACorrectedStepOfTheClockReordersNoFrames(t *testing.T) {
 				corrected.epochs = []epoch{*begin}
 			}
 			if corrected.captureTime(first).Earliest > known.captureTime(second).Latest {
-				t.Errorf(
-					"step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one",
-					step,
-					misread,
-				)
+				t.Errorf("step of %v, misread by %v: a frame that is recorded late counts as taken after a newer one",
+					step, misread)
 			}
 			if corrected.at < known.instant(noticed) {
 				t.Errorf("step of %v, misread by %v: the timeline runs backwards", step, misread)

@@ -97,8 +97,7 @@ func (s *Store) watchStart(ctx context.Context, cursor string) (changeCursor, er
 	if err != nil {
 		return changeCursor{}, fmt.Errorf(
 			"%w: watch cursor %.40q is malformed: begin with an empty one for now, or \"0\" for the beginning",
-			inspection.ErrInvalid,
-			cursor,
+			inspection.ErrInvalid, cursor,
 		)
 	}
 	return changeCursor{revision, history}, nil

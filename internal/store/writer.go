@@ -79,10 +79,8 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 // checkReachable fails while the shared database is unreachable, so that nobody waits for a timeout.
 func (w *writer) checkReachable() error {
 	if w.unreachable.Load() {
-		return fmt.Errorf(
-			"%w: this node does not reach the shared database: 'assay status' says why",
-			inspection.ErrNotReady,
-		)
+		return fmt.Errorf("%w: this node does not reach the shared database: 'assay status' says why",
+			inspection.ErrNotReady)
 	}
 	return nil
 }

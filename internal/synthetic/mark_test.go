@@ -26,13 +26,8 @@ func TestMarksAreHarmless(t *testing.T) {
 			clean++
 		}
 		if len(with.Marks) > 3 || len(with.Defects) != len(without.Defects) {
-			t.Fatalf(
-				"seed %d: got %d marks and %d defects, want at most 3 and %d",
-				seed,
-				len(with.Marks),
-				len(with.Defects),
-				len(without.Defects),
-			)
+			t.Fatalf("seed %d: got %d marks and %d defects, want at most 3 and %d",
+				seed, len(with.Marks), len(with.Defects), len(without.Defects))
 		}
 		var boxes []image.Rectangle
 		for _, d := range with.Defects {

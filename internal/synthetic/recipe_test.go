@@ -23,12 +23,8 @@ func TestWrittenRecipeLoads(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Name != "boards" || r.Budget != 1500*time.Millisecond || r.Keep.PassEvery != 1 {
-		t.Errorf(
-			"got recipe %q with budget %v, keeping one PASS image of %d; want boards, 1.5s, every one",
-			r.Name,
-			r.Budget,
-			r.Keep.PassEvery,
-		)
+		t.Errorf("got recipe %q with budget %v, keeping one PASS image of %d; want boards, 1.5s, every one",
+			r.Name, r.Budget, r.Keep.PassEvery)
 	}
 	if got := len(r.Reference.Templates); got != series.Products() {
 		t.Errorf("got %d templates, want one for each of %d products", got, series.Products())

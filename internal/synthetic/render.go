@@ -58,12 +58,8 @@ func (s Spec) Validate() error {
 	case s.Height < minSide || s.Height > maxSide:
 		return fmt.Errorf("synthetic: Height is %d px; use %d to %d", s.Height, minSide, maxSide)
 	case s.Defects < anyDefects || s.Defects > maxDefects:
-		return fmt.Errorf(
-			"synthetic: Defects is %d; use 0 (a good board) to %d, or %d to let the seed choose",
-			s.Defects,
-			maxDefects,
-			anyDefects,
-		)
+		return fmt.Errorf("synthetic: Defects is %d; use 0 (a good board) to %d, or %d to let the seed choose",
+			s.Defects, maxDefects, anyDefects)
 	case !(s.AlignPx >= 0 && s.AlignPx <= maxAlign): // also refuses NaN
 		return fmt.Errorf("synthetic: AlignPx is %v; use 0 to %d px", s.AlignPx, maxAlign)
 	case !(s.EdgeNoise >= 0 && s.EdgeNoise <= maxNoise):

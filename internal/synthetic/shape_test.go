@@ -29,16 +29,8 @@ func TestShapeRows(t *testing.T) {
 			for x := range 64 {
 				d := distance(s, float64(x*unit+unit/2), float64(y*unit+unit/2)) - float64(s.r+grow)
 				if math.Abs(d) > 3 && got[y][x] != (d < 0) { // the last three sixteenths are rounding
-					t.Fatalf(
-						"shape %d %+v grown %d: pixel (%d,%d) at %.1f from the outline: got inside=%v",
-						n,
-						s,
-						grow,
-						x,
-						y,
-						d,
-						got[y][x],
-					)
+					t.Fatalf("shape %d %+v grown %d: pixel (%d,%d) at %.1f from the outline: got inside=%v",
+						n, s, grow, x, y, d, got[y][x])
 				}
 			}
 		}
@@ -120,17 +112,8 @@ func TestScanShifts(t *testing.T) {
 	for _, px := range []int{-5, -1, 1, 4} {
 		n, left, top := count(px*unit, -px*unit)
 		if n != n0 || left-left0 != px || top-top0 != -px {
-			t.Errorf(
-				"shift by (%d,%d): got %d px from (%d,%d), want %d from (%d,%d)",
-				px,
-				-px,
-				n,
-				left,
-				top,
-				n0,
-				left0+px,
-				top0-px,
-			)
+			t.Errorf("shift by (%d,%d): got %d px from (%d,%d), want %d from (%d,%d)",
+				px, -px, n, left, top, n0, left0+px, top0-px)
 		}
 	}
 	if left0 != 22 || top0 != 24 {

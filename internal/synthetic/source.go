@@ -41,12 +41,8 @@ func (c SourceConfig) Validate() error {
 	case c.First < 0 || int64(c.First) >= maxBoards:
 		return fmt.Errorf("synthetic: First is %d; use 0 to %d", c.First, int64(maxBoards)-1)
 	case c.Boards < 1 || int64(c.Boards) > maxBoards-int64(c.First):
-		return fmt.Errorf(
-			"synthetic: Boards is %d; use 1 to %d from board %d on",
-			c.Boards,
-			maxBoards-int64(c.First),
-			c.First,
-		)
+		return fmt.Errorf("synthetic: Boards is %d; use 1 to %d from board %d on",
+			c.Boards, maxBoards-int64(c.First), c.First)
 	case c.Format != inspection.FormatJPEG && c.Format != inspection.FormatPNG:
 		return fmt.Errorf("synthetic: Format is %s; use jpeg or png", c.Format)
 	case c.Format == inspection.FormatJPEG && (c.Quality < 1 || c.Quality > 100):

@@ -44,18 +44,8 @@ func TestSourceYieldsTheSeriesAndKeepsItsTruth(t *testing.T) {
 			f := acquisition.Frame
 			if f.Serial != board.Serial || f.View != board.View || f.Reference != board.Reference ||
 				f.Image.Format != format {
-				t.Errorf(
-					"frame %d has serial %q, view %q, reference %q, format %s; want %q, %q, %q, %s",
-					i,
-					f.Serial,
-					f.View,
-					f.Reference,
-					f.Image.Format,
-					board.Serial,
-					board.View,
-					board.Reference,
-					format,
-				)
+				t.Errorf("frame %d has serial %q, view %q, reference %q, format %s; want %q, %q, %q, %s",
+					i, f.Serial, f.View, f.Reference, f.Image.Format, board.Serial, board.View, board.Reference, format)
 			}
 			if err := f.Image.Validate(); err != nil {
 				t.Errorf("frame %d: %v", i, err)
@@ -93,13 +83,8 @@ func maxPixelError(t *testing.T, im inspection.Image, want *image.Gray) int {
 		t.Fatal(err)
 	}
 	if got.Bounds() != want.Bounds() || im.Width != want.Rect.Dx() || im.Height != want.Rect.Dy() {
-		t.Fatalf(
-			"the image is %v, the frame says %d x %d, the board is %v",
-			got.Bounds(),
-			im.Width,
-			im.Height,
-			want.Bounds(),
-		)
+		t.Fatalf("the image is %v, the frame says %d x %d, the board is %v",
+			got.Bounds(), im.Width, im.Height, want.Bounds())
 	}
 	worst := 0
 	for y := range want.Rect.Dy() {

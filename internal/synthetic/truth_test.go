@@ -112,28 +112,16 @@ func TestDefectsChangeConnectivityAsTheirClassRequires(t *testing.T) {
 		after := mapAreas(p.Test)
 		if s.EdgeNoise == 0 {
 			if got, want := after.copper-before.copper, copperChange[d.Class]; got != want {
-				t.Errorf(
-					"seed %d: %s at %v changes the number of copper areas by %d, want %d",
-					seed,
-					d.Class,
-					d.Box,
-					got,
-					want,
-				)
+				t.Errorf("seed %d: %s at %v changes the number of copper areas by %d, want %d",
+					seed, d.Class, d.Box, got, want)
 			}
 			want := 0
 			if d.Class == PinHole {
 				want = 1
 			}
 			if got := after.substrate - before.substrate; got != want && d.Class != Open && d.Class != Short {
-				t.Errorf(
-					"seed %d: %s at %v changes the number of substrate areas by %d, want %d",
-					seed,
-					d.Class,
-					d.Box,
-					got,
-					want,
-				)
+				t.Errorf("seed %d: %s at %v changes the number of substrate areas by %d, want %d",
+					seed, d.Class, d.Box, got, want)
 			}
 		}
 		for what, c := range map[string]struct{ got, want bool }{

@@ -68,13 +68,7 @@ func (f features) compare(ctx context.Context, indices []int, visit func(image i
 	return tensorGraph{
 		file:     file,
 		manifest: taught.SimilarityManifest(f.patches, f.width),
-	}.run(
-		ctx,
-		f.rt,
-		len(f.images),
-		fill,
-		visit,
-	)
+	}.run(ctx, f.rt, len(f.images), fill, visit)
 }
 
 // memoryBank is a memory bank under construction. It tracks the distance of every training patch to it.

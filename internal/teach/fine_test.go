@@ -187,11 +187,7 @@ func TestCoresetKeepsRarePatch(t *testing.T) {
 	copy(f.patch(rare), []float32{-1, 0})
 	b := must(f.coreset(t.Context(), falseIndices(make([]bool, 200)), 400, 200))
 	if !slices.Contains(b.members, rare) || len(b.members) != 400 || b.heldOut[rare] < 1 {
-		t.Errorf(
-			"%d members, the rare one: %v, at %v from other images",
-			len(b.members),
-			slices.Contains(b.members, rare),
-			b.heldOut[rare],
-		)
+		t.Errorf("%d members, the rare one: %v, at %v from other images",
+			len(b.members), slices.Contains(b.members, rare), b.heldOut[rare])
 	}
 }

@@ -125,9 +125,8 @@ func (s *GoldenSet) Write(dir string) error {
 		if ext := filepath.Ext(name); ext == ".onnx" || name == models.ManifestFile {
 			continue
 		}
-		if err := os.Remove(
-			filepath.Join(dir, filepath.FromSlash(name)),
-		); err != nil &&
+		err := os.Remove(filepath.Join(dir, filepath.FromSlash(name)))
+		if err != nil &&
 			!errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove the golden set before: %w", err)
 		}
@@ -137,19 +136,13 @@ func (s *GoldenSet) Write(dir string) error {
 		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
 			return fmt.Errorf("write the golden set: %w", err)
 		}
-		if err := os.WriteFile(
-			at,
-			data,
-			0o644,
-		); err != nil { //nolint:gosec // world-readable, like the model file
+		err := os.WriteFile(at, data, 0o644)
+		if err != nil { //nolint:gosec // world-readable, like the model file
 			return fmt.Errorf("write the golden set: %w", err)
 		}
 	}
-	if err := os.WriteFile(
-		filepath.Join(dir, models.ManifestFile),
-		s.Manifest,
-		0o644,
-	); err != nil { //nolint:gosec // as above
+	err := os.WriteFile(filepath.Join(dir, models.ManifestFile), s.Manifest, 0o644)
+	if err != nil { //nolint:gosec // as above
 		return fmt.Errorf("write the golden set: %w", err)
 	}
 	return nil

@@ -23,12 +23,8 @@ func (m *Model) mask(req Request) (taught.Mask, error) {
 	}
 	for i, b := range req.Ignore {
 		if b.X1 < 0 || b.Y1 < 0 || b.X2 > float64(frame.Width) || b.Y2 > float64(frame.Height) {
-			return nil, fmt.Errorf(
-				"%w: region %d reaches outside the image: keep it within %s",
-				inspection.ErrInvalid,
-				i+1,
-				frame,
-			)
+			return nil, fmt.Errorf("%w: region %d reaches outside the image: keep it within %s",
+				inspection.ErrInvalid, i+1, frame)
 		}
 	}
 	mask := taught.NewMask(m.Size, frame, req.Ignore)

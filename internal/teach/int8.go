@@ -47,16 +47,13 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 	rounded := evidence{nearest: terms(b.heldOut, bank.Offset)}
 	if s.Classifier != nil {
 		c := *s.Classifier
-		if rounded.logits, err = labelFeatures(
-			pick(maps, e.LabelMaps()),
-		).logits(ctx, c.Networks, t.scored()); err != nil {
+		rounded.logits, err = labelFeatures(pick(maps, e.LabelMaps())).logits(ctx, c.Networks, t.scored())
+		if err != nil {
 			return err
 		}
 		for fold := range folds {
-			c.Zero += meanDifference(
-				imageDistances(pick(exact.logits[fold], good)),
-				imageDistances(pick(rounded.logits[fold], good)),
-			) / folds
+			c.Zero += meanDifference(imageDistances(pick(exact.logits[fold], good)),
+				imageDistances(pick(rounded.logits[fold], good))) / folds
 		}
 		s.Classifier = &c
 	}

@@ -142,13 +142,7 @@ func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, co
 	err = tensorGraph{
 		file:     file,
 		manifest: taught.SimilarityManifest(patches, width),
-	}.run(
-		ctx,
-		l[0].rt,
-		count,
-		fill,
-		visit,
-	)
+	}.run(ctx, l[0].rt, count, fill, visit)
 	return out, err
 }
 

@@ -73,13 +73,8 @@ type Request struct {
 func (r Request) validate() (dino *taught.DINO, err error) {
 	switch {
 	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
-		err = fmt.Errorf(
-			"%w: an input size of %d px: want %d to %d",
-			inspection.ErrInvalid,
-			r.Side,
-			taught.MinSide,
-			taught.MaxSide,
-		)
+		err = fmt.Errorf("%w: an input size of %d px: want %d to %d",
+			inspection.ErrInvalid, r.Side, taught.MinSide, taught.MaxSide)
 	case r.Grade == taught.Fine:
 		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
 			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
@@ -262,11 +257,8 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
 	}
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
-	m.Manifest = taught.WithLighting(
-		t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
-		lighting.Brightness,
-		lighting.RedToBlue,
-	)
+	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
+		lighting.Brightness, lighting.RedToBlue)
 	m.float = graphSource{t.extractor, scorer}
 	if m.Graph, err = m.float.at(m.Threshold); err != nil || !t.withInt8 {
 		return err
@@ -304,32 +296,20 @@ func (m *Model) CheckRecipe(file, model string) error {
 		return fmt.Errorf("%w: it names the model %s: write model: %s", inspection.ErrInvalid, r.Model, model)
 	}
 	if r.Model.Version != "" {
-		return fmt.Errorf(
-			"%w: it names version %s of the model: write model: %s to follow the active one",
-			inspection.ErrInvalid,
-			r.Model.Version,
-			model,
-		)
+		return fmt.Errorf("%w: it names version %s of the model: write model: %s to follow the active one",
+			inspection.ErrInvalid, r.Model.Version, model)
 	}
 	want, limited := r.SizeOf("")
 	for _, frame := range m.Frames {
 		if limited && want != (inspection.Size{}) && frame != want {
-			return fmt.Errorf(
-				"%w: it takes frames of %s alone, and a good image has %s: correct image.size",
-				inspection.ErrInvalid,
-				want,
-				frame,
-			)
+			return fmt.Errorf("%w: it takes frames of %s alone, and a good image has %s: correct image.size",
+				inspection.ErrInvalid, want, frame)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.facts)) {
 		if violation := r.Image.Violation(m.facts[name]); violation != "" {
-			return fmt.Errorf(
-				"%w: it refuses the good image %s: %s: widen that limit",
-				inspection.ErrInvalid,
-				name,
-				violation,
-			)
+			return fmt.Errorf("%w: it refuses the good image %s: %s: widen that limit",
+				inspection.ErrInvalid, name, violation)
 		}
 	}
 	return nil

@@ -147,17 +147,13 @@ func TestCheckRecipe(t *testing.T) {
 		"model: a\nmodels: 3":                 "models",
 	} {
 		file := filepath.Join(t.TempDir(), "a.yaml")
-		if err := os.WriteFile(
-			file,
-			[]byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
-			0o600,
-		); err != nil {
+		err := os.WriteFile(file, []byte("name: a\nclasses: {anomaly: {review_at: 0.5}}\nbudget: 1s\n"+text+"\n"),
+			0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.CheckRecipe(
-			file,
-			"a",
-		); want == "" && err != nil ||
+		err = m.CheckRecipe(file, "a")
+		if want == "" && err != nil ||
 			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}

@@ -28,13 +28,8 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 		hard := cover(t, 50+i, kind)
 		m = must(trainSmall(t.Context(), Request{BaseDecode: models.DecodeFull, Good: readable(append(kept, hard))}))
 		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {
-			t.Errorf(
-				"version %d: threshold %v after %v, and the added image scores %.2f",
-				i+2,
-				m.Threshold,
-				first,
-				score,
-			)
+			t.Errorf("version %d: threshold %v after %v, and the added image scores %.2f",
+				i+2, m.Threshold, first, score)
 		}
 	}
 }

@@ -114,20 +114,14 @@ func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) 
 	err = tensorGraph{
 		file:     file,
 		manifest: e.FeaturesManifest(),
-	}.run(
-		ctx,
-		t.rt,
-		len(t.parts),
-		fill,
-		func(_ int, out []float32) {
-			for k, f := range maps {
-				n := f.patches * f.width
-				maps[k].images = append(f.images, slices.Clone(out[:n]))
-				out = out[n:]
-			}
-			step()
-		},
-	)
+	}.run(ctx, t.rt, len(t.parts), fill, func(_ int, out []float32) {
+		for k, f := range maps {
+			n := f.patches * f.width
+			maps[k].images = append(f.images, slices.Clone(out[:n]))
+			out = out[n:]
+		}
+		step()
+	})
 	return maps, err
 }
 

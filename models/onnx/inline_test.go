@@ -29,12 +29,8 @@ func TestInlineReplacesExternalTensors(t *testing.T) {
 	file := func(a, b, c []byte) []byte {
 		return slices.Concat(
 			opset,
-			body(
-				7,
-				body(5, a),
-				body(5, text(9, "own")),
-				body(1, body(5, float), body(5, body(6, body(15, body(1, b))))),
-			),
+			body(7, body(5, a), body(5, text(9, "own")),
+				body(1, body(5, float), body(5, body(6, body(15, body(1, b)))))),
 			body(25, body(7, body(5, body(5, c)))),
 		)
 	}

@@ -60,11 +60,8 @@ type reader struct {
 func (r *reader) countItem() error {
 	r.items++
 	if r.items > maxItems {
-		return fmt.Errorf(
-			"%w: the graph has more than %d nodes, tensors and axes: is it one network?",
-			inspection.ErrInvalid,
-			maxItems,
-		)
+		return fmt.Errorf("%w: the graph has more than %d nodes, tensors and axes: is it one network?",
+			inspection.ErrInvalid, maxItems)
 	}
 	return nil
 }
@@ -77,11 +74,8 @@ func (r *reader) intern(b []byte) (string, error) {
 	r.text += len(b)
 	switch {
 	case len(b) > maxText || r.text > maxAllText:
-		return "", fmt.Errorf(
-			"%w: names and metadata of the graph are longer than %d bytes: is it one network?",
-			inspection.ErrInvalid,
-			maxText,
-		)
+		return "", fmt.Errorf("%w: names and metadata of the graph are longer than %d bytes: is it one network?",
+			inspection.ErrInvalid, maxText)
 	case !utf8.Valid(b):
 		return "", errCorrupt
 	}
@@ -169,11 +163,8 @@ func (r *reader) metadata(b []byte) error {
 // graph reads a graph; that at depth 0 is the main one.
 func (r *reader) graph(b []byte, depth int) error {
 	if depth > maxDepth {
-		return fmt.Errorf(
-			"%w: graphs lie more than %d deep in each other: is it one network?",
-			inspection.ErrInvalid,
-			maxDepth,
-		)
+		return fmt.Errorf("%w: graphs lie more than %d deep in each other: is it one network?",
+			inspection.ErrInvalid, maxDepth)
 	}
 	return forEachField(b, func(f field) (err error) {
 		switch f.number {

@@ -206,12 +206,8 @@ func FuzzRead(f *testing.F) {
 	f.Add(
 		append(
 			opset,
-			body(
-				7,
-				value(11, "x", 1, num(1, 1), num(1, 3), num(1, 8), num(1, 8)),
-				nodeOf("Relu", "", "x", "y"),
-				value(12, "y", 1),
-			)...),
+			body(7, value(11, "x", 1, num(1, 1), num(1, 3), num(1, 8), num(1, 8)), nodeOf("Relu", "", "x", "y"),
+				value(12, "y", 1))...),
 	)
 	f.Add([]byte{0xFF, 0xFF, 0xFF})
 	f.Add(append(opset, body(7, body(1, body(5, body(6, body(5, num(14, 1))))))...))

@@ -47,13 +47,8 @@ func TestProducerOpFollowsConstantCondition(t *testing.T) {
 		g.Output("y", g.Op("Where", nil, g.Op("And", nil, known, known), g.Op("Clip", nil, raw), raw))
 		g.Output("z", g.Op("Where", nil, "x", raw, raw))
 		if m := g.Read(t); m.ProducerOp("y") != want || m.ProducerOp("z") != "Where" {
-			t.Errorf(
-				"minimum %v: got %s and %s, want %s and Where",
-				minimum,
-				m.ProducerOp("y"),
-				m.ProducerOp("z"),
-				want,
-			)
+			t.Errorf("minimum %v: got %s and %s, want %s and Where",
+				minimum, m.ProducerOp("y"), m.ProducerOp("z"), want)
 		}
 	}
 }

@@ -109,11 +109,8 @@ func (t rawTensor) decode() (Weight, error) {
 		size *= float64(max(n, 0))
 	}
 	if !t.isFloat || size == 0 || size != float64(len(t.data)) {
-		return Weight{}, fmt.Errorf(
-			"%w: tensor %.80q does not hold the float32 values of its shape",
-			inspection.ErrInvalid,
-			t.name,
-		)
+		return Weight{}, fmt.Errorf("%w: tensor %.80q does not hold the float32 values of its shape",
+			inspection.ErrInvalid, t.name)
 	}
 	w := Weight{
 		Name:   t.name,

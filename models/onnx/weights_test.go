@@ -26,8 +26,7 @@ func TestWeightsRoundTrip(t *testing.T) {
 // safetensors holds the values 1 and 2, and one tensor with these fields.
 func safetensors(fields string) []byte {
 	header := `{"__metadata__":{"format":"pt"},"a":{` + fields + `}}`
-	return append(
-		binary.LittleEndian.AppendUint64(nil, uint64(len(header))),
+	return append(binary.LittleEndian.AppendUint64(nil, uint64(len(header))),
 		header+"\x00\x00\x80\x3f\x00\x00\x00\x40"...)
 }
 

@@ -7,10 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-var errCorrupt = fmt.Errorf(
-	"%w: the file is no ONNX graph, or it is damaged: export or copy it again",
-	inspection.ErrInvalid,
-)
+var errCorrupt = fmt.Errorf("%w: the file is no ONNX graph, or it is damaged: export or copy it again",
+	inspection.ErrInvalid)
 
 // field is one protobuf field: a varint, or length-delimited bytes that alias the file.
 type field struct {

@@ -11,13 +11,8 @@ import (
 
 func TestExtendAddsToAGraph(t *testing.T) {
 	file := append(
-		body(
-			7,
-			value(11, "x", 1, num(1, 3)),
-			value(12, "y", 1, num(1, 3)),
-			body(5, text(8, "w"), body(9, make([]byte, 4))),
-			nodeOf("Add", "", "x", "y"),
-		),
+		body(7, value(11, "x", 1, num(1, 3)), value(12, "y", 1, num(1, 3)),
+			body(5, text(8, "w"), body(9, make([]byte, 4))), nodeOf("Add", "", "x", "y")),
 		opset...)
 	out, err := Extend(file, Extension{
 		Inputs:  []Tensor{{Name: "x", Type: "float32", Shape: []int64{-1, 5}}},

@@ -155,18 +155,14 @@ func TestBrokersMosquittoIsKilled(t *testing.T) {
 			// Only up to this message, so that one request cannot hide a later gap that went unnoticed.
 			got = append(
 				got,
-				slices.DeleteFunc(
-					partChanges(n, cmp.Or(last, "0")),
-					func(p mqttPart) bool { return p.Revision > m.Revision },
-				)...)
+				slices.DeleteFunc(partChanges(n, cmp.Or(last, "0")),
+					func(p mqttPart) bool { return p.Revision > m.Revision })...)
 		}
 		last = m.Cursor
 	}
 	t.Logf(
 		"10 x SIGKILL: the broker lost %d of 2000 parts; %d gaps found; %d lacking after GET /v1/parts/changes?cursor=",
-		lost,
-		gaps,
-		countMissing(n, got),
+		lost, gaps, countMissing(n, got),
 	)
 	if lost == 0 || countMissing(n, got) > 0 {
 		t.Error("want parts lost, and none lacking")

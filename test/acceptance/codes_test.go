@@ -121,13 +121,8 @@ func codeRecipe(name string, cases []codeCase) string {
 		fmt.Fprintf(&regions, "  - {name: r%d, view: v%[1]d, tool: t%[1]d, box: [0, 0, %d, %d]}\n", i, w, h)
 		fmt.Fprintf(&tools, "  t%d: {code: %s, sets: serial}\n", i, c.tool)
 	}
-	return fmt.Sprintf(
-		"name: %s\nbudget: 1m\nimage:\n  size:\n%sregions:\n%stools:\n%s",
-		name,
-		&sizes,
-		&regions,
-		&tools,
-	)
+	return fmt.Sprintf("name: %s\nbudget: 1m\nimage:\n  size:\n%sregions:\n%stools:\n%s",
+		name, &sizes, &regions, &tools)
 }
 
 func imageCase(t *testing.T, file string) codeCase {

@@ -70,15 +70,8 @@ func TestAcceptanceGenICamBoardsWithPacketLoss(t *testing.T) {
 					return gvtest.Frame{Pixels: boards[n%len(boards)].Test.Pix}, n < min(frames, int(answered.Load())+3)
 				},
 			})
-			s := genicamtest.StartStream(
-				t,
-				addr,
-				cam.Address(),
-				"--view",
-				boards[0].View,
-				"--reference",
-				boards[0].Reference,
-			)
+			s := genicamtest.StartStream(t, addr, cam.Address(), "--view", boards[0].View, "--reference",
+				boards[0].Reference)
 			s.Until(func(genicamtest.Outcome) bool { return answered.Add(1) == frames })
 			all := s.Stop()
 			damaged := 0
@@ -125,19 +118,8 @@ func TestAcceptanceGenICamLateImageIsNotPass(t *testing.T) {
 		Height: 640,
 		Frames: func(n int) (gvtest.Frame, bool) { return gvtest.Frame{Pixels: boards[n].Test.Pix}, true },
 	})
-	s := genicamtest.StartStream(
-		t,
-		testutil.StartDemoNode(t).GRPCAddr(),
-		cam.Address(),
-		"--trigger",
-		"Line1",
-		"--budget",
-		"3s",
-		"--view",
-		boards[0].View,
-		"--reference",
-		boards[0].Reference,
-	)
+	s := genicamtest.StartStream(t, testutil.StartDemoNode(t).GRPCAddr(), cam.Address(), "--trigger", "Line1",
+		"--budget", "3s", "--view", boards[0].View, "--reference", boards[0].Reference)
 	testutil.WaitFor(t, "the acquisition has started", func() bool { return cam.Get("AcquisitionStart") != 0 })
 	for _, frozen := range []time.Duration{0, 4 * time.Second, 0} {
 		s.Signal(syscall.SIGSTOP)

@@ -191,13 +191,8 @@ func firstFrame(p *plant) {
 		registered := p.count("SELECT count(*) FROM registrations WHERE station = '" + cfg.Station + "'")
 		p.b.signal(syscall.SIGCONT)
 		p.log.Info("a first frame is confirmed", "took", took)
-		p.require(
-			outcome.Recorded && registered == 1,
-			"station %s: %+v, %d registrations",
-			cfg.Station,
-			outcome,
-			registered,
-		)
+		p.require(outcome.Recorded && registered == 1, "station %s: %+v, %d registrations",
+			cfg.Station, outcome, registered)
 		p.must(stream.Close(p.ctx))
 		p.wait(0.3)
 	}

@@ -320,22 +320,12 @@ func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, 
 		l.refused(q, a, id)
 	case q.shown > p.repairSent:
 		l.row.FalseYes++
-		l.row.notef(
-			"%s: false yes to %s on run %d; nobody repaired run %d",
-			now.Format(clockFormat),
-			p.serial,
-			id,
-			q.shown,
-		)
+		l.row.notef("%s: false yes to %s on run %d; nobody repaired run %d",
+			now.Format(clockFormat), p.serial, id, q.shown)
 	case id <= q.lastBad || id > len(p.runs) || !p.runs[id-1].good:
 		l.row.FalseYes++
-		l.row.notef(
-			"%s: false yes to %s on run %d; run %d was confirmed as defective",
-			now.Format(clockFormat),
-			p.serial,
-			id,
-			q.lastBad,
-		)
+		l.row.notef("%s: false yes to %s on run %d; run %d was confirmed as defective",
+			now.Format(clockFormat), p.serial, id, q.lastBad)
 	case !p.since.IsZero() && !p.runs[id-1].taken.Before(p.since):
 		l.row.Timed++
 		l.endWait(p, now)
@@ -457,14 +447,8 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 		if got := followed[p.GetId()]; (p.GetComplete() || p.GetClosed()) &&
 			(got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
 			row.Missed++
-			row.notef(
-				"%s is %v in revision %d; the MES has %v in revision %d",
-				name,
-				p.GetVerdict(),
-				p.GetRevision(),
-				got.GetVerdict(),
-				got.GetRevision(),
-			)
+			row.notef("%s is %v in revision %d; the MES has %v in revision %d",
+				name, p.GetVerdict(), p.GetRevision(), got.GetVerdict(), got.GetRevision())
 		}
 	}
 	l.mu.Lock()
@@ -479,14 +463,8 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 			row.LostWithDisk++
 		default:
 			row.Lost++
-			row.notef(
-				"%s of %s is lost (confirmed %v, results %d, in parts %d)",
-				f.name(),
-				f.run.taken.Format(clockFormat),
-				f.recorded,
-				a,
-				b,
-			)
+			row.notef("%s of %s is lost (confirmed %v, results %d, in parts %d)",
+				f.name(), f.run.taken.Format(clockFormat), f.recorded, a, b)
 		}
 	}
 	return row

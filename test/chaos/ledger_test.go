@@ -77,10 +77,8 @@ func TestLedgerAuditsTheDatabase(t *testing.T) {
 		}
 		var results []*assayv1.Result
 		for range c.copies {
-			results = append(
-				results,
-				&assayv1.Result{Frame: &assayv1.FrameInfo{Serial: serial, RunId: "1", View: "top"}},
-			)
+			results = append(results,
+				&assayv1.Result{Frame: &assayv1.FrameInfo{Serial: serial, RunId: "1", View: "top"}})
 		}
 		p := &assayv1.Part{
 			Id:       "1",

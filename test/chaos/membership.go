@@ -60,11 +60,8 @@ func securePages(p *plant) {
 	file := filepath.Join(p.Dir, "admin.key")
 	p.must(os.WriteFile(file, []byte(key), 0o600))
 	for _, n := range p.nodes {
-		n.settings = append(
-			n.settings,
-			fmt.Sprint("listen.http=0.0.0.0:", n.mark+httpPort),
-			"access.admin_key_file="+file,
-		)
+		n.settings = append(n.settings, fmt.Sprint("listen.http=0.0.0.0:", n.mark+httpPort),
+			"access.admin_key_file="+file)
 	}
 	// Each of these nodes has a CA of its own.
 	tlsConfig := &tls.Config{InsecureSkipVerify: true}
@@ -113,12 +110,8 @@ func (n *node) logIn(name string) *http.Cookie {
 		_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
 		return err
 	})
-	status, session := n.browse(
-		http.MethodPost,
-		"/v1/login",
-		fmt.Sprintf(`{"name":%q,"password":%q}`, name, password),
-		nil,
-	)
+	status, session := n.browse(http.MethodPost, "/v1/login", fmt.Sprintf(`{"name":%q,"password":%q}`, name, password),
+		nil)
 	if status != http.StatusOK {
 		n.plant.must(fmt.Errorf("the login of %s at node %s got status %d", name, n.name, status))
 	}

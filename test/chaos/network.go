@@ -40,10 +40,7 @@ func (p *plant) startNetwork() {
 func dropRules(from, to host) string {
 	return fmt.Sprintf(
 		"add rule ip chaos cuts ct mark %d th dport %s drop\nadd rule ip chaos cuts ct mark %d th sport %s drop\n",
-		from.mark,
-		to.ports,
-		to.mark,
-		from.ports,
+		from.mark, to.ports, to.mark, from.ports,
 	)
 }
 

@@ -74,25 +74,8 @@ func (r Row) String() string {
 		result = strings.Join(append([]string{"FAILED: " + failure}, r.Notes...), "\n    ")
 	}
 	if r.Control || r.Error != "" { // there was no audit
-		return fmt.Sprintf(
-			rowFormat,
-			r.Scenario,
-			r.Frames,
-			"-",
-			"-",
-			"-",
-			r.Questions,
-			r.FalseYes,
-			"-",
-			"-",
-			"-",
-			"-",
-			"-",
-			"-",
-			"-",
-			"-",
-			result,
-		)
+		return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, "-", "-", "-", r.Questions, r.FalseYes, "-", "-", "-", "-",
+			"-", "-", "-", "-", result)
 	}
 	seconds := func(d time.Duration) string {
 		return fmt.Sprintf("%.1f s", d.Seconds())

@@ -97,12 +97,8 @@ func (p *plant) sendLot(n *node) {
 func (p *plant) replayAndContain(victim, witness *node, afterKill func()) {
 	var draft assayv1.SaveDraftResponse
 	stricter := strings.Replace(faintRecipe, "0.6", "0.06", 1) + keepAll
-	victim.post(
-		"/v1/drafts",
-		&draft,
-		`{"recipes": [{"yaml": %q, "base": 1}], "by": "chaos", "reason": "escape"}`,
-		stricter,
-	)
+	victim.post("/v1/drafts", &draft, `{"recipes": [{"yaml": %q, "base": 1}], "by": "chaos", "reason": "escape"}`,
+		stricter)
 	var started assayv1.StartReplayResponse
 	victim.post("/v1/replays", &started, `{"draft": %q, "filter": {"lot": %q}, "by": "chaos"}`,
 		draft.GetDraft().GetId(), escapedLot)
@@ -153,12 +149,8 @@ func (p *plant) replayAndContain(victim, witness *node, afterKill func()) {
 	p.auditHolds(witness)
 	p.ledger.mu.Lock()
 	defer p.ledger.mu.Unlock()
-	p.ledger.row.Remark = fmt.Sprintf(
-		"killed at %d changed verdicts, and at %d holds, of %d",
-		len(before),
-		held,
-		lotSize/2,
-	)
+	p.ledger.row.Remark = fmt.Sprintf("killed at %d changed verdicts, and at %d holds, of %d",
+		len(before), held, lotSize/2)
 }
 
 // auditReplay checks that each frame has one outcome, the right one, and that those from before the kill were kept.

@@ -57,14 +57,10 @@ budget: 150
 max_defect: 5
 fallback: PASS
 `), nil)
-	_, keyErr := models.ParseManifest(
-		"model.yaml",
-		[]byte(brokenManifest("widht", "NCHW", "[0]", "32", "scratch, dent")),
-	)
-	_, valueErr := models.ParseManifest(
-		"model.yaml",
-		[]byte(brokenManifest("width", "nchw", "[0.5, 0.5]", "30", "dent, dent")),
-	)
+	_, keyErr := models.ParseManifest("model.yaml",
+		[]byte(brokenManifest("widht", "NCHW", "[0]", "32", "scratch, dent")))
+	_, valueErr := models.ParseManifest("model.yaml",
+		[]byte(brokenManifest("width", "nchw", "[0.5, 0.5]", "30", "dent, dent")))
 	m, err := models.ParseManifest("model.yaml", []byte(`task: detect
 inputs: [{name: image, layout: NCHW, width: 416, height: 416, color: bgr, resize: letterbox}]
 output: {decoder: yolox, tensors: {output: output}, strides: [8, 16, 32]}
@@ -112,10 +108,8 @@ budget: 150ms
 			real[b.kind()] = errs[1:]
 			all := "\n" + fmt.Sprint(errs[0]) + "\n"
 			for line := range strings.Lines(b.text) {
-				if line = strings.TrimSuffix(
-					line,
-					"\n",
-				); !strings.Contains(all, "\n"+line+"\n") &&
+				line = strings.TrimSuffix(line, "\n")
+				if !strings.Contains(all, "\n"+line+"\n") &&
 					!strings.Contains(all, ": "+line+"\n") {
 					t.Errorf("%s: quotes\n%s\nthe code says\n%s", b.where(), line, all)
 				}

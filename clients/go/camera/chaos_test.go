@@ -171,13 +171,8 @@ func chaos(t *testing.T, seed uint64) Stats {
 		case o.Verdict != early[i].Verdict || o.FellBack != early[i].FellBack || o.Latency != early[i].Latency:
 			t.Errorf("frame %d: the verdict changed from %+v to %+v", seq, early[i], o)
 		case o.Recorded == o.Dropped || o.Dropped != gone[seq]:
-			t.Errorf(
-				"frame %d: recorded %v, dropped %v, reported as dropped %v: want one of them",
-				seq,
-				o.Recorded,
-				o.Dropped,
-				gone[seq],
-			)
+			t.Errorf("frame %d: recorded %v, dropped %v, reported as dropped %v: want one of them",
+				seq, o.Recorded, o.Dropped, gone[seq])
 		case o.Recorded && (!recorded || image != fmt.Sprint("image ", seq)):
 			t.Errorf("frame %d is recorded with %q, %v", seq, image, recorded)
 		case o.Verdict == inspection.Pass && l.verdicts[seq] != inspection.Pass:

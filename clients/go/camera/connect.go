@@ -75,13 +75,8 @@ func (s *Stream) connect() *link {
 	defer s.mu.Unlock()
 	s.lastErr = errors.Join(errs...)
 	s.refused = permanentRefusals == len(addrs)
-	s.log.Warn(
-		"no node can be reached; frames are kept and answered by the camera's own fallback",
-		"error",
-		s.lastErr,
-		"kept",
-		len(s.frames),
-	)
+	s.log.Warn("no node can be reached; frames are kept and answered by the camera's own fallback",
+		"error", s.lastErr, "kept", len(s.frames))
 	s.broadcast()
 	return nil
 }
@@ -236,17 +231,8 @@ func (s *Stream) detachLink(l *link, err error) {
 	}
 	if !(s.closed && s.drained()) && !errors.Is(err, errFailback) {
 		s.lastErr = fmt.Errorf("connection to %s: %w", l.addr, err)
-		s.log.Warn(
-			"connection lost",
-			"node",
-			l.welcome.GetNode(),
-			"addr",
-			l.addr,
-			"error",
-			err,
-			"frames_without_answer",
-			n,
-		)
+		s.log.Warn("connection lost",
+			"node", l.welcome.GetNode(), "addr", l.addr, "error", err, "frames_without_answer", n)
 	}
 	s.broadcast()
 }

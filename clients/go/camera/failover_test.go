@@ -22,10 +22,8 @@ func TestStreamFailsOverOnlyToNodeThatCanRecord(t *testing.T) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			n.full.Store(true)
 			full := &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{CannotRecord: true}}
-			return errors.Join(
-				c.send(&assayv1.InspectResponse{Message: full}),
-				c.answer(h.GetSeq(), inspection.Review, false),
-			)
+			return errors.Join(c.send(&assayv1.InspectResponse{Message: full}),
+				c.answer(h.GetSeq(), inspection.Review, false))
 		}
 	})
 	other := newNode(t, func(n *fakeNode) { n.away.Store(true) })
@@ -37,11 +35,8 @@ func TestStreamFailsOverOnlyToNodeThatCanRecord(t *testing.T) {
 	stays := func(asked *fakeNode, connects uint64) {
 		t.Helper()
 		before := asked.greetings()
-		poll.UntilTrue(
-			t,
-			"the other node is asked twice",
-			func() bool { return asked.greetings() >= before+2 || s.Stats().Connects > connects },
-		)
+		poll.UntilTrue(t, "the other node is asked twice",
+			func() bool { return asked.greetings() >= before+2 || s.Stats().Connects > connects })
 		if got := s.Stats().Connects; got != connects {
 			t.Fatalf("the camera connected %d times, want %d", got, connects)
 		}
@@ -107,10 +102,8 @@ func TestStreamLeavesNodeOnlyForItsOwnRecipe(t *testing.T) {
 			homeIsCold.Store(h.GetSeq() > 2)
 			recipes := []*assayv1.RecipeSummary{{Name: "board", Ready: !homeIsCold.Load()}, {Name: "broken"}}
 			welcome := &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{Recipes: recipes}}
-			return errors.Join(
-				c.send(&assayv1.InspectResponse{Message: welcome}),
-				c.answer(h.GetSeq(), inspection.Review, true),
-			)
+			return errors.Join(c.send(&assayv1.InspectResponse{Message: welcome}),
+				c.answer(h.GetSeq(), inspection.Review, true))
 		}
 	})
 	other := newNode(t, func(n *fakeNode) {

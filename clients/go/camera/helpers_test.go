@@ -16,11 +16,8 @@ func drain(t testing.TB, s Source) (acqs []Acquisition, bad []error) {
 		switch {
 		case errors.Is(err, ErrAcquisition):
 			if acq.Frame.Image.Data != nil || acq.Name == "" {
-				t.Errorf(
-					"a bad acquisition came with name %q and %d bytes, want a name and no image",
-					acq.Name,
-					acq.Frame.Image.Data.Len(),
-				)
+				t.Errorf("a bad acquisition came with name %q and %d bytes, want a name and no image",
+					acq.Name, acq.Frame.Image.Data.Len())
 			}
 			bad = append(bad, err)
 		case errors.Is(err, io.EOF):

@@ -21,18 +21,15 @@ func TestStreamFollowsTheHolder(t *testing.T) {
 				Holder:  &assayv1.StationHolder{},
 				Recipes: []*assayv1.RecipeSummary{{Name: "board", Ready: true}},
 			}
-			if err := c.send(
-				&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}},
-			); err != nil {
+			err := c.send(&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}})
+			if err != nil {
 				return err
 			}
 			return c.answer(h.GetSeq(), inspection.Pass, true)
 		}
 	})
-	home := newNode(
-		t,
-		func(n *fakeNode) { n.holder.Store(&assayv1.StationHolder{Node: holder.addr, Address: holder.addr}) },
-	)
+	home := newNode(t,
+		func(n *fakeNode) { n.holder.Store(&assayv1.StationHolder{Node: holder.addr, Address: holder.addr}) })
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = time.Millisecond }, home.addr))
 	settled(t, send(t, s, testFrame("a")))
 	poll.UntilTrue(t, "the other node is asked", func() bool { return next.greetings() > 0 })

@@ -237,10 +237,7 @@ func (s *Stream) buildRequest(l *link, pending *pendingFrame) *assayv1.InspectRe
 			reasonTooLarge,
 			fmt.Errorf(
 				"%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the image",
-				inspection.ErrImageTooLarge,
-				size,
-				l.addr,
-				l.welcome.GetMaxMessageBytes(),
+				inspection.ErrImageTooLarge, size, l.addr, l.welcome.GetMaxMessageBytes(),
 			),
 		)
 		return nil

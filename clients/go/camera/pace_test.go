@@ -76,14 +76,8 @@ func TestPacedNeverDrifts(t *testing.T) {
 				at = start.Add(15 * time.Second)
 			}
 			if !acq.Due.Equal(due) || !time.Now().Equal(at) {
-				t.Fatalf(
-					"acquisition %d is due at %v and came at %v, want %v and %v",
-					i,
-					acq.Due.Sub(start),
-					time.Since(start),
-					due.Sub(start),
-					at.Sub(start),
-				)
+				t.Fatalf("acquisition %d is due at %v and came at %v, want %v and %v",
+					i, acq.Due.Sub(start), time.Since(start), due.Sub(start), at.Sub(start))
 			}
 			if i == 299 {
 				time.Sleep(time.Until(start.Add(15 * time.Second)))
@@ -126,15 +120,8 @@ func TestPacedKeepsAcquisitionOnCancel(t *testing.T) {
 			}
 			name, err := next(timeout)
 			if name != want.name || !errors.Is(err, want.err) || time.Since(start) != want.at {
-				t.Fatalf(
-					"got %q, %v at %v; want %q, %v at %v",
-					name,
-					err,
-					time.Since(start),
-					want.name,
-					want.err,
-					want.at,
-				)
+				t.Fatalf("got %q, %v at %v; want %q, %v at %v",
+					name, err, time.Since(start), want.name, want.err, want.at)
 			}
 		}
 		for range 2 {
@@ -191,10 +178,8 @@ func TestWrappersForwardLenAndSettle(t *testing.T) {
 		if got := w.(Sized).Len(); got != -1 {
 			t.Errorf("%T of a source without Len has Len %d, want -1", w, got)
 		}
-		if err := w.(Settler).Settle(
-			Acquisition{Name: "a"},
-			true,
-		); err != nil ||
+		err = w.(Settler).Settle(Acquisition{Name: "a"}, true)
+		if err != nil ||
 			fmt.Sprint(inner.settled) != "[a true]" {
 			t.Errorf("%T: the source inside heard %v, error %v; want [a true]", w, inner.settled, err)
 		}

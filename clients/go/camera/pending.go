@@ -19,10 +19,8 @@ const (
 	reasonNoImage  = "NO_IMAGE"
 )
 
-var errFull = fmt.Errorf(
-	"%w: the stream keeps as many frames as it may and no node records them fast enough",
-	inspection.ErrOverloaded,
-)
+var errFull = fmt.Errorf("%w: the stream keeps as many frames as it may and no node records them fast enough",
+	inspection.ErrOverloaded)
 
 // All methods in this file except expire are called with mu held.
 
@@ -85,11 +83,8 @@ func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 		s.remove(pending)
 		s.settle(pending.Ticket)
 	case a.Effect.Reason == inspection.ReasonInvalid:
-		s.dropPending(
-			pending,
-			reasonInvalid,
-			fmt.Errorf("%w: the node says: %s", inspection.ErrInvalid, a.Judgement.Detail),
-		)
+		s.dropPending(pending, reasonInvalid,
+			fmt.Errorf("%w: the node says: %s", inspection.ErrInvalid, a.Judgement.Detail))
 	default:
 		pending.resendAt = time.Now().Add(s.cfg.ResendMin << min(pending.refusals, 16))
 		if latest := time.Now().Add(s.cfg.ResendMax); pending.resendAt.After(latest) {

@@ -105,14 +105,8 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 		verdicts.Wait()
 		stop()
 	}()
-	if err := s.Run(
-		ctx,
-		q,
-		func(camera.Acquisition, camera.Outcome) error { return nil },
-	); !errors.Is(
-		err,
-		context.Canceled,
-	) {
+	err = s.Run(ctx, q, func(camera.Acquisition, camera.Outcome) error { return nil })
+	if !errors.Is(err, context.Canceled) {
 		t.Errorf("not every frame had a verdict: %v", err)
 	}
 	if n := strings.Count(log.String(), "frames are dropped"); n != 1 {

@@ -196,12 +196,8 @@ func (s *Stream) send(
 				frame,
 				since,
 				reasonTooLarge,
-				fmt.Errorf(
-					"%w: %d bytes, the stream keeps at most %d: raise MaxBytes",
-					inspection.ErrImageTooLarge,
-					size,
-					s.cfg.MaxBytes,
-				),
+				fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise MaxBytes",
+					inspection.ErrImageTooLarge, size, s.cfg.MaxBytes),
 			), nil
 		case !full:
 			return s.enqueue(frame, size, capturedAt, since), nil
@@ -367,12 +363,8 @@ func (s *Stream) Close(ctx context.Context) error {
 	s.cancel()
 	<-s.done
 	if err != nil {
-		return fmt.Errorf(
-			"close camera stream: %d frames and %d announcements or drops are not recorded: %w",
-			frames,
-			reportCount,
-			err,
-		)
+		return fmt.Errorf("close camera stream: %d frames and %d announcements or drops are not recorded: %w",
+			frames, reportCount, err)
 	}
 	return nil
 }

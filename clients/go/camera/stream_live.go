@@ -52,11 +52,8 @@ func (s *Stream) logLiveAlarms(size int) {
 		s.log.Error("no node is connected: parts get the recipe's fallback until one is back", "error", why)
 	}
 	if now.dropping && !was.dropping {
-		s.log.Error(
-			"the send buffer is full: frames are dropped and recorded as gaps; check the node",
-			"kept",
-			buffered,
-		)
+		s.log.Error("the send buffer is full: frames are dropped and recorded as gaps; check the node",
+			"kept", buffered)
 	}
 }
 

@@ -158,10 +158,8 @@ func TestUnrecordedPassGetsFallback(t *testing.T) {
 		node.frame = func(c *call, h *assayv1.FrameHeader) error { return c.answer(h.Seq, inspection.Pass, n.Add(1) > 1) }
 	})
 	s := connected(t, testStream(t, nil, node.addr))
-	if o := settled(
-		t,
-		send(t, s, testFrame("a")),
-	); o.Verdict != inspection.Review || !o.FellBack || !o.Recorded ||
+	o := settled(t, send(t, s, testFrame("a")))
+	if o.Verdict != inspection.Review || !o.FellBack || !o.Recorded ||
 		!o.Announced {
 		t.Errorf("outcome %+v, want the camera's REVIEW, announced", o)
 	}
@@ -236,10 +234,8 @@ func TestCreditsAreNeverExceeded(t *testing.T) {
 		n.credits = 2
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			go func() { // in any order
-				time.AfterFunc(
-					time.Duration(h.Seq%3)*time.Millisecond,
-					func() { _ = c.answer(h.Seq, inspection.Pass, true) },
-				)
+				time.AfterFunc(time.Duration(h.Seq%3)*time.Millisecond,
+					func() { _ = c.answer(h.Seq, inspection.Pass, true) })
 			}()
 			if h.Seq == 20 {
 				c.mu.Lock()
@@ -420,10 +416,8 @@ func TestStreamRejectsInvalidFrames(t *testing.T) {
 	}
 	f := testFrame("b")
 	f.Lot = "a\u2028b"
-	if _, err := s.Send(
-		t.Context(),
-		f,
-	); !errors.Is(err, inspection.ErrInvalid) ||
+	_, err := s.Send(t.Context(), f)
+	if !errors.Is(err, inspection.ErrInvalid) ||
 		!strings.Contains(err.Error(), "lot") {
 		t.Errorf("Send: %v, want ErrInvalid that names lot", err)
 	}
@@ -439,10 +433,8 @@ func TestFailoverAndFailback(t *testing.T) {
 	peer := newNode(t, nil)
 	other := newNode(t, func(n *fakeNode) { n.peers = []string{peer.addr} })
 	home.stop()
-	s := connected(
-		t,
-		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
-	)
+	s := connected(t,
+		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr))
 	settled(t, send(t, s, testFrame("a")))
 	if len(other.deliveries()) != 1 {
 		t.Fatalf("the second address got %d frames, want 1", len(other.deliveries()))
@@ -476,10 +468,8 @@ func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
 		}
 	})
 	home.stop()
-	s := connected(
-		t,
-		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
-	)
+	s := connected(t,
+		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr))
 	owed := send(t, s, testFrame("a"))
 	poll.UntilTrue(t, "a frame at the other node", func() bool { return len(other.deliveries()) == 1 })
 	home.start(t, home.addr)
@@ -565,9 +555,8 @@ func TestAssignedRecipe(t *testing.T) {
 					Ready:    true,
 				},
 			}
-			if err := c.send(
-				&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: next}},
-			); err != nil {
+			err := c.send(&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Assigned{Assigned: next}})
+			if err != nil {
 				return err
 			}
 			return c.answer(h.Seq, inspection.Pass, true)
@@ -593,10 +582,8 @@ func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 	t.Run("another is warm", func(t *testing.T) {
 		home := newNode(t, cold)
 		other := newNode(t, nil)
-		s := connected(
-			t,
-			testStream(t, func(c *StreamConfig) { c.HomeRetry = 2 * time.Millisecond }, home.addr, other.addr),
-		)
+		s := connected(t,
+			testStream(t, func(c *StreamConfig) { c.HomeRetry = 2 * time.Millisecond }, home.addr, other.addr))
 		for range 20 {
 			settled(t, send(t, s, testFrame("a")))
 		}
@@ -630,10 +617,8 @@ func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 		var hellos atomic.Int32
 		node := newNode(t, func(n *fakeNode) { n.cold = func() bool { return hellos.Add(1) <= 3 } })
 		s := testStream(t, nil, node.addr)
-		if o := settled(
-			t,
-			send(t, s, testFrame("a")),
-		); o.Verdict != inspection.Pass || o.Sends != 1 ||
+		o := settled(t, send(t, s, testFrame("a")))
+		if o.Verdict != inspection.Pass || o.Sends != 1 ||
 			hellos.Load() != 4 {
 			t.Errorf("outcome %+v after %d hellos, want PASS, sent once, at the fourth", o, hellos.Load())
 		}
@@ -678,10 +663,8 @@ func TestStreamLeavesHangingNode(t *testing.T) {
 	s := connected(t, testStream(t, nil, home.addr, other.addr))
 	f := testFrame("a")
 	f.Budget = time.Hour
-	if o := settled(
-		t,
-		send(t, s, f),
-	); o.FellBack || o.Verdict != inspection.Pass || !o.Recorded ||
+	o := settled(t, send(t, s, f))
+	if o.FellBack || o.Verdict != inspection.Pass || !o.Recorded ||
 		len(other.deliveries()) != 1 {
 		t.Errorf("outcome %+v after %d frames at the second node, want its PASS", o, len(other.deliveries()))
 	}
@@ -702,10 +685,8 @@ func TestStreamStaysWithBusyNode(t *testing.T) {
 		for range 2 * maxMissedHeartbeats {
 			s.checkLiveness(l, interval)
 		}
-		s.handleResponse(
-			l,
-			&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}},
-		)
+		s.handleResponse(l,
+			&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}})
 	}
 	if l.ctx.Err() != nil {
 		t.Fatalf("the node was left although it spoke: %v", context.Cause(l.ctx))
@@ -723,9 +704,8 @@ func TestRefusedCamera(t *testing.T) {
 		n.hello = func(*assayv1.Hello) error { return status.Error(codes.InvalidArgument, "hello: no such line") }
 	})
 	s := testStream(t, nil, node.addr)
-	if err := s.Connect(
-		testContext(t),
-	); err == nil || !strings.Contains(err.Error(), "no such line") ||
+	err := s.Connect(testContext(t))
+	if err == nil || !strings.Contains(err.Error(), "no such line") ||
 		errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Connect: %v, want the node's refusal at once", err)
 	}
@@ -737,16 +717,13 @@ func TestStreamClose(t *testing.T) {
 		ticket := send(t, s, testFrame("a"))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		if err := s.Close(
-			ctx,
-		); !errors.Is(err, context.DeadlineExceeded) ||
+		err := s.Close(ctx)
+		if !errors.Is(err, context.DeadlineExceeded) ||
 			!strings.Contains(err.Error(), "1 frames") {
 			t.Errorf("Close: %v, want a time-out that counts 1 frame", err)
 		}
-		if o := settled(
-			t,
-			ticket,
-		); !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) ||
+		o := settled(t, ticket)
+		if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) ||
 			o.Verdict != inspection.Review {
 			t.Errorf("outcome %+v, want given up with the fallback", o)
 		}
@@ -915,11 +892,8 @@ func TestRunStopsOnCancel(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, context.Canceled) || n != 1 {
-		t.Errorf(
-			"Run: %v after %d outcomes, want ctx's error and one outcome, for the acquisition that was sent",
-			err,
-			n,
-		)
+		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the acquisition that was sent",
+			err, n)
 	}
 	if st := s.Stats(); st.Frames != 1 || st.DiscardedReports == 0 {
 		t.Errorf(
@@ -933,14 +907,12 @@ func TestRunStopsOnCancel(t *testing.T) {
 	}
 	boom := errors.New("boom")
 	s = connected(t, testStream(t, nil, newNode(t, nil).addr))
-	if err := s.Run(
+	err = s.Run(
 		testContext(t),
 		newSliceSource(2),
 		func(Acquisition, Outcome) error { return boom },
-	); !errors.Is(
-		err,
-		boom,
-	) {
+	)
+	if !errors.Is(err, boom) {
 		t.Errorf("Run: %v, want the error of each", err)
 	}
 }

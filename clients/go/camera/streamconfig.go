@@ -117,33 +117,16 @@ func (c StreamConfig) Validate() error {
 	require(c.MaxFrames > 0, "MaxFrames is %d: give at least 1", c.MaxFrames)
 	require(c.MaxBytes > 0, "MaxBytes is %d: give at least the bytes of one image", c.MaxBytes)
 	require(int(c.Policy) < len(policyNames), "Policy is %s: use Block, DropOldest or DropNewest", c.Policy)
-	require(
-		c.Fallback.FallbackVerdict(),
-		"Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part",
-		c.Fallback,
-	)
+	require(c.Fallback.FallbackVerdict(), "Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part",
+		c.Fallback)
 	require(c.ConnectTimeout > 0, "ConnectTimeout is %v: give a time above 0", c.ConnectTimeout)
 	require(c.Stall > 0, "Stall is %v: give a time above 0", c.Stall)
-	require(
-		c.BackoffMin > 0 && c.BackoffMax >= c.BackoffMin,
-		"BackoffMin %v and BackoffMax %v: give times above 0 in this order",
-		c.BackoffMin,
-		c.BackoffMax,
-	)
-	require(
-		c.ResendMin > 0 && c.ResendMax >= c.ResendMin,
-		"ResendMin %v and ResendMax %v: give times above 0 in this order",
-		c.ResendMin,
-		c.ResendMax,
-	)
-	require(
-		c.Budget >= 0 && c.Margin >= 0 && c.HomeRetry >= 0 && c.ReadyWait >= 0 && c.CloseWait >= 0,
+	require(c.BackoffMin > 0 && c.BackoffMax >= c.BackoffMin,
+		"BackoffMin %v and BackoffMax %v: give times above 0 in this order", c.BackoffMin, c.BackoffMax)
+	require(c.ResendMin > 0 && c.ResendMax >= c.ResendMin,
+		"ResendMin %v and ResendMax %v: give times above 0 in this order", c.ResendMin, c.ResendMax)
+	require(c.Budget >= 0 && c.Margin >= 0 && c.HomeRetry >= 0 && c.ReadyWait >= 0 && c.CloseWait >= 0,
 		"Budget %v, Margin %v, HomeRetry %v, ReadyWait %v and CloseWait %v: none may be negative",
-		c.Budget,
-		c.Margin,
-		c.HomeRetry,
-		c.ReadyWait,
-		c.CloseWait,
-	)
+		c.Budget, c.Margin, c.HomeRetry, c.ReadyWait, c.CloseWait)
 	return errors.Join(errs...)
 }

@@ -205,21 +205,13 @@ func sign(
 ) (*x509.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, public, signer)
 	if err != nil {
-		return nil, fmt.Errorf(
-			"%w: sign the certificate of %s: %w",
-			inspection.ErrInvalid,
-			template.Subject.CommonName,
-			err,
-		)
+		return nil, fmt.Errorf("%w: sign the certificate of %s: %w",
+			inspection.ErrInvalid, template.Subject.CommonName, err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf(
-			"%w: the certificate of %s cannot be read back: %w",
-			inspection.ErrInvalid,
-			template.Subject.CommonName,
-			err,
-		)
+		return nil, fmt.Errorf("%w: the certificate of %s cannot be read back: %w",
+			inspection.ErrInvalid, template.Subject.CommonName, err)
 	}
 	return cert, nil
 }
@@ -242,8 +234,7 @@ func (m *Manager) ExportCA() ([]byte, error) {
 func (c Config) makeDir() error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf(
-			"make the folder for certificates: %w: let the node's user write there, or set another data_dir",
-			err,
+			"make the folder for certificates: %w: let the node's user write there, or set another data_dir", err,
 		)
 	}
 	return nil

@@ -47,8 +47,7 @@ func (t pemFiles) keyPair() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf(
 			"%w: tls.cert and tls.key: %w: the first certificate must be the node's, and the key that certificate's",
-			inspection.ErrInvalid,
-			err,
+			inspection.ErrInvalid, err,
 		)
 	}
 	return &pair, nil
@@ -72,11 +71,8 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 		err = errors.New("there is no certificate in it")
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf(
-			"%w: tls.client_ca: %w: put the CA certificates in it as PEM",
-			inspection.ErrInvalid,
-			err,
-		)
+		return nil, nil, fmt.Errorf("%w: tls.client_ca: %w: put the CA certificates in it as PEM",
+			inspection.ErrInvalid, err)
 	}
 	revoked = map[string]bool{}
 	for rest := []byte(t.clientCA); ; {
@@ -116,13 +112,11 @@ func findTrustAnchors(chain, extra []*x509.Certificate) (found []*x509.Certifica
 		}
 	}
 	for _, pool := range []*x509.CertPool{anchors, nil} { // nil: the system pool
-		paths, err := chain[0].Verify(
-			x509.VerifyOptions{
-				Roots:         pool,
-				Intermediates: intermediate,
-				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
-			},
-		)
+		paths, err := chain[0].Verify(x509.VerifyOptions{
+			Roots:         pool,
+			Intermediates: intermediate,
+			KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		})
 		if err != nil {
 			continue
 		}

@@ -71,11 +71,8 @@ func TestExternalFilesAreLoadedWhenTheyMatch(t *testing.T) {
 		if w := strings.Join(m.Warnings(), "\n"); (warned == "") != (w == "") || !strings.Contains(w, warned) {
 			t.Errorf("%s: got warnings %q, want %q", when, w, warned)
 		}
-		_, serverErr, clientErr := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, plant.TrustAnchors(), issue(t, plant, access.Principal{Name: "top", Role: access.Camera})),
-		)
+		_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(),
+			clientConfig(t, plant.TrustAnchors(), issue(t, plant, access.Principal{Name: "top", Role: access.Camera})))
 		if serverErr != nil || clientErr != nil {
 			t.Errorf("%s: %v, %v", when, serverErr, clientErr)
 		}

@@ -50,11 +50,8 @@ func parsePrincipalURI(u *url.URL) (access.Principal, error) {
 		case field == "camera" && len(values) == 1:
 			p.Camera = values[0]
 		default:
-			return access.Principal{}, fmt.Errorf(
-				"%w: %q: it may have several line=, one station= and one camera=",
-				inspection.ErrInvalid,
-				field,
-			)
+			return access.Principal{}, fmt.Errorf("%w: %q: it may have several line=, one station= and one camera=",
+				inspection.ErrInvalid, field)
 		}
 	}
 	if u.User != nil || u.Opaque != "" || u.Fragment != "" {
@@ -79,17 +76,12 @@ func identify(cert *x509.Certificate) (who access.Principal, found bool, err err
 		}
 		if found {
 			return access.Principal{}, false, fmt.Errorf(
-				"%w: the certificate has two names assay://: have one made for each",
-				inspection.ErrUnauthenticated,
+				"%w: the certificate has two names assay://: have one made for each", inspection.ErrUnauthenticated,
 			)
 		}
 		if who, err = parsePrincipalURI(u); err != nil {
-			return access.Principal{}, false, fmt.Errorf(
-				"%w: the certificate's name %s: %w",
-				inspection.ErrUnauthenticated,
-				u,
-				err,
-			)
+			return access.Principal{}, false, fmt.Errorf("%w: the certificate's name %s: %w",
+				inspection.ErrUnauthenticated, u, err)
 		}
 		found = true
 	}

@@ -35,10 +35,8 @@ func TestTLSConfigWorksWithGRPCAndHTTP(t *testing.T) {
 	go func() { _ = rpc.Serve(l) }()
 	defer rpc.Stop()
 	// The name is gRPC's to find, from the address.
-	conn, err := grpc.NewClient(
-		"dns:///localhost:"+port(l),
-		grpc.WithTransportCredentials(credentials.NewTLS(m.ClientTLSConfig("n1", ""))),
-	)
+	conn, err := grpc.NewClient("dns:///localhost:"+port(l),
+		grpc.WithTransportCredentials(credentials.NewTLS(m.ClientTLSConfig("n1", ""))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,11 +60,8 @@ func TestTLSConfigWorksWithGRPCAndHTTP(t *testing.T) {
 	defer page.Close()
 	for proto, http2 := range map[string]bool{"HTTP/2.0": true, "HTTP/1.1": false} {
 		transport := &http.Transport{
-			TLSClientConfig: clientConfig(
-				t,
-				m.TrustAnchors(),
-				issue(t, m, access.Principal{Name: "mes", Role: access.MES}),
-			),
+			TLSClientConfig: clientConfig(t, m.TrustAnchors(),
+				issue(t, m, access.Principal{Name: "mes", Role: access.MES})),
 			ForceAttemptHTTP2: http2,
 		}
 		answer, err := (&http.Client{Transport: transport}).Get("https://127.0.0.1:" + port(l))
@@ -157,17 +152,8 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 	at := serveGreeting(t, m)
 	last := writeCredential(t, m)
 	for name, c := range map[string]credential{"the first CA": first, "the last CA": last} {
-		out := runProgram(
-			t,
-			"openssl", "s_client",
-			"-connect", at,
-			"-verify_ip", "127.0.0.1",
-			"-verify_return_error", "-x509_strict",
-			"-CAfile", c.ca,
-			"-cert", c.cert,
-			"-key", c.key,
-			"-quiet", "-ign_eof",
-		)
+		out := runProgram(t, "openssl", "s_client", "-connect", at, "-verify_ip", "127.0.0.1", "-verify_return_error",
+			"-x509_strict", "-CAfile", c.ca, "-cert", c.cert, "-key", c.key, "-quiet", "-ign_eof")
 		if !strings.Contains(out, "hello top") {
 			t.Errorf("a client of %s: got %s", name, out)
 		}
@@ -177,19 +163,8 @@ func TestIntegrationOpenSSLInterop(t *testing.T) {
 		time.Date(1980, 1, 1, 0, 0, 0, 0, time.UTC),
 		time.Date(2070, 1, 1, 0, 0, 0, 0, time.UTC),
 	} {
-		runProgram(
-			t,
-			"openssl",
-			"verify",
-			"-x509_strict",
-			"-purpose",
-			"sslclient",
-			"-attime",
-			strconv.FormatInt(when.Unix(), 10),
-			"-CAfile",
-			last.ca,
-			last.cert,
-		)
+		runProgram(t, "openssl", "verify", "-x509_strict", "-purpose", "sslclient", "-attime",
+			strconv.FormatInt(when.Unix(), 10), "-CAfile", last.ca, last.cert)
 	}
 }
 
@@ -207,19 +182,8 @@ func TestIntegrationJavaInterop(t *testing.T) {
 	}
 	host, port, _ := net.SplitHostPort(serveGreeting(t, m))
 	last := writeCredential(t, m)
-	out := runProgram(
-		t,
-		"java",
-		"testdata/Client.java",
-		host,
-		port,
-		first.ca,
-		first.cert,
-		first.key,
-		last.ca,
-		last.cert,
-		last.key,
-	)
+	out := runProgram(t, "java", "testdata/Client.java", host, port, first.ca, first.cert, first.key, last.ca,
+		last.cert, last.key)
 	if strings.Count(out, "hello top") != 2 {
 		t.Errorf("got %s, want both clients greeted", out)
 	}

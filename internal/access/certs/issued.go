@@ -67,14 +67,12 @@ func newEntry(a inspection.SharedRecord) (entry, error) {
 
 // nextEntry returns the next version of a certificate's entry.
 func (m *Manager) nextEntry(before entry, updated IssuedCertificate) (entry, error) {
-	body, err := json.Marshal(
-		storedCertificate{
-			Name:    principalURIs(updated.Principal)[0].String(),
-			Created: updated.Created,
-			Expires: updated.Expires,
-			Revoked: updated.Revoked,
-		},
-	)
+	body, err := json.Marshal(storedCertificate{
+		Name:    principalURIs(updated.Principal)[0].String(),
+		Created: updated.Created,
+		Expires: updated.Expires,
+		Revoked: updated.Revoked,
+	})
 	if err != nil {
 		return entry{}, fmt.Errorf("record certificate %s: %w", updated.Serial, err)
 	}
@@ -109,11 +107,8 @@ func (m *Manager) Issue(
 		return nil, nil, err
 	}
 	if len(hosts) > 0 && who.Role != access.Node {
-		return nil, nil, fmt.Errorf(
-			"%w: hosts are for the role node: a %s is not a server",
-			inspection.ErrInvalid,
-			who.Role,
-		)
+		return nil, nil, fmt.Errorf("%w: hosts are for the role node: a %s is not a server",
+			inspection.ErrInvalid, who.Role)
 	}
 	if lifetime == 0 {
 		lifetime = defaultLifetime
@@ -128,15 +123,12 @@ func (m *Manager) Issue(
 	if certPEM, keyPEM, err = encodePair(key, cert); err != nil {
 		return nil, nil, err
 	}
-	fresh, err := m.nextEntry(
-		entry{},
-		IssuedCertificate{
-			Principal: who,
-			Serial:    formatSerial(cert),
-			Created:   created,
-			Expires:   cert.NotAfter,
-		},
-	)
+	fresh, err := m.nextEntry(entry{}, IssuedCertificate{
+		Principal: who,
+		Serial:    formatSerial(cert),
+		Created:   created,
+		Expires:   cert.NotAfter,
+	})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,11 +27,8 @@ func TestCertificateIdentifiesTheCaller(t *testing.T) {
 		{Name: "/Prüfstand 3/?line=L4&100%#x", Role: access.Viewer, Lines: []string{"L 3&line=L4", "4号线"}},
 		{Name: strings.Repeat("long ", 20) + "x", Role: access.MES},
 	} {
-		state, serverErr, clientErr := handshake(
-			t,
-			m.ServerTLSConfig(),
-			clientConfig(t, m.TrustAnchors(), issue(t, m, want)),
-		)
+		state, serverErr, clientErr := handshake(t, m.ServerTLSConfig(),
+			clientConfig(t, m.TrustAnchors(), issue(t, m, want)))
 		if serverErr != nil || clientErr != nil {
 			t.Errorf("%s: the handshake failed: %v, %v", want.Name, serverErr, clientErr)
 			continue
@@ -54,11 +51,8 @@ func TestUntrustedCertificatesAreRefused(t *testing.T) {
 	m := openManager(t, certs.Config{Dir: t.TempDir()})
 	other := openManager(t, certs.Config{Dir: t.TempDir()})
 	admin := access.Principal{Name: "anna", Role: access.Admin}
-	_, serverErr, clientErr := handshake(
-		t,
-		m.ServerTLSConfig(),
-		clientConfig(t, m.TrustAnchors(), issue(t, other, admin)),
-	)
+	_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(),
+		clientConfig(t, m.TrustAnchors(), issue(t, other, admin)))
 	if serverErr == nil || clientErr == nil {
 		t.Errorf("a certificate of another CA: got %v, %v; want both sides to fail", serverErr, clientErr)
 	}
@@ -102,11 +96,8 @@ func TestNodesAuthenticateMutually(t *testing.T) {
 	f.write("ca.crt", m.TrustAnchors())
 	k3 := openManager(t, f.config) // has the first one's certificate, and not the key of its CA
 	for _, call := range [][2]*certs.Manager{{m, k3}, {k3, m}} {
-		state, serverErr, clientErr := handshake(
-			t,
-			call[0].ServerTLSConfig(),
-			call[1].ClientTLSConfig("n1", "127.0.0.1"),
-		)
+		state, serverErr, clientErr := handshake(t, call[0].ServerTLSConfig(),
+			call[1].ClientTLSConfig("n1", "127.0.0.1"))
 		who, found, err := certs.Identity(state)
 		if serverErr != nil || clientErr != nil || err != nil || !found || who.Role != access.Node {
 			t.Errorf("got %+v, %v, %v, %v; want a node that knows a node", who, serverErr, clientErr, err)

@@ -19,10 +19,8 @@ import (
 func readKeyFileAuthority(path string) (*authority, error) {
 	all, err := readAuthorities(path)
 	if err != nil {
-		return nil, fmt.Errorf(
-			"read tls.ca_key_file: %w: write a key with `openssl ecparam -genkey -name prime256v1`",
-			err,
-		)
+		return nil, fmt.Errorf("read tls.ca_key_file: %w: write a key with `openssl ecparam -genkey -name prime256v1`",
+			err)
 	}
 	current := all[0]
 	for i, earlier := range all[1:] {

@@ -165,12 +165,8 @@ func (m *Manager) activate(external pemFiles) error {
 	}
 	m.state.Store(active)
 	m.active = external
-	m.log.Info(
-		"certificate loaded",
-		"names", subjectAltNames(active.cert.Leaf),
-		"ends", active.cert.Leaf.NotAfter,
-		"issuer", active.cert.Leaf.Issuer.CommonName,
-	)
+	m.log.Info("certificate loaded", "names", subjectAltNames(active.cert.Leaf), "ends", active.cert.Leaf.NotAfter,
+		"issuer", active.cert.Leaf.Issuer.CommonName)
 	return nil
 }
 

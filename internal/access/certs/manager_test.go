@@ -95,11 +95,8 @@ func TestCertificatesSurviveRestart(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "node.pem"), []byte("torn"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err = handshake(
-		t,
-		openManager(t, certs.Config{Dir: dir}).ServerTLSConfig(),
-		clientConfig(t, m.TrustAnchors(), nil),
-	)
+	_, _, err = handshake(t, openManager(t, certs.Config{Dir: dir}).ServerTLSConfig(),
+		clientConfig(t, m.TrustAnchors(), nil))
 	if err != nil {
 		t.Errorf("with a damaged certificate of the node: got %v, want a new one", err)
 	}
@@ -162,14 +159,8 @@ func TestReplacedCAIsTrustedDuringOverlap(t *testing.T) {
 		for i, c := range all {
 			_, serverErr, clientErr := handshake(t, m.ServerTLSConfig(), clientConfig(t, c.trust, nil))
 			if (clientErr == nil) != in[i] {
-				t.Errorf(
-					"%s, credential %d without a certificate: got %v, %v; want in: %v",
-					when,
-					i,
-					serverErr,
-					clientErr,
-					in[i],
-				)
+				t.Errorf("%s, credential %d without a certificate: got %v, %v; want in: %v",
+					when, i, serverErr, clientErr, in[i])
 			}
 			anyone := clientConfig(t, c.trust, c.own)
 			anyone.InsecureSkipVerify = true // so that the server's check alone counts
@@ -213,11 +204,8 @@ func TestCAOverlapExpires(t *testing.T) {
 			return len(pair.Certificate)
 		}
 		if w := m.Warnings(); len(w) != 1 || !strings.Contains(w[0], "top") || chain() != 2 {
-			t.Errorf(
-				"got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
-				w,
-				chain(),
-			)
+			t.Errorf("got warnings %q and %d certificates shown, want one of the camera, and the way from the old CA",
+				w, chain())
 		}
 		time.Sleep(31 * 24 * time.Hour)
 		if m.Poll(); chain() != 1 {

@@ -43,12 +43,8 @@ func (m *Manager) verifyNode(chain []*x509.Certificate, node, host string) error
 		return err
 	}
 	if who.Role != access.Node || who.Name != node {
-		return fmt.Errorf(
-			"%w: its certificate has the URI names %v, not assay://node/%s",
-			inspection.ErrUnauthenticated,
-			chain[0].URIs,
-			node,
-		)
+		return fmt.Errorf("%w: its certificate has the URI names %v, not assay://node/%s",
+			inspection.ErrUnauthenticated, chain[0].URIs, node)
 	}
 	return m.verifyClient(chain)
 }

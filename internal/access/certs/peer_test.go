@@ -34,11 +34,8 @@ func TestClientVerifiesNodeName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err = handshake(
-			t,
-			&tls.Config{Certificates: []tls.Certificate{cert}},
-			m.ClientTLSConfig("n2", "127.0.0.1"),
-		)
+		_, _, err = handshake(t, &tls.Config{Certificates: []tls.Certificate{cert}},
+			m.ClientTLSConfig("n2", "127.0.0.1"))
 		if !errors.Is(err, want) {
 			t.Errorf("%s called as n2: got %v, want %v", uri, err, want)
 		}

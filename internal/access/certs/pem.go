@@ -76,11 +76,8 @@ func decodeKeysAndCertificates(text []byte) (keys []*ecdsa.PrivateKey, certs []*
 	}
 	// A key that is skipped would make the next one the CA, or end an overlap.
 	if n := bytes.Count(text, []byte("PRIVATE KEY-----")) / 2; n > len(keys) {
-		return nil, nil, fmt.Errorf(
-			"only %d of %d private keys can be read as ECDSA keys without a password",
-			len(keys),
-			n,
-		)
+		return nil, nil, fmt.Errorf("only %d of %d private keys can be read as ECDSA keys without a password",
+			len(keys), n)
 	}
 	certs, err = decodeCertificates(text)
 	return keys, certs, err
@@ -106,8 +103,7 @@ func decodeCertificates(text []byte) (certs []*x509.Certificate, err error) {
 	if n := bytes.Count(text, []byte("-----BEGIN CERTIFICATE-----")); n > len(certs) {
 		return nil, fmt.Errorf(
 			"only %d of %d certificates can be read: put each -----BEGIN and -----END on a line of its own",
-			len(certs),
-			n,
+			len(certs), n,
 		)
 	}
 	return certs, nil

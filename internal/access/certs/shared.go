@@ -16,8 +16,7 @@ func openSharedAuthority(path string) (*authority, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := createSharedAuthority(path); err != nil {
 			return nil, fmt.Errorf(
-				"create the CA of this user's nodes: %w: name a writable path in cluster.local_ca_file",
-				err,
+				"create the CA of this user's nodes: %w: name a writable path in cluster.local_ca_file", err,
 			)
 		}
 	}

@@ -119,11 +119,8 @@ func (active *tlsState) verify(chain []*x509.Certificate, o x509.VerifyOptions) 
 			return nil
 		}
 	}
-	return fmt.Errorf(
-		"%w: the certificate of %s was revoked by its CA",
-		inspection.ErrUnauthenticated,
-		chain[0].Subject.CommonName,
-	)
+	return fmt.Errorf("%w: the certificate of %s was revoked by its CA",
+		inspection.ErrUnauthenticated, chain[0].Subject.CommonName)
 }
 
 func (active *tlsState) anyRevoked(path []*x509.Certificate) bool {

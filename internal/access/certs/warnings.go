@@ -33,11 +33,8 @@ func (m *Manager) Warnings() (warnings []string) {
 	if reloadErr != nil {
 		warnings = append(
 			warnings,
-			fmt.Sprintf(
-				"%v. The certificate that expires at %s stays active",
-				reloadErr,
-				active.cert.Leaf.NotAfter.Format(time.RFC3339),
-			),
+			fmt.Sprintf("%v. The certificate that expires at %s stays active",
+				reloadErr, active.cert.Leaf.NotAfter.Format(time.RFC3339)),
 		)
 	}
 	warnings = append(warnings, active.warnings...)
@@ -49,11 +46,8 @@ func (m *Manager) Warnings() (warnings []string) {
 		if c := active.expiring[what]; expiresSoon(c) {
 			warnings = append(
 				warnings,
-				fmt.Sprintf(
-					"%s expires at %s: renew it, or check the automatic renewal",
-					what,
-					c.NotAfter.Format(time.RFC3339),
-				),
+				fmt.Sprintf("%s expires at %s: renew it, or check the automatic renewal",
+					what, c.NotAfter.Format(time.RFC3339)),
 			)
 		}
 	}

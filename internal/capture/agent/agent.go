@@ -62,11 +62,8 @@ func New(cfg *Config, client Client, log *slog.Logger) *Agent {
 // only error is ErrUnrecorded. Run may be called once.
 func (a *Agent) Run(ctx context.Context) error {
 	if a.first.text == nil {
-		a.log.Warn(
-			"there is no configuration file yet: add a camera in the console, which writes it",
-			"file",
-			a.first.File,
-		)
+		a.log.Warn("there is no configuration file yet: add a camera in the console, which writes it",
+			"file", a.first.File)
 	}
 	a.apply(ctx, a.first)
 	poll := time.NewTicker(pollInterval)
@@ -185,11 +182,8 @@ func (a *Agent) Trigger(ctx context.Context, name string) error {
 	if in := r.input.Load(); in != nil && in.trigger != nil {
 		return in.trigger(ctx)
 	}
-	return fmt.Errorf(
-		"%w: camera %s is not waiting for a trigger: set trigger: software, without a rate",
-		inspection.ErrInvalid,
-		name,
-	)
+	return fmt.Errorf("%w: camera %s is not waiting for a trigger: set trigger: software, without a rate",
+		inspection.ErrInvalid, name)
 }
 
 // claims keeps a camera from opening a source that another still reads, such as its predecessor before a reload.

@@ -31,10 +31,8 @@ func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	session := s.camera("a").Session
 
 	s.configure("\n\n" + a + "b: {recipe: new, watch: {dir: b}}") // noticed without a signal
-	s.await(
-		"the new recipe",
-		func() bool { return s.camera("b").Recipe == "new" && s.camera("b").State == camera.Streaming },
-	)
+	s.await("the new recipe",
+		func() bool { return s.camera("b").Recipe == "new" && s.camera("b").State == camera.Streaming })
 	s.writeImage("b/2.png")
 	s.await("its image", func() bool { return s.recorded("new") == 1 })
 
@@ -64,10 +62,8 @@ func TestStatusReportsFolderOutage(t *testing.T) {
 	s.start("a: {recipe: a, watch: {dir: a}}")
 	s.await("away", func() bool { return s.camera("a").State == camera.Away })
 	s.writeImage("a/1.png")
-	s.await(
-		"the image",
-		func() bool { return s.camera("a").Verdicts["PASS"] == 1 && s.camera("a").State == camera.Streaming },
-	)
+	s.await("the image",
+		func() bool { return s.camera("a").Verdicts["PASS"] == 1 && s.camera("a").State == camera.Streaming })
 	os.Rename(filepath.Join(s.dir, "a"), filepath.Join(s.dir, "gone"))
 	s.await("away again", func() bool { return s.camera("a").State == camera.Away })
 }
@@ -95,18 +91,14 @@ func TestReloadDuringAnOutageLosesNoRecord(t *testing.T) {
 	old, _ := s.findRunner("top")
 	s.configure(strings.Replace(entry, "old", "new", 1))
 	s.Reload()
-	s.await(
-		"the successor",
-		func() bool { return s.camera("top").Recipe == "new" && s.camera("top").State == camera.Streaming },
-	)
+	s.await("the successor",
+		func() bool { return s.camera("top").Recipe == "new" && s.camera("top").State == camera.Streaming })
 	s.nodeAway.Store(false)
 	if err := old.stream.Load().Connect(t.Context()); err != nil {
 		t.Errorf("the old stream no longer waits for a node: %v", err)
 	}
-	s.await(
-		"the old frames and gaps",
-		func() bool { return s.recorded("old") >= int(old.stream.Load().Stats().Frames) },
-	)
+	s.await("the old frames and gaps",
+		func() bool { return s.recorded("old") >= int(old.stream.Load().Stats().Frames) })
 	if err := s.stop(); err != nil {
 		t.Error(err)
 	}

@@ -85,10 +85,8 @@ func (c *checker) add(level Level, format string, args ...any) {
 func (c *checker) acquireImage(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
-		c.add(
-			Warning,
-			"the running agent streams this camera, so no image was taken: see it in the console, or stop the agent",
-		)
+		c.add(Warning,
+			"the running agent streams this camera, so no image was taken: see it in the console, or stop the agent")
 	} else if s, ok := k.(sampler); ok {
 		acq, err = s.sample(ctx, c)
 	} else {
@@ -143,11 +141,8 @@ func (c *checker) captureFirst(ctx context.Context, k sourceConfig) (camera.Acqu
 	case lastGap != nil:
 		return camera.Acquisition{}, fmt.Errorf("no frame arrived whole: %w", lastGap)
 	}
-	return camera.Acquisition{}, fmt.Errorf(
-		"%w within %v: check the trigger and the firewall, or raise --wait",
-		errNoImage,
-		c.Wait,
-	)
+	return camera.Acquisition{}, fmt.Errorf("%w within %v: check the trigger and the firewall, or raise --wait",
+		errNoImage, c.Wait)
 }
 
 func (in *input) grab(ctx context.Context) (camera.Acquisition, error) {
@@ -209,19 +204,11 @@ func (c *checker) inspect(ctx context.Context, s *camera.Stream, frame inspectio
 	case !o.Answer.Recorded:
 		return errors.New("the node cannot record results: see 'assay status'")
 	}
-	c.add(
-		OK,
-		"node: %s by recipe %s in %v",
-		o.Verdict,
-		o.Answer.Judgement.Recipe.Name,
-		o.Latency.Round(time.Millisecond),
-	)
+	c.add(OK, "node: %s by recipe %s in %v",
+		o.Verdict, o.Answer.Judgement.Recipe.Name, o.Latency.Round(time.Millisecond))
 	if budget := cmp.Or(c.cam.Budget, s.Budget(o.Frame.Recipe)); o.Latency > budget {
-		c.add(
-			Warning,
-			"that exceeds the budget of %v, so a part would get the fallback: raise it, or see 'assay bench'",
-			budget,
-		)
+		c.add(Warning,
+			"that exceeds the budget of %v, so a part would get the fallback: raise it, or see 'assay bench'", budget)
 	}
 	if c.Defocus == nil {
 		return nil

@@ -139,10 +139,8 @@ func Parse(file string, text []byte) (*Config, error) {
 		return nil, doc.withLine(root, err)
 	}
 	if top.Entries.Kind != yaml.MappingNode {
-		return nil, doc.withLine(
-			root,
-			errors.New("cameras has no entries: write one NAME: {...} below it for each camera"),
-		)
+		return nil, doc.withLine(root,
+			errors.New("cameras has no entries: write one NAME: {...} below it for each camera"))
 	}
 	if err := cfg.addCameras(doc, top.Entries.Content); err != nil {
 		return nil, err
@@ -212,11 +210,8 @@ var safeName = regexp.MustCompile(`^[\pL\pN][\pL\pN._-]{0,63}$`)
 // CheckName reports whether a name is fit for a folder and a URL. what names it in the error.
 func CheckName(what, name string) error {
 	if !safeName.MatchString(name) {
-		return fmt.Errorf(
-			"%s %q: use up to 64 letters, digits, '.', '_' and '-', and start with a letter or digit",
-			what,
-			name,
-		)
+		return fmt.Errorf("%s %q: use up to 64 letters, digits, '.', '_' and '-', and start with a letter or digit",
+			what, name)
 	}
 	return nil
 }
@@ -253,10 +248,8 @@ func (c *Camera) complete(cfg *Config) error {
 		inspection.ValidName("line", c.Line), inspection.ValidName("station", c.Station),
 	}
 	if c.Line == "" || c.Station == "" {
-		errs = append(
-			errs,
-			errors.New("the camera needs a line and a station: name them here or at the top of the file"),
-		)
+		errs = append(errs,
+			errors.New("the camera needs a line and a station: name them here or at the top of the file"))
 	}
 	if c.Budget < 0 || c.KeepFrames < 0 || c.KeepBytes < 0 {
 		errs = append(errs, errors.New("budget, keep_frames and keep_bytes may not be negative"))

@@ -54,10 +54,8 @@ func TestParseIsolatesInvalidCameraEntry(t *testing.T) {
 		"video: {path: a, loop: true}":                  ":6: rate 0",
 		"rtsp: {url: 'http://user:secret@host/stream'}": ":8: url is not",
 	} {
-		cfg, err := Parse(
-			"c.yaml",
-			[]byte(example+"  new:\n    station: s\n    "+strings.ReplaceAll(entry, "\n", "\n    ")),
-		)
+		cfg, err := Parse("c.yaml",
+			[]byte(example+"  new:\n    station: s\n    "+strings.ReplaceAll(entry, "\n", "\n    ")))
 		if err != nil {
 			t.Fatalf("%s: %v", entry, err)
 		}

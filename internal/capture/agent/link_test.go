@@ -266,10 +266,8 @@ func BenchmarkFramesBesidePreviews(b *testing.B) {
 			time.Sleep(50 * time.Millisecond) // the line's cycle
 			frames++
 			s.Trigger(b.Context(), "top")
-			s.await(
-				"a verdict",
-				func() bool { return len(s.camera("top").Recent) > 0 && s.camera("top").Recent[0].Seq >= frames },
-			)
+			s.await("a verdict",
+				func() bool { return len(s.camera("top").Recent) > 0 && s.camera("top").Recent[0].Seq >= frames })
 			latencies = append(latencies, s.camera("top").Recent[0].Latency)
 		}
 		return latencies

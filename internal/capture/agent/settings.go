@@ -164,12 +164,8 @@ func setTrigger(source *yaml.Node, c genicam.Controls, current string, change *a
 	trigger := cmp.Or(change.GetTrigger(), current)
 	if trigger != current {
 		if !slices.Contains(c.Triggers, trigger) {
-			return fmt.Errorf(
-				"%w: the camera has no trigger %q: use one of %v",
-				inspection.ErrInvalid,
-				trigger,
-				c.Triggers,
-			)
+			return fmt.Errorf("%w: the camera has no trigger %q: use one of %v",
+				inspection.ErrInvalid, trigger, c.Triggers)
 		}
 		set(source, "trigger", text(trigger))
 		unset(source, "rate")

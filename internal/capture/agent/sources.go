@@ -144,12 +144,8 @@ func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Acquisition, e
 	if !errors.Is(err, errNoImage) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
 		return acq, err
 	}
-	c.add(
-		Warning,
-		"no trigger came on %s within %v, so its wiring is untested: using a software trigger",
-		g.Trigger,
-		c.Wait,
-	)
+	c.add(Warning, "no trigger came on %s within %v, so its wiring is untested: using a software trigger",
+		g.Trigger, c.Wait)
 	software := *g
 	software.Trigger = genicam.TriggerSoftware
 	return c.captureFirst(ctx, &software)

@@ -255,11 +255,8 @@ func explain(o camera.Outcome) string {
 
 func checkRecipe(s *camera.Stream, recipe string) error {
 	if known := s.Recipes(); recipe != "" && !slices.Contains(known, inspection.CleanName(recipe)) {
-		return fmt.Errorf(
-			"the node has no recipe %q: teach or add it, or use one of: %s",
-			recipe,
-			cmp.Or(strings.Join(known, ", "), "(none)"),
-		)
+		return fmt.Errorf("the node has no recipe %q: teach or add it, or use one of: %s",
+			recipe, cmp.Or(strings.Join(known, ", "), "(none)"))
 	}
 	return nil
 }

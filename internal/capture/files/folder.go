@@ -102,11 +102,8 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 		f.items = append(f.items, folderItem{file: file, nameSerial: !cfg.NoSerial})
 	}
 	if len(f.items) == 0 {
-		return nil, fmt.Errorf(
-			"%w: no images in %s: check the path, or look into its sub-folders too (--recursive)",
-			inspection.ErrNotFound,
-			f.dir,
-		)
+		return nil, fmt.Errorf("%w: no images in %s: check the path, or look into its sub-folders too (--recursive)",
+			inspection.ErrNotFound, f.dir)
 	}
 	return f, nil
 }
@@ -209,15 +206,12 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 		if err := f.checkRow(row); err != nil {
 			problems.add(fmt.Errorf("line %d: %w", row.Line, err))
 		}
-		f.items = append(
-			f.items,
-			folderItem{
-				file:       row.File,
-				frame:      row.Frame,
-				nameSerial: fromName,
-				levels:     row.Levels,
-			},
-		)
+		f.items = append(f.items, folderItem{
+			file:       row.File,
+			frame:      row.Frame,
+			nameSerial: fromName,
+			levels:     row.Levels,
+		})
 		listed[filepath.ToSlash(filepath.Clean(row.File))] = true
 	}
 	if err := problems.err(); err != nil {
@@ -234,21 +228,15 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 // checkRow checks that a row names a regular file inside the folder. Symbolic links are followed.
 func (f *Folder) checkRow(row FrameRow) error {
 	if !filepath.IsLocal(row.File) {
-		return fmt.Errorf(
-			"%w: file %q leads out of %s: write paths that start in that folder and stay there",
-			inspection.ErrInvalid,
-			row.File,
-			f.dir,
-		)
+		return fmt.Errorf("%w: file %q leads out of %s: write paths that start in that folder and stay there",
+			inspection.ErrInvalid, row.File, f.dir)
 	}
 	info, err := os.Stat(f.path(row.File))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf(
 			"%w: file %q is not in %s: correct the name (large and small letters count) or delete the row",
-			inspection.ErrNotFound,
-			row.File,
-			f.dir,
+			inspection.ErrNotFound, row.File, f.dir,
 		)
 	case err != nil:
 		return fmt.Errorf("file %q: %w", row.File, err)
@@ -292,10 +280,8 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 	}
 	// an old file must not pass for a new measurement
 	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
-	acq.Frame.Image, err = formats.Read(
-		data,
-		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes},
-	)
+	acq.Frame.Image, err = formats.Read(data,
+		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes})
 	if err != nil {
 		acq.Frame.Image = inspection.Image{}
 		return acq, f.itemError(item, err)

@@ -87,11 +87,8 @@ func drain(t testing.TB, s camera.Source) (acqs []camera.Acquisition, bad []erro
 		switch {
 		case errors.Is(err, camera.ErrAcquisition):
 			if acq.Frame.Image.Data != nil || acq.Name == "" {
-				t.Errorf(
-					"a bad acquisition came with name %q and %d bytes, want a name and no image",
-					acq.Name,
-					acq.Frame.Image.Data.Len(),
-				)
+				t.Errorf("a bad acquisition came with name %q and %d bytes, want a name and no image",
+					acq.Name, acq.Frame.Image.Data.Len())
 			}
 			bad = append(bad, err)
 		case errors.Is(err, io.EOF):
@@ -157,14 +154,8 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	}{{"Board3", inspection.FormatJPEG}, {"board1", inspection.FormatJPEG}, {"board2", inspection.FormatPNG}, {"board10", inspection.FormatJPEG}} {
 		s := acqs[i]
 		if s.Frame.Serial != want.serial || s.Frame.Image.Format != want.format {
-			t.Errorf(
-				"%s: serial %q, format %s; want %q, %s",
-				s.Name,
-				s.Frame.Serial,
-				s.Frame.Image.Format,
-				want.serial,
-				want.format,
-			)
+			t.Errorf("%s: serial %q, format %s; want %q, %s",
+				s.Name, s.Frame.Serial, s.Frame.Image.Format, want.serial, want.format)
 		}
 		if got := s.Frame.Image.Data.Bytes(); !bytes.Equal(got, files[s.Name]) {
 			t.Errorf("%s: %d bytes that are not the file's %d", s.Name, len(got), len(files[s.Name]))
@@ -179,10 +170,8 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 }
 
 func TestFolderOptions(t *testing.T) {
-	dir := writeFiles(
-		t,
-		map[string][]byte{"b.jpg": testJPEG(t, 1), "a/2.jpg": testJPEG(t, 2), "a/.cache/3.jpg": testJPEG(t, 3)},
-	)
+	dir := writeFiles(t,
+		map[string][]byte{"b.jpg": testJPEG(t, 1), "a/2.jpg": testJPEG(t, 2), "a/.cache/3.jpg": testJPEG(t, 3)})
 	acqs, _ := drain(t, openFolder(t, FolderConfig{Dir: dir, Recursive: true, NoSerial: true}))
 	wantNames(t, acqs, "a/2.jpg", "b.jpg")
 	if got := acqs[0].Frame.Serial; got != "" {
@@ -264,15 +253,12 @@ func TestFolderFollowsItsTable(t *testing.T) {
 		"b.jpg,S-1,top,t1,r1,L7,WO9,P,pcb,-12,2026-03-01T08:15:00.25+01:00,150ms\r\n" +
 		"sub/a.png,\"S,2\",,,,,,,,,,\r\n" +
 		"b.jpg,,,,,,,,,,,\r\n"
-	dir := writeFiles(
-		t,
-		map[string][]byte{
-			"a.jpg":     testJPEG(t, 1),
-			"b.jpg":     testJPEG(t, 2),
-			"sub/a.png": testPNG(t, 3),
-			FramesCSV:   []byte(table),
-		},
-	)
+	dir := writeFiles(t, map[string][]byte{
+		"a.jpg":     testJPEG(t, 1),
+		"b.jpg":     testJPEG(t, 2),
+		"sub/a.png": testPNG(t, 3),
+		FramesCSV:   []byte(table),
+	})
 	f := openFolder(t, FolderConfig{Dir: dir})
 	acqs, bad := drain(t, f)
 	wantNames(t, acqs, "b.jpg", "sub/a.png", "b.jpg")
@@ -304,32 +290,20 @@ func TestFolderFollowsItsTable(t *testing.T) {
 		t.Errorf("frame is %+v\nwant %+v", got, want)
 	}
 	if got, again := acqs[1].Frame.Serial, acqs[2].Frame.Serial; got != "S,2" || again != "" {
-		t.Errorf(
-			"serials are %q and %q, want S,2 and none: with a column serial an empty cell is no serial",
-			got,
-			again,
-		)
+		t.Errorf("serials are %q and %q, want S,2 and none: with a column serial an empty cell is no serial",
+			got, again)
 	}
 	acqs, _ = drain(
 		t,
-		openFolder(
-			t,
-			FolderConfig{
-				Dir: dir,
-				CSV: filepath.Join(
-					writeFiles(t, map[string][]byte{"x.csv": []byte("view,file\ntop,a.jpg\n")}),
-					"x.csv",
-				),
-			},
-		),
+		openFolder(t, FolderConfig{
+			Dir: dir,
+			CSV: filepath.Join(writeFiles(t, map[string][]byte{"x.csv": []byte("view,file\ntop,a.jpg\n")}), "x.csv"),
+		}),
 	)
 	wantNames(t, acqs, "a.jpg")
 	if got := acqs[0].Frame; got.Serial != "a" || got.View != "top" {
-		t.Errorf(
-			"serial %q, view %q; want a (from the name, for there is no column serial) and top",
-			got.Serial,
-			got.View,
-		)
+		t.Errorf("serial %q, view %q; want a (from the name, for there is no column serial) and top",
+			got.Serial, got.View)
 	}
 }
 
@@ -345,20 +319,8 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 		return err
 	}
 	err := table("a.jpg\nmissing.jpg\n../out.jpg\n/etc/passwd\nsub\nsub/../../x.jpg\nsub/b.jpg\n")
-	wantError(
-		t,
-		err,
-		inspection.ErrInvalid,
-		FramesCSV,
-		`line 3: not found: file "missing.jpg"`,
-		"line 4",
-		"../out.jpg",
-		"line 5",
-		"/etc/passwd",
-		"line 6",
-		"line 7",
-		"leads out",
-	)
+	wantError(t, err, inspection.ErrInvalid, FramesCSV, `line 3: not found: file "missing.jpg"`, "line 4",
+		"../out.jpg", "line 5", "/etc/passwd", "line 6", "line 7", "leads out")
 	for _, fine := range []string{"line 2", "line 8"} {
 		if strings.Contains(err.Error(), fine) {
 			t.Errorf("error names %s, which is fine: %v", fine, err)
@@ -399,9 +361,8 @@ func TestFolderLosesNoImage(t *testing.T) {
 	if i, place := strings.Index(bad[0].Error(), "WebP"), strings.Index(bad[0].Error(), dir); i > place {
 		t.Errorf("%q: the place comes before the reason", bad[0])
 	}
-	if got, want := fmt.Sprint(
-		f.Skipped(),
-	), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"; got != want {
+	got, want := fmt.Sprint(f.Skipped()), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"
+	if got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
 	levels := formats.Levels{White: 4095}
@@ -410,10 +371,8 @@ func TestFolderLosesNoImage(t *testing.T) {
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
-	if acqs, bad = drain(
-		t,
-		f,
-	); bad != nil || !bytes.Equal(acqs[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
+	acqs, bad = drain(t, f)
+	if bad != nil || !bytes.Equal(acqs[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
 		f.NeedsRecipe() {
 		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", acqs, bad, f.NeedsRecipe())
 	}
@@ -459,10 +418,8 @@ func TestFolderStopsOnCancelAndClose(t *testing.T) {
 
 func TestNamesOfFilesBecomeSerials(t *testing.T) {
 	whole := testJPEG(t, 1)
-	dir := writeFiles(
-		t,
-		map[string][]byte{"批次\u300012.jpg": whole, "shot 4.42.48\u202fPM.jpg": whole, "\xc5\xfa\xb4\xce 12.jpg": whole},
-	)
+	dir := writeFiles(t,
+		map[string][]byte{"批次\u300012.jpg": whole, "shot 4.42.48\u202fPM.jpg": whole, "\xc5\xfa\xb4\xce 12.jpg": whole})
 	acqs, bad := drain(t, openFolder(t, FolderConfig{Dir: dir}))
 	if len(bad) > 0 {
 		t.Fatal(bad)
@@ -493,13 +450,8 @@ func TestLoopRepeatsAFolder(t *testing.T) {
 	}
 	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
 		if got := acqs[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(acqs[i].Name, ".jpg") {
-			t.Errorf(
-				"acquisition %d: run %q of serial %q, want run %q: a part that comes again is a new run",
-				i,
-				got.RunID,
-				got.Serial,
-				want,
-			)
+			t.Errorf("acquisition %d: run %q of serial %q, want run %q: a part that comes again is a new run",
+				i, got.RunID, got.Serial, want)
 		}
 	}
 }

@@ -74,11 +74,8 @@ func textColumn(name string, field func(*inspection.Frame) *string) func(*FrameR
 func setEncoder(r *FrameRow, cell string) error {
 	n, err := strconv.ParseInt(cell, 10, 64)
 	if err != nil {
-		return fmt.Errorf(
-			"%w: encoder %q: write a whole number of 64 bits, such as 120345",
-			inspection.ErrInvalid,
-			cell,
-		)
+		return fmt.Errorf("%w: encoder %q: write a whole number of 64 bits, such as 120345",
+			inspection.ErrInvalid, cell)
 	}
 	r.Frame.Encoder = &n
 	return nil
@@ -87,11 +84,8 @@ func setEncoder(r *FrameRow, cell string) error {
 func setCapturedAt(r *FrameRow, cell string) error {
 	t, err := time.Parse(time.RFC3339, cell)
 	if err != nil {
-		return fmt.Errorf(
-			"%w: captured_at %q: write RFC 3339, such as 2026-03-01T08:15:00.250+01:00",
-			inspection.ErrInvalid,
-			cell,
-		)
+		return fmt.Errorf("%w: captured_at %q: write RFC 3339, such as 2026-03-01T08:15:00.250+01:00",
+			inspection.ErrInvalid, cell)
 	}
 	r.Frame.CapturedAt = t
 	return nil
@@ -102,8 +96,7 @@ func setBudget(r *FrameRow, cell string) error {
 	if err != nil || d <= 0 {
 		return fmt.Errorf(
 			"%w: budget %q: write a time above 0 with its unit, such as 150ms, or leave it empty for the recipe's",
-			inspection.ErrInvalid,
-			cell,
+			inspection.ErrInvalid, cell,
 		)
 	}
 	r.Frame.Budget = d
@@ -132,11 +125,8 @@ func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	table.ReuseRecord = true
 	header, err := table.Read()
 	if errors.Is(err, io.EOF) {
-		return nil, nil, fmt.Errorf(
-			"%w: the file is empty: write a header row with columns out of %s",
-			inspection.ErrInvalid,
-			strings.Join(FrameColumns(), ", "),
-		)
+		return nil, nil, fmt.Errorf("%w: the file is empty: write a header row with columns out of %s",
+			inspection.ErrInvalid, strings.Join(FrameColumns(), ", "))
 	} else if err != nil {
 		return nil, nil, csvError(err)
 	}
@@ -184,26 +174,14 @@ func readHeader(cells []string) ([]int, error) {
 		k := slices.Index(FrameColumns(), name)
 		switch {
 		case k < 0 && len(cells) == 1 && strings.Contains(name, ";"):
-			return nil, fmt.Errorf(
-				"%w: line 1: the header %q has semicolons: separate columns by commas",
-				inspection.ErrInvalid,
-				name,
-			)
+			return nil, fmt.Errorf("%w: line 1: the header %q has semicolons: separate columns by commas",
+				inspection.ErrInvalid, name)
 		case k < 0:
-			return nil, fmt.Errorf(
-				"%w: line 1: column %d is %q: the columns are %s",
-				inspection.ErrInvalid,
-				i+1,
-				name,
-				allowed,
-			)
+			return nil, fmt.Errorf("%w: line 1: column %d is %q: the columns are %s",
+				inspection.ErrInvalid, i+1, name, allowed)
 		case slices.Contains(indices, k):
-			return nil, fmt.Errorf(
-				"%w: line 1: column %d is %q for the second time: leave one of them out",
-				inspection.ErrInvalid,
-				i+1,
-				name,
-			)
+			return nil, fmt.Errorf("%w: line 1: column %d is %q for the second time: leave one of them out",
+				inspection.ErrInvalid, i+1, name)
 		}
 		indices = append(indices, k)
 	}
@@ -241,8 +219,7 @@ func csvError(err error) error {
 		case errors.Is(p.Err, csv.ErrFieldCount):
 			return fmt.Errorf(
 				"%w: line %d: another number of columns than the header: put cells with a comma in double quotes",
-				inspection.ErrInvalid,
-				p.StartLine,
+				inspection.ErrInvalid, p.StartLine,
 			)
 		default:
 			return fmt.Errorf(

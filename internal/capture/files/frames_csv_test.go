@@ -85,12 +85,8 @@ func FuzzFramesCSV(f *testing.F) {
 				}
 			}
 			if row.Frame.Budget < 0 || row.Frame.Image.Data != nil {
-				t.Fatalf(
-					"row of line %d has budget %v and an image of %d bytes",
-					row.Line,
-					row.Frame.Budget,
-					row.Frame.Image.Data.Len(),
-				)
+				t.Fatalf("row of line %d has budget %v and an image of %d bytes",
+					row.Line, row.Frame.Budget, row.Frame.Image.Data.Len())
 			}
 		}
 		wantSameAgain(t, rows, columns)

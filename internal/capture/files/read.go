@@ -86,12 +86,8 @@ func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
 var errChanged = errors.New("the file changed while it was read")
 
 func tooLarge(size, limit int64) error {
-	return fmt.Errorf(
-		"%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image",
-		inspection.ErrImageTooLarge,
-		size,
-		limit,
-	)
+	return fmt.Errorf("%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image",
+		inspection.ErrImageTooLarge, size, limit)
 }
 
 // sameFile reports whether two FileInfos have the same identity, size and modification time.
@@ -110,12 +106,8 @@ func withoutPath(err error) error {
 
 func checkMaxBytes(n int64) (int64, error) {
 	if n < 0 {
-		return 0, fmt.Errorf(
-			"%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d",
-			inspection.ErrInvalid,
-			n,
-			int64(DefaultMaxBytes),
-		)
+		return 0, fmt.Errorf("%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d",
+			inspection.ErrInvalid, n, int64(DefaultMaxBytes))
 	}
 	if n == 0 {
 		return DefaultMaxBytes, nil
@@ -133,8 +125,7 @@ func checkFolder(dir string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf(
 			"there is no folder %s: check the path (a relative one starts where the program was started): %w",
-			dir,
-			fs.ErrNotExist,
+			dir, fs.ErrNotExist,
 		)
 	case err != nil:
 		return fmt.Errorf("look at folder %s: %w", dir, err)

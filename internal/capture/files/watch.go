@@ -145,12 +145,8 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 		return nil, fmt.Errorf("%w: a watch needs a logger", inspection.ErrInvalid)
 	}
 	if cfg.Poll < 0 || cfg.GiveUp < 0 {
-		return nil, fmt.Errorf(
-			"%w: Poll is %v and GiveUp %v: use times above 0, or 0 for 200ms and 30s",
-			inspection.ErrInvalid,
-			cfg.Poll,
-			cfg.GiveUp,
-		)
+		return nil, fmt.Errorf("%w: Poll is %v and GiveUp %v: use times above 0, or 0 for 200ms and 30s",
+			inspection.ErrInvalid, cfg.Poll, cfg.GiveUp)
 	}
 	if cfg.Poll == 0 {
 		cfg.Poll = 200 * time.Millisecond
@@ -184,11 +180,8 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 func (w *Watch) makeFolders() error {
 	for _, sub := range []string{ProcessedDir, FailedDir} {
 		if err := makeWritable(filepath.Join(w.cfg.Dir, sub)); err != nil {
-			return fmt.Errorf(
-				"%w: watched images are moved there: give this user the right to write in %s",
-				err,
-				w.cfg.Dir,
-			)
+			return fmt.Errorf("%w: watched images are moved there: give this user the right to write in %s",
+				err, w.cfg.Dir)
 		}
 	}
 	return nil
@@ -251,13 +244,8 @@ func (w *Watch) scan(now time.Time) {
 	w.listErr.Store(&err)
 	if err != nil {
 		if !w.unreadable {
-			w.log.Warn(
-				"the watched folder cannot be read: images wait until it can; check the share or the rights",
-				"dir",
-				w.cfg.Dir,
-				"error",
-				err,
-			)
+			w.log.Warn("the watched folder cannot be read: images wait until it can; check the share or the rights",
+				"dir", w.cfg.Dir, "error", err)
 		}
 		w.unreadable = true
 		w.ready = nil

@@ -66,11 +66,8 @@ func (w *Watch) list() ([]dirEntry, error) {
 		if imageCount == 0 {
 			return nil, fmt.Errorf("it is empty, without its %s: is the share mounted?", ProcessedDir)
 		}
-		w.log.Warn(
-			"the watched folder was replaced: its subfolders for processed files are created again",
-			"dir",
-			w.cfg.Dir,
-		)
+		w.log.Warn("the watched folder was replaced: its subfolders for processed files are created again",
+			"dir", w.cfg.Dir)
 		return seen, w.makeFolders()
 	}
 	return seen, nil
@@ -115,12 +112,7 @@ func (w *Watch) logIgnored(seen []dirEntry, now time.Time) {
 		why[s.ignoreReason] = append(why[s.ignoreReason], s.name)
 	}
 	for reason, names := range why {
-		w.log.Warn(
-			"left alone in the watched folder: "+reason,
-			"files",
-			len(names),
-			"names",
-			strings.Join(names[:min(len(names), 5)], ", "),
-		)
+		w.log.Warn("left alone in the watched folder: "+reason, "files", len(names),
+			"names", strings.Join(names[:min(len(names), 5)], ", "))
 	}
 }

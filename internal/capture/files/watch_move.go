@@ -43,11 +43,8 @@ func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 	}
 	w.mu.Unlock()
 	if !ok {
-		return fmt.Errorf(
-			"%w: acquisition %q is not from this watch, or is settled already",
-			inspection.ErrInvalid,
-			acq.Name,
-		)
+		return fmt.Errorf("%w: acquisition %q is not from this watch, or is settled already",
+			inspection.ErrInvalid, acq.Name)
 	}
 	if recorded && !f.volatile {
 		w.moveToProcessed(f)
@@ -114,11 +111,8 @@ func (w *Watch) move(sub string, f *inFlightFile) (string, error) {
 	case err != nil:
 		return "", err
 	case !sameFile(f.info, info):
-		w.log.Info(
-			"a watched file was written over before it was settled: what is there now is taken as a new image",
-			"file",
-			from,
-		)
+		w.log.Info("a watched file was written over before it was settled: what is there now is taken as a new image",
+			"file", from)
 		return "", errReplaced
 	}
 	folder := filepath.Join(w.cfg.Dir, sub, filepath.Dir(filepath.FromSlash(f.name)))

@@ -114,11 +114,8 @@ func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, expired
 		return w.reject(
 			name,
 			f,
-			fmt.Errorf(
-				"%w; the file has not changed for %v: let the program that writes it finish, or write it again",
-				err,
-				w.cfg.GiveUp,
-			),
+			fmt.Errorf("%w; the file has not changed for %v: let the program that writes it finish, or write it again",
+				err, w.cfg.GiveUp),
 		)
 	}
 }
@@ -184,8 +181,7 @@ func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 			if f.mismatches++; f.mismatches == 3 { // a file that really changes starts at 0 again
 				w.log.Warn(
 					"a file is not sent, because it differs from its listing at every read: watch a local folder",
-					"file",
-					path,
+					"file", path,
 				)
 			}
 		}
@@ -223,10 +219,8 @@ func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) 
 	if why := formats.Incomplete(data); why != "" {
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
 	}
-	image, err := formats.Read(
-		data,
-		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes},
-	)
+	image, err := formats.Read(data,
+		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes})
 	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
 		err = &permanentError{err}
 	}

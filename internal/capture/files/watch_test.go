@@ -406,9 +406,8 @@ func TestWatchResolvesNameCollisions(t *testing.T) {
 		"latest.19700124T013320.000000Z.jpg",
 		"latest.19700124T013320.000000Z-2.jpg",
 	} {
-		if got, err := os.ReadFile(
-			filepath.Join(b.dir, ProcessedDir, name),
-		); err != nil ||
+		got, err := os.ReadFile(filepath.Join(b.dir, ProcessedDir, name))
+		if err != nil ||
 			!bytes.Equal(got, testJPEG(t, uint64(i))) {
 			t.Errorf("%s does not hold image %d (error %v)", name, i, err)
 		}
@@ -607,12 +606,8 @@ func TestWatchNextWaitsAndEndsWithItsContext(t *testing.T) {
 		}
 		acq, err = b.Next(t.Context())
 		if !errors.Is(err, camera.ErrAcquisition) || acq.Name != "b.jpg" || acq.Frame.Serial != "b" {
-			t.Errorf(
-				"Next gives %q of serial %q, %v; want b.jpg of b and ErrAcquisition",
-				acq.Name,
-				acq.Frame.Serial,
-				err,
-			)
+			t.Errorf("Next gives %q of serial %q, %v; want b.jpg of b and ErrAcquisition",
+				acq.Name, acq.Frame.Serial, err)
 		}
 		if got := time.Since(start); got != 13*time.Second {
 			t.Errorf("the watch gave up at %v, want 10 s after it saw the file at 3 s", got)

@@ -48,8 +48,7 @@ func checkJPEG(data []byte) error {
 		case marker > markerSOF2 && marker <= markerSOF15 && marker != markerDHT && marker != markerJPG && marker != markerDAC:
 			return fmt.Errorf(
 				"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
-				inspection.ErrImage,
-				marker-markerSOF0,
+				inspection.ErrImage, marker-markerSOF0,
 			)
 		case marker >= markerSOF0 && marker <= markerSOF2:
 			if body[0] != 8 {

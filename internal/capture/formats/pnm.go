@@ -44,11 +44,8 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 	case '6':
 		samples = 3
 	default:
-		return inspection.Image{}, fmt.Errorf(
-			"%w: a bitmap or PAM file (P%c) is not read: write PGM or PPM",
-			inspection.ErrImage,
-			data[1],
-		)
+		return inspection.Image{}, fmt.Errorf("%w: a bitmap or PAM file (P%c) is not read: write PGM or PPM",
+			inspection.ErrImage, data[1])
 	}
 	r := pnmReader{data[2:]}
 	var head [3]int // width, height, the largest value
@@ -64,11 +61,8 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 	var table *[65536]byte
 	if maxValue := head[2]; maxValue != 255 {
 		if maxValue < 1 || maxValue > 65535 {
-			return inspection.Image{}, fmt.Errorf(
-				"%w: the largest value is %d: 1 to 65535 are possible",
-				inspection.ErrImage,
-				maxValue,
-			)
+			return inspection.Image{}, fmt.Errorf("%w: the largest value is %d: 1 to 65535 are possible",
+				inspection.ErrImage, maxValue)
 		}
 		var err error // some writers store each image's maximum here, so it is not the white level
 		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", maxValue)); err != nil {
@@ -94,12 +88,8 @@ func (r *pnmReader) binary(size image.Point, maxValue int, table *[65536]byte) (
 		sampleBytes = 2
 	}
 	if len(r.rest) < 1+n*sampleBytes {
-		return nil, fmt.Errorf(
-			"%w: %d bytes of pixels, %d are declared",
-			ErrDamaged,
-			max(len(r.rest)-1, 0),
-			n*sampleBytes,
-		)
+		return nil, fmt.Errorf("%w: %d bytes of pixels, %d are declared",
+			ErrDamaged, max(len(r.rest)-1, 0), n*sampleBytes)
 	}
 	in := r.rest[1:] // one blank ends the header
 	if KindOf(in[n*sampleBytes:]) == PNM {

@@ -48,12 +48,8 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 		if len(data) == 0 {
 			return inspection.Image{}, fmt.Errorf("%w: the file is empty", ErrDamaged)
 		}
-		return inspection.Image{}, fmt.Errorf(
-			"%w: the bytes are no image that can be read (they begin with % X): %s",
-			inspection.ErrImage,
-			data[:min(len(data), 8)],
-			remedy,
-		)
+		return inspection.Image{}, fmt.Errorf("%w: the bytes are no image that can be read (they begin with % X): %s",
+			inspection.ErrImage, data[:min(len(data), 8)], remedy)
 	default:
 		return inspection.Image{}, fmt.Errorf("%w: %s is not read: %s", inspection.ErrImage, kind, remedy)
 	}
@@ -110,8 +106,7 @@ func classifyDecodeError(err error) error {
 	if errors.As(err, &unsupported) || errors.Is(err, bmp.ErrUnsupported) {
 		return fmt.Errorf(
 			"%w: a form of the format that is not read (%w): write it without compression, with 8 bits a sample",
-			inspection.ErrImage,
-			err,
+			inspection.ErrImage, err,
 		)
 	}
 	return fmt.Errorf("%w: %w", ErrDamaged, err)

@@ -100,14 +100,8 @@ func TestReadDecodesVisionPCFormats(t *testing.T) {
 		}
 		if err := im.Validate(); err != nil || im.Format != inspection.FormatRaw ||
 			im.PixelFormat.BytesPerPixel() != c.bytes {
-			t.Errorf(
-				"%s: format %s, %d bytes a pixel, error %v; want raw pixels of %d",
-				name,
-				im.Format,
-				im.PixelFormat.BytesPerPixel(),
-				err,
-				c.bytes,
-			)
+			t.Errorf("%s: format %s, %d bytes a pixel, error %v; want raw pixels of %d",
+				name, im.Format, im.PixelFormat.BytesPerPixel(), err, c.bytes)
 			continue
 		}
 		want := rgbOf(c.want)
@@ -137,14 +131,8 @@ func TestSupportedImagesPassThroughUnchanged(t *testing.T) {
 	} {
 		im, err := Read(data, Options{})
 		if err != nil || im.Format != format || !bytes.Equal(im.Data.Bytes(), data) {
-			t.Errorf(
-				"%s became %s of %d bytes, error %v; want the file's %d",
-				format,
-				im.Format,
-				im.Data.Len(),
-				err,
-				len(data),
-			)
+			t.Errorf("%s became %s of %d bytes, error %v; want the file's %d",
+				format, im.Format, im.Data.Len(), err, len(data))
 		}
 	}
 }
@@ -162,10 +150,8 @@ func TestReadAcceptsOnlyOpaqueAlpha(t *testing.T) {
 		t.Errorf("opaque: format %s, error %v; want its pixels", im.Format, err)
 	}
 	m.SetNRGBA(4, 2, color.NRGBA{1, 2, 3, 254})
-	if _, err := Read(
-		encode(t, m, asPNG),
-		Options{},
-	); !errors.Is(err, inspection.ErrImage) ||
+	_, err = Read(encode(t, m, asPNG), Options{})
+	if !errors.Is(err, inspection.ErrImage) ||
 		!strings.Contains(err.Error(), "alpha") {
 		t.Errorf("one pixel shines through: %v, want an error that names alpha", err)
 	}
@@ -209,13 +195,8 @@ func TestReadErrorsGiveReasonAndRemedy(t *testing.T) {
 	} {
 		_, err := Read(c.data, Options{MaxBytes: 1 << 20})
 		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) != c.damaged {
-			t.Errorf(
-				"%s: %v, damaged %t; want an ErrImage, damaged %t",
-				name,
-				err,
-				errors.Is(err, ErrDamaged),
-				c.damaged,
-			)
+			t.Errorf("%s: %v, damaged %t; want an ErrImage, damaged %t",
+				name, err, errors.Is(err, ErrDamaged), c.damaged)
 			continue
 		}
 		for _, w := range c.words {
@@ -273,17 +254,14 @@ func TestHeaderCheckAgreesWithTheNode(t *testing.T) {
 			continue
 		}
 		_, want := imaging.ReadHeader(
-			inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
-			imaging.Limits{},
+			inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}, imaging.Limits{},
 		)
 		if want == nil || err.Error() != want.Error() {
 			t.Errorf("%s: %v\nthe node says %v", name, err, want)
 		}
 	}
-	if _, err := Read(
-		[]byte("\xFF\xD8\xFF\xF7\x00\x0B\x08\x00\x01\x00\x01\x01\x01\x11\x00"),
-		Options{},
-	); err == nil ||
+	_, err := Read([]byte("\xFF\xD8\xFF\xF7\x00\x0B\x08\x00\x01\x00\x01\x01\x01\x11\x00"), Options{})
+	if err == nil ||
 		!strings.Contains(err.Error(), "JPEG-LS") {
 		t.Errorf("JPEG-LS: %v, want an error that names it", err)
 	}

@@ -36,10 +36,8 @@ func checkTIFF(data []byte) error {
 		if pages == 0 {
 			// The decoder shows some of them as negatives (golang.org/x/image v0.49.0).
 			if c := compression(order, entries[:12*n]); c >= compressionCCITTRLE && c <= compressionCCITTT6 {
-				return fmt.Errorf(
-					"%w: a TIFF compressed as a fax is not read: write it without compression",
-					inspection.ErrImage,
-				)
+				return fmt.Errorf("%w: a TIFF compressed as a fax is not read: write it without compression",
+					inspection.ErrImage)
 			}
 		}
 		at = int64(order.Uint32(entries[12*n:]))

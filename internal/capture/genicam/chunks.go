@@ -27,10 +27,8 @@ func (s *configurator) configureChunks() {
 			s.fail(fmt.Errorf("encoder: %w", s.nodes.unknown(encoder)))
 		} else if kind != kindInteger || !strings.Contains(encoder, "Chunk") {
 			s.fail(
-				invalid(
-					"encoder %s is no integer that comes with the frame: name a chunk, such as ChunkEncoderValue",
-					encoder,
-				),
+				invalid("encoder %s is no integer that comes with the frame: name a chunk, such as ChunkEncoderValue",
+					encoder),
 			)
 		}
 	}

@@ -78,11 +78,8 @@ func (c Config) Validate() error {
 	require(c.Device != "", "device is empty: give the camera's name, serial number or address")
 	require(c.Rate == 0 || c.Rate >= 0.001 && c.Rate <= 1e6, "rate %v: give 0.001 to 1000000 frames/s", c.Rate)
 	require(c.Rate == 0 || c.freeRunning() || c.software(), "trigger %s sets the pace: remove the rate", c.Trigger)
-	require(
-		slices.Contains([]string{"", "full", "limited"}, c.YUVRange),
-		"yuv_range %q: use full or limited",
-		c.YUVRange,
-	)
+	require(slices.Contains([]string{"", "full", "limited"}, c.YUVRange), "yuv_range %q: use full or limited",
+		c.YUVRange)
 	require(slices.Contains([]string{"", socketUDP, socketPacket}, c.Socket), "socket %q: use udp or packet", c.Socket)
 	require(c.Buffers == 0 || c.Buffers >= 2 && c.Buffers <= 4096, "buffers %d: use 2 to 4096", c.Buffers)
 	require(c.FrameTimeout == 0 || c.FrameTimeout >= time.Millisecond && c.FrameTimeout <= time.Hour,

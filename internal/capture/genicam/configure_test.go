@@ -66,11 +66,8 @@ func TestWrongSettingsFailAtTheStart(t *testing.T) {
 }
 
 func TestRoundedValueIsReported(t *testing.T) {
-	src := open(
-		t,
-		gvtest.Start(t, gvtest.Config{}),
-		genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")},
-	)
+	src := open(t, gvtest.Start(t, gvtest.Config{}),
+		genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")})
 	wantMessage(t, src.Notes(), "rounded ExposureTime from 805 to 800 us")
 	wantMessage(t, src, "64x10+0+0", "socket")
 }
@@ -85,10 +82,8 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 		Features:    set("TriggerSelector=AcquisitionStart TriggerMode=On TestPattern=White ReverseX=true"),
 	}).Close()
 	cam.Set("AcquisitionStart", 1) // as after a crash
-	if im := image(
-		t,
-		open(t, cam, genicam.Config{}),
-	).Frame.Image; im.Width != 64 || im.Height != 48 ||
+	im := image(t, open(t, cam, genicam.Config{})).Frame.Image
+	if im.Width != 64 || im.Height != 48 ||
 		cam.Get("PixelFormat") != uint32(inspection.Mono8) {
 		t.Errorf("got %+v", im)
 	}
@@ -101,21 +96,15 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 
 func TestFormatAndOffsetReachTheImage(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{Colour: true})
-	if im := image(
-		t,
-		open(t, cam, genicam.Config{PixelFormat: "BayerRG8", Region: "8x8+1+0"}),
-	).Frame.Image; im.PixelFormat != inspection.BayerGR8 {
+	im := image(t, open(t, cam, genicam.Config{PixelFormat: "BayerRG8", Region: "8x8+1+0"})).Frame.Image
+	if im.PixelFormat != inspection.BayerGR8 {
 		t.Errorf("got %#x, want BayerGR8", im.PixelFormat)
 	}
-	cam = gvtest.Start(
-		t,
-		gvtest.Config{Width: 2, Height: 1, Frames: play(gvtest.Frame{Pixels: []byte{0x23, 0x41, 0x15}})},
-	)
-	wantMessage(
-		t,
+	cam = gvtest.Start(t,
+		gvtest.Config{Width: 2, Height: 1, Frames: play(gvtest.Frame{Pixels: []byte{0x23, 0x41, 0x15}})})
+	wantMessage(t,
 		image(t, open(t, cam, genicam.Config{PixelFormat: "Mono12p", Levels: "256:511"})).Frame.Image.Data.Bytes(),
-		"[35 84]",
-	)
+		"[35 84]")
 }
 
 func TestAFormatIsFoundByEitherOfItsNames(t *testing.T) {

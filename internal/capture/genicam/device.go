@@ -144,11 +144,8 @@ func (d Device) open() (handle object, err error) {
 		if err := try(func(e **gError) {
 			handle = arv.OpenDevice(d.ID, e)
 		}); err != nil {
-			return 0, fmt.Errorf(
-				"%w, or access is denied (%w): close that program, and check the udev rules",
-				ErrBusy,
-				err,
-			)
+			return 0, fmt.Errorf("%w, or access is denied (%w): close that program, and check the udev rules",
+				ErrBusy, err)
 		}
 		return handle, nil
 	}

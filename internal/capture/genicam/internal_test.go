@@ -128,29 +128,22 @@ func TestSocketChoiceAndAdvice(t *testing.T) {
 		{"udp", 1 << 20, linuxDefault, true, "udp"},
 		{"packet", 1 << 20, linuxDefault, false, ""},
 	} {
-		if got, err := chooseSocket(
-			c.configured,
-			c.payload,
-			c.granted,
-			c.permitted,
-		); got != c.want ||
+		got, err := chooseSocket(c.configured, c.payload, c.granted, c.permitted)
+		if got != c.want ||
 			(err != nil) != (got == "") {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}
-	if got := bufferAdvice(
-		1<<20,
-		linuxDefault,
-	); !strings.Contains(got, "sysctl -w net.core.rmem_max=33554432") ||
+	got := bufferAdvice(1<<20, linuxDefault)
+	if !strings.Contains(got, "sysctl -w net.core.rmem_max=33554432") ||
 		bufferAdvice(1<<20, 4<<20) != "" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestMissingLibraryNamesItsPackage(t *testing.T) {
-	if err := bind(
-		"libaravis-absent.so",
-	); !errors.Is(err, ErrNoAravis) ||
+	err := bind("libaravis-absent.so")
+	if !errors.Is(err, ErrNoAravis) ||
 		!strings.Contains(err.Error(), "apt install libaravis-0.8-0") {
 		t.Errorf("got %v", err)
 	}
@@ -170,10 +163,8 @@ func FuzzCameraBytes(f *testing.F) {
 		}
 		size := l.size(int(padding))
 		for _, frame := range [][]byte{slices.Clip(data[:min(size, len(data))]), imageChunk(data, size, binary.BigEndian)} {
-			if im, err := l.convert(
-				frame,
-				int(padding),
-			); (err == nil) != (len(frame) >= size) ||
+			im, err := l.convert(frame, int(padding))
+			if (err == nil) != (len(frame) >= size) ||
 				err == nil && im.Validate() != nil {
 				t.Fatalf("%d of %d bytes: %+v, %v", len(frame), size, im, err)
 			}

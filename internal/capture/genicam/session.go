@@ -74,11 +74,8 @@ func (s *session) start() (err error) {
 	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) ||
 		s.payload > maxPayload {
 		s.fail(
-			invalid(
-				"PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region",
-				s.payload,
-				l.region,
-			),
+			invalid("PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region",
+				s.payload, l.region),
 		)
 	}
 	if s.err != nil {

@@ -111,10 +111,8 @@ func (s *Source) String() string { return s.latest.Load().summary }
 // safe for concurrent use.
 func (s *Source) Trigger(ctx context.Context) error {
 	if !s.cfg.software() {
-		return cameraError(
-			s.cfg.Device,
-			invalid("the camera does not wait for software triggers: set trigger to software"),
-		)
+		return cameraError(s.cfg.Device,
+			invalid("the camera does not wait for software triggers: set trigger to software"))
 	}
 	for s.LiveStats().State == camera.Streaming {
 		select {
@@ -162,11 +160,8 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 	if err != nil {
 		r.drain()
 		s.queue.Down(err)
-		s.queue.PutMissing(
-			camera.Acquisition{Name: "outage"},
-			1,
-			fmt.Errorf("an unknown number of frames is lost: %w", err),
-		)
+		s.queue.PutMissing(camera.Acquisition{Name: "outage"}, 1,
+			fmt.Errorf("an unknown number of frames is lost: %w", err))
 	}
 	r.close(!isAway(err))
 }

@@ -96,19 +96,8 @@ func TestEachFrameIDHasOneOutcome(t *testing.T) {
 				Rate:        500,
 				FirstID:     first,
 				ExtendedIDs: extended,
-				Frames: play(
-					whole,
-					vanished,
-					vanished,
-					whole,
-					noLeader,
-					vanished,
-					withMissingPacket,
-					whole,
-					noTrailer,
-					noLeader,
-					whole,
-				),
+				Frames: play(whole, vanished, vanished, whole, noLeader, vanished, withMissingPacket, whole, noTrailer,
+					noLeader, whole),
 			})
 			src := open(t, cam, genicam.Config{})
 			expect(t, src, "0 - - 3 - - - 7 - - 10")
@@ -140,10 +129,8 @@ func TestIncompleteFrameIsReportedWithoutAnother(t *testing.T) {
 }
 
 func TestOldFrameIsAGap(t *testing.T) {
-	cam := gvtest.Start(
-		t,
-		gvtest.Config{Rate: 500, FirstID: 1000, Frames: play(whole, gvtest.Frame{ID: 500}, gvtest.Frame{ID: 1001})},
-	)
+	cam := gvtest.Start(t,
+		gvtest.Config{Rate: 500, FirstID: 1000, Frames: play(whole, gvtest.Frame{ID: 500}, gvtest.Frame{ID: 1001})})
 	expect(t, open(t, cam, genicam.Config{}), "0 - 2")
 }
 
@@ -244,11 +231,8 @@ func TestOutageIsReportedOnceAndSourceResumes(t *testing.T) {
 
 func TestSimultaneousSoftwareTriggersGiveAFrameEach(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{})
-	src := open(
-		t,
-		cam,
-		genicam.Config{Trigger: "software", FrameTimeout: testTimeout, Features: set("ExposureTime=20000")},
-	)
+	src := open(t, cam,
+		genicam.Config{Trigger: "software", FrameTimeout: testTimeout, Features: set("ExposureTime=20000")})
 	var callers sync.WaitGroup
 	for range 5 {
 		callers.Go(func() { src.Trigger(t.Context()) })
@@ -262,11 +246,8 @@ func TestUnansweredSoftwareTriggerIsAGap(t *testing.T) {
 		t.Skip("waits for the trigger's timeout")
 	}
 	t.Parallel()
-	src := open(
-		t,
-		gvtest.Start(t, gvtest.Config{Frames: play(vanished)}),
-		genicam.Config{Trigger: "software", Rate: 0.01},
-	)
+	src := open(t, gvtest.Start(t, gvtest.Config{Frames: play(vanished)}),
+		genicam.Config{Trigger: "software", Rate: 0.01})
 	_, err := next(t, src)
 	wantMessage(t, err, "no frame followed the software trigger")
 }
@@ -275,11 +256,8 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{Frames: func(n int) (gvtest.Frame, bool) {
 		return gvtest.Frame{Encoder: []int64{int64(n) - 1}, Inputs: []int64{int64(n) + 4}}, true
 	}})
-	src := open(
-		t,
-		cam,
-		genicam.Config{Trigger: "Line1", Encoder: "ChunkEncoderValue", Features: set("ExposureTime=800")},
-	)
+	src := open(t, cam,
+		genicam.Config{Trigger: "Line1", Encoder: "ChunkEncoderValue", Features: set("ExposureTime=800")})
 	var stamp int64
 	for n := range int64(3) {
 		cam.Pulse()
@@ -293,11 +271,8 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 		stamp = c.Timestamp
 	}
 	src.Close()
-	src = open(
-		t,
-		cam,
-		genicam.Config{Encoder: "ChunkEncoderValue", Features: set("ChunkSelector=EncoderValue ChunkEnable=false")},
-	)
+	src = open(t, cam,
+		genicam.Config{Encoder: "ChunkEncoderValue", Features: set("ChunkSelector=EncoderValue ChunkEnable=false")})
 	_, err := next(t, src)
 	wantMessage(t, err, "without encoder value")
 }
@@ -305,10 +280,8 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 // A busy machine blurs single clock readings, so one frame of many has to show it.
 func TestFrameAgeIncludesDelayInCamera(t *testing.T) {
 	t.Parallel()
-	cam := gvtest.Start(
-		t,
-		gvtest.Config{Frames: func(int) (gvtest.Frame, bool) { return gvtest.Frame{Delay: time.Second / 2}, true }},
-	)
+	cam := gvtest.Start(t,
+		gvtest.Config{Frames: func(int) (gvtest.Frame, bool) { return gvtest.Frame{Delay: time.Second / 2}, true }})
 	src := open(t, cam, genicam.Config{Trigger: "Line1", Features: set("ExposureTime=100000")})
 	poll.UntilTrue(t, "Due at the end of the exposure", func() bool {
 		triggered := time.Now()
@@ -340,11 +313,8 @@ func TestIntegrationPacketSocket(t *testing.T) {
 	if !gvtest.Isolate(t) { // which grants CAP_NET_RAW
 		return
 	}
-	src := open(
-		t,
-		gvtest.Start(t, gvtest.Config{Frames: play(whole, withMissingPacket, whole)}),
-		genicam.Config{Socket: "packet"},
-	)
+	src := open(t, gvtest.Start(t, gvtest.Config{Frames: play(whole, withMissingPacket, whole)}),
+		genicam.Config{Socket: "packet"})
 	wantMessage(t, src, "packet socket")
 	expect(t, src, "0 - 2")
 }

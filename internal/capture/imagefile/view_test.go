@@ -40,11 +40,8 @@ func TestViewEqualsWhatANodeDecodes(t *testing.T) {
 		for i := range width * height {
 			c := view.RGBA64At(i%width, i/width)
 			n := decoded.Channels()
-			if got, want := []byte{byte(c.B), byte(c.G), byte(c.R)}[:n], decoded.Bytes()[n*i:][:n]; string(
-				got,
-			) != string(
-				want,
-			) {
+			want := decoded.Bytes()[n*i:][:n]
+			if got := []byte{byte(c.B), byte(c.G), byte(c.R)}[:n]; string(got) != string(want) {
 				t.Fatalf("format %#x at %d,%d: got %v, want %v", format, i%width, i/width, got, want)
 			}
 		}

@@ -49,11 +49,8 @@ func Handler(cameras Cameras, metrics http.Handler) http.Handler {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-store")
 		if !trusted(r) {
-			http.Error(
-				w,
-				"the request comes from a web page or names another host: ask 127.0.0.1",
-				http.StatusForbidden,
-			)
+			http.Error(w,
+				"the request comes from a web page or names another host: ask 127.0.0.1", http.StatusForbidden)
 			return
 		}
 		mux.ServeHTTP(w, r)

@@ -58,10 +58,8 @@ func (c Config) Validate() error {
 	case err != nil:
 		return err
 	case c.PasswordFile != "" && c.User+u.User.Username() == "":
-		return fmt.Errorf(
-			"%w: there is a password and no user: set user, or use rtsp://USER@HOST",
-			inspection.ErrInvalid,
-		)
+		return fmt.Errorf("%w: there is a password and no user: set user, or use rtsp://USER@HOST",
+			inspection.ErrInvalid)
 	case c.CAFile != "" && u.Scheme != "rtsps":
 		return fmt.Errorf("%w: ca_file is set, but the URL is not encrypted: use rtsps://", inspection.ErrInvalid)
 	case !slices.Contains([]string{"", "tcp", "udp"}, c.Transport):
@@ -144,11 +142,8 @@ func (c Config) target() (*base.URL, *tls.Config, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(inspection.PlainText(text)) {
-		return nil, nil, fmt.Errorf(
-			"%w: ca_file %s holds no certificate: export it as PEM",
-			inspection.ErrInvalid,
-			c.CAFile,
-		)
+		return nil, nil, fmt.Errorf("%w: ca_file %s holds no certificate: export it as PEM",
+			inspection.ErrInvalid, c.CAFile)
 	}
 	return u, &tls.Config{RootCAs: roots}, nil
 }

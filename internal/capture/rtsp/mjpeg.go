@@ -60,10 +60,8 @@ func (m *mjpeg) handleFrame(f *frame) {
 		return
 	}
 	m.noTables = time.Time{}
-	m.receiver.deliver(
-		f.frameTime,
-		inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
-	)
+	m.receiver.deliver(f.frameTime,
+		inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)})
 }
 
 // check ends a session that has lost the only packet with the tables: the next one gets them again.

@@ -82,11 +82,8 @@ func (c Config) Validate() error {
 		require(value >= low && value <= high, "%s is %d: use %d to %d", name, value, low, high)
 	}
 	counts := math.Abs(c.CountsPerLine)
-	require(
-		counts >= 1 && counts <= 1e6,
-		"counts_per_line is %v: give the encoder's step for one line, 1 or more",
-		c.CountsPerLine,
-	)
+	require(counts >= 1 && counts <= 1e6, "counts_per_line is %v: give the encoder's step for one line, 1 or more",
+		c.CountsPerLine)
 	require((c.Input != nil) != (c.Pitch != 0), "say where a part begins: set either input or pitch")
 	if c.Input != nil {
 		within("input", *c.Input, 0, 63)

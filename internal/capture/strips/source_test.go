@@ -170,9 +170,8 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 				from := bytes.Index(part, f.Image.Data.Bytes())
 				runs[f.RunID] = true
 				if err != nil || from < 0 || from/width > end-10 || f.Image.Height > limit || len(runs) != i+2 ||
-					f.Segments < uint32(
-						view,
-					) || f.View != fmt.Sprint("top-", view) || *f.Encoder != int64(origin+(l.starts[i]+from/width)*counts) {
+					f.Segments < uint32(view) || f.View != fmt.Sprint("top-", view) ||
+					*f.Encoder != int64(origin+(l.starts[i]+from/width)*counts) {
 					t.Fatalf("limit %d, part %d: %+v from byte %d, %v", limit, i, f, from, err)
 				}
 				end = from/width + f.Image.Height

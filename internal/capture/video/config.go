@@ -49,11 +49,8 @@ type Config struct {
 // Validate names a wrong field and the remedy. It does not look at the file.
 func (c Config) Validate() error {
 	if c.MaxBytes < 0 {
-		return fmt.Errorf(
-			"%w: max_bytes is %d: use a positive number, or 0 for 64 MiB",
-			inspection.ErrInvalid,
-			c.MaxBytes,
-		)
+		return fmt.Errorf("%w: max_bytes is %d: use a positive number, or 0 for 64 MiB",
+			inspection.ErrInvalid, c.MaxBytes)
 	}
 	if c.Path == "" {
 		return fmt.Errorf("%w: path is empty: name the video file", inspection.ErrInvalid)

@@ -42,20 +42,12 @@ func writeTriggeredMatroska(t *testing.T, times []time.Duration) (file []byte, e
 		t.Fatal(err)
 	}
 	length := float64((times[len(times)-1] + 40*time.Millisecond) / time.Millisecond)
-	head := ebmlElement(
-		0x1A45DFA3,
-		ebmlElement(0x4282, []byte("matroska")),
-		ebmlElement(0x4287, number(4)),
-		ebmlElement(0x4285, number(2)),
-	)
+	head := ebmlElement(0x1A45DFA3, ebmlElement(0x4282, []byte("matroska")), ebmlElement(0x4287, number(4)),
+		ebmlElement(0x4285, number(2)))
 	segment := bytes.Join([][]byte{
-		ebmlElement(
-			0x1549A966,
-			ebmlElement(0x2AD7B1, number(1e6)),
-			ebmlElement(0x4489, number(math.Float64bits(length))),
-			ebmlElement(0x4D80, []byte("t")),
-			ebmlElement(0x5741, []byte("t")),
-		),
+		ebmlElement(0x1549A966, ebmlElement(0x2AD7B1, number(1e6)),
+			ebmlElement(0x4489, number(math.Float64bits(length))), ebmlElement(0x4D80, []byte("t")),
+			ebmlElement(0x5741, []byte("t"))),
 		ebmlElement(
 			0x1654AE6B,
 			ebmlElement(
@@ -65,11 +57,8 @@ func writeTriggeredMatroska(t *testing.T, times []time.Duration) (file []byte, e
 				ebmlElement(0x83, number(1)),
 				ebmlElement(0x86, []byte("V_MJPEG")),
 				ebmlElement(0x23E383, number(40e6)), // the rate that the recorder was set to
-				ebmlElement(
-					0xE0,
-					ebmlElement(0xB0, number(videotest.Width)),
-					ebmlElement(0xBA, number(videotest.Height)),
-				),
+				ebmlElement(0xE0, ebmlElement(0xB0, number(videotest.Width)),
+					ebmlElement(0xBA, number(videotest.Height))),
 			),
 		),
 	}, nil)
@@ -77,11 +66,8 @@ func writeTriggeredMatroska(t *testing.T, times []time.Duration) (file []byte, e
 		block := append([]byte{0x81, 0, 0, 0x80}, frame.Bytes()...)
 		segment = append(
 			segment,
-			ebmlElement(
-				0x1F43B675,
-				ebmlElement(0xE7, number(uint64(at/time.Millisecond))),
-				ebmlElement(0xA3, block),
-			)...)
+			ebmlElement(0x1F43B675, ebmlElement(0xE7, number(uint64(at/time.Millisecond))),
+				ebmlElement(0xA3, block))...)
 		ends = append(ends, len(head)+12+len(segment))
 	}
 	return append(head, ebmlElement(0x18538067, segment)...), ends
@@ -112,14 +98,8 @@ func TestIntegrationAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 			}
 			good, bad := count(t, open(t, Config{Path: path}))
 			if want := frames != total; good != frames || (len(bad) == 1) != want {
-				t.Errorf(
-					"%s, %d of %d frames: %d came with errors %v; want one error only where some are missing",
-					name,
-					frames,
-					total,
-					good,
-					bad,
-				)
+				t.Errorf("%s, %d of %d frames: %d came with errors %v; want one error only where some are missing",
+					name, frames, total, good, bad)
 			}
 		}
 	}

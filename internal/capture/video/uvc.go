@@ -51,12 +51,8 @@ func (c UVCConfig) Validate() error {
 	case !slices.Contains([]string{"", "mjpeg", "yuyv"}, c.Format):
 		return fmt.Errorf("%w: format is %q: use mjpeg or yuyv", inspection.ErrInvalid, c.Format)
 	case min(c.Width, c.Height) < 0 || (c.Width == 0) != (c.Height == 0):
-		return fmt.Errorf(
-			"%w: width is %d and height %d: set both, or neither",
-			inspection.ErrInvalid,
-			c.Width,
-			c.Height,
-		)
+		return fmt.Errorf("%w: width is %d and height %d: set both, or neither",
+			inspection.ErrInvalid, c.Width, c.Height)
 	case !(c.FPS >= 0 && c.FPS <= 10000):
 		return fmt.Errorf("%w: fps is %v: use 0 to 10000", inspection.ErrInvalid, c.FPS)
 	case c.Timeout < 0 || c.MaxBytes < 0:
@@ -115,10 +111,8 @@ func (u *UVC) session(ctx context.Context) error {
 		m, err := capture.Receive(waiting)
 		cancel()
 		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf(
-				"no frame for %v: plug the camera in again, or raise timeout if it is triggered",
-				c.Timeout,
-			)
+			return fmt.Errorf("no frame for %v: plug the camera in again, or raise timeout if it is triggered",
+				c.Timeout)
 		} else if err != nil {
 			return err
 		}
@@ -170,10 +164,8 @@ func devicesUnder(root string) []UVCDevice {
 	dirs, _ := filepath.Glob(filepath.Join(root, "sys/class/video4linux/video*"))
 	for _, dir := range dirs {
 		if node := filepath.Base(dir); read(dir, "index") == "0" { // a camera's second node carries metadata
-			devices = append(
-				devices,
-				UVCDevice{cmp.Or(ports[node], filepath.Join(root, "dev", node)), read(dir, "name")},
-			)
+			devices = append(devices,
+				UVCDevice{cmp.Or(ports[node], filepath.Join(root, "dev", node)), read(dir, "name")})
 		}
 	}
 	return devices

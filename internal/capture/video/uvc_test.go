@@ -79,15 +79,8 @@ func TestIntegrationUVCReportsEveryFrameAndReconnects(t *testing.T) {
 					t.Fatalf("%s, acquisition %d: %v, want a gap: %s", format, i, err, gap)
 				}
 			case err != nil || !bytes.Equal(got, c.want) || time.Since(acq.Due) < 4*time.Second:
-				t.Fatalf(
-					"%s, acquisition %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
-					format,
-					i,
-					err,
-					got,
-					acq.Due,
-					c.want,
-				)
+				t.Fatalf("%s, acquisition %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
+					format, i, err, got, acq.Due, c.want)
 			}
 		}
 		u.Close()
@@ -105,15 +98,13 @@ func TestUVCDevicesAreNamedByPort(t *testing.T) {
 	port := root + "/dev/v4l/by-path/usb-0:1:1.0-video-index0"
 	os.MkdirAll(filepath.Dir(port), 0o755)
 	os.Symlink("../../video0", port)
-	if got, want := devicesUnder(
+	got, want := devicesUnder(
 		root,
 	), []UVCDevice{
 		{port, "C920"},
 		{root + "/dev/video2", "C920"},
-	}; !slices.Equal(
-		got,
-		want,
-	) {
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

@@ -260,12 +260,8 @@ func printVerification(a *cli.App, resp *assayv1.VerifyAuditResponse) error {
 		fmt.Fprintln(a.Out, cli.OneLine(note))
 	}
 	if failed == nil {
-		fmt.Fprintf(
-			a.Out,
-			"The audit log is intact: %d entries.\nHead: %s\n",
-			resp.GetEntries(),
-			cli.OrDash(resp.GetHead()),
-		)
+		fmt.Fprintf(a.Out, "The audit log is intact: %d entries.\nHead: %s\n",
+			resp.GetEntries(), cli.OrDash(resp.GetHead()))
 	}
 	return failed
 }

@@ -80,14 +80,8 @@ func printCertificates(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 	err := a.PrintTable("WHAT\tNAME\tEXPIRES\tSHA-256", func(w io.Writer) {
 		for _, part := range []struct{ what, text string }{{"trust", r.GetCa()}, {"node", r.GetNode()}} {
 			for _, c := range parseCertificates(part.text) {
-				fmt.Fprintf(
-					w,
-					"%s\t%s\t%s\t%x\n",
-					part.what,
-					c.Subject.CommonName,
-					formatExpiry(c.NotAfter),
-					sha256.Sum256(c.Raw),
-				)
+				fmt.Fprintf(w, "%s\t%s\t%s\t%x\n", part.what, c.Subject.CommonName, formatExpiry(c.NotAfter),
+					sha256.Sum256(c.Raw))
 			}
 		}
 	})
@@ -112,18 +106,9 @@ func printCertificates(a *cli.App, r *assayv1.ListCertificatesResponse) error {
 			if c.GetRevoked() != nil {
 				end = "revoked"
 			}
-			fmt.Fprintf(
-				w,
-				"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-				c.GetName(),
-				c.GetRole(),
-				cli.OrDash(strings.Join(c.GetLines(), ", ")),
-				cli.OrDash(c.GetStation()),
-				cli.OrDash(c.GetCamera()),
-				cli.FormatTime(c.GetCreated().AsTime()),
-				end,
-				c.GetSerial(),
-			)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", c.GetName(), c.GetRole(),
+				cli.OrDash(strings.Join(c.GetLines(), ", ")), cli.OrDash(c.GetStation()), cli.OrDash(c.GetCamera()),
+				cli.FormatTime(c.GetCreated().AsTime()), end, c.GetSerial())
 		}
 	})
 }
@@ -173,22 +158,14 @@ func issueCertCommand(a *cli.App) *cobra.Command {
 			if out == "" {
 				out = cert.GetName()
 			}
-			return issueCertificate(
-				cmd,
-				a,
-				&assayv1.IssueCertificateRequest{Certificate: cert, Hosts: hosts, Reason: reasonOf(cmd)},
-				out,
-			)
+			return issueCertificate(cmd, a,
+				&assayv1.IssueCertificateRequest{Certificate: cert, Hosts: hosts, Reason: reasonOf(cmd)}, out)
 		},
 	}
 
 	f := cmd.Flags()
-	f.StringVar(
-		&cert.Role,
-		"role",
-		"",
-		"role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)",
-	)
+	f.StringVar(&cert.Role, "role", "",
+		"role: infer, camera, monitor, viewer, mes, reviewer, engineer, admin, or node (required)")
 	f.StringSliceVar(&cert.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&cert.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&cert.Camera, "camera", "", "for a camera: its name (default: any)")
@@ -244,10 +221,8 @@ func revokeCertCommand(a *cli.App) *cobra.Command {
 				cmd,
 				"revoke a certificate",
 				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-					_, err := c.RevokeCertificate(
-						ctx,
-						&assayv1.RevokeCertificateRequest{Certificate: args[0], Reason: reasonOf(cmd)},
-					)
+					_, err := c.RevokeCertificate(ctx,
+						&assayv1.RevokeCertificateRequest{Certificate: args[0], Reason: reasonOf(cmd)})
 					if err == nil {
 						fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
 					}
@@ -295,16 +270,11 @@ func replaceCACommand(a *cli.App) *cobra.Command {
 				cmd,
 				"replace the CA",
 				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-					_, err := c.ReplaceCA(
-						ctx,
-						&assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap), Reason: reasonOf(cmd)},
-					)
+					_, err := c.ReplaceCA(ctx,
+						&assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap), Reason: reasonOf(cmd)})
 					if err == nil {
-						fmt.Fprintf(
-							a.Out,
-							"The CA was replaced. The old one stays valid until %s.\n",
-							cli.FormatTime(time.Now().Add(overlap)),
-						)
+						fmt.Fprintf(a.Out, "The CA was replaced. The old one stays valid until %s.\n",
+							cli.FormatTime(time.Now().Add(overlap)))
 					}
 					return err
 				},

@@ -137,13 +137,8 @@ func printCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
 		}
 		row := []string{m.GetName(), m.GetGrpc(), m.GetVersion(), state, "-", "-", "-", "-"}
 		if l := m.GetLoad(); l != nil {
-			row = append(
-				row[:4],
-				fmt.Sprint(l.GetWaiting()),
-				fmt.Sprint(l.GetInFlight()),
-				fmt.Sprint(l.GetThreads()),
-				l.GetWait().AsDuration().Round(time.Millisecond).String(),
-			)
+			row = append(row[:4], fmt.Sprint(l.GetWaiting()), fmt.Sprint(l.GetInFlight()), fmt.Sprint(l.GetThreads()),
+				l.GetWait().AsDuration().Round(time.Millisecond).String())
 		}
 		rows = append(rows, row)
 	}
@@ -163,17 +158,13 @@ func printCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
 			cli.OrDash(strings.Join(m.GetReady(), ", ")),
 		})
 	}
-	if err := a.PrintGrid(
-		[]cli.Column{{Name: "NODE", Width: 30}, {Name: "DEVICES"}, {Name: "READY"}},
-		rows,
-	); err != nil {
+	err := a.PrintGrid([]cli.Column{{Name: "NODE", Width: 30}, {Name: "DEVICES"}, {Name: "READY"}}, rows)
+	if err != nil {
 		return err
 	}
 	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
-		_, err := fmt.Fprintln(
-			a.Out,
-			"\nThe node is alone. 'assayd init' starts a cluster, and 'assay cluster invite' adds a node.",
-		)
+		_, err := fmt.Fprintln(a.Out,
+			"\nThe node is alone. 'assayd init' starts a cluster, and 'assay cluster invite' adds a node.")
 		return err
 	}
 	return nil

@@ -37,11 +37,7 @@ func createDatabaseCommand(a *cli.App) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&cfg.Networks, "network", nil, "admit nodes of these networks (default: this machine's subnets)")
-	f.StringVar(
-		&cfg.Cluster,
-		"server",
-		"",
-		"the server as pg_lsclusters lists it, such as 15/main (default: the only one)",
-	)
+	f.StringVar(&cfg.Cluster, "server", "",
+		"the server as pg_lsclusters lists it, such as 15/main (default: the only one)")
 	return cmd
 }

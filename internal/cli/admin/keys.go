@@ -93,27 +93,15 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(
-		&key.Role,
-		"role",
-		"",
-		"role: infer, camera, monitor, viewer, mes, reviewer, engineer or admin (required)",
-	)
+	f.StringVar(&key.Role, "role", "",
+		"role: infer, camera, monitor, viewer, mes, reviewer, engineer or admin (required)")
 	f.StringSliceVar(&key.Lines, "line", nil, "limit access to these lines (default: all)")
 	f.StringVar(&key.Station, "station", "", "for a camera: the station name that it must use (default: any)")
 	f.StringVar(&key.Camera, "camera", "", "for a camera: its name (default: any)")
-	f.StringVar(
-		&expires,
-		"expires",
-		"",
-		"expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; an expired camera key stops its line)",
-	)
-	f.StringSliceVar(
-		&addresses,
-		"address",
-		nil,
-		"host:port to put in the file, for a node behind a proxy or in a container (default: all nodes' addresses)",
-	)
+	f.StringVar(&expires, "expires", "",
+		"expiry, RFC 3339 such as 2027-12-31T00:00:00Z (default: never; an expired camera key stops its line)")
+	f.StringSliceVar(&addresses, "address", nil,
+		"host:port to put in the file, for a node behind a proxy or in a container (default: all nodes' addresses)")
 	return cmd
 }
 
@@ -157,18 +145,9 @@ func listKeysCommand(a *cli.App) *cobra.Command {
 					case k.GetExpires() != nil:
 						ends = cli.FormatTime(k.GetExpires().AsTime())
 					}
-					fmt.Fprintf(
-						w,
-						"%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-						k.GetName(),
-						k.GetRole(),
-						cli.OrDash(strings.Join(k.GetLines(), ", ")),
-						cli.OrDash(k.GetStation()),
-						cli.OrDash(k.GetCamera()),
-						cli.FormatTime(k.GetCreated().AsTime()),
-						ends,
-						k.GetBy(),
-					)
+					fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.GetName(), k.GetRole(),
+						cli.OrDash(strings.Join(k.GetLines(), ", ")), cli.OrDash(k.GetStation()),
+						cli.OrDash(k.GetCamera()), cli.FormatTime(k.GetCreated().AsTime()), ends, k.GetBy())
 				}
 			})
 		},

@@ -141,15 +141,8 @@ func printAccounts(a *cli.App, accounts []*assayv1.Account) error {
 	}
 	return a.PrintTable("NAME\tROLE\tLINES\tCREATED\tBY", func(w io.Writer) {
 		for _, u := range accounts {
-			fmt.Fprintf(
-				w,
-				"%s\t%s\t%s\t%s\t%s\n",
-				u.GetName(),
-				u.GetRole(),
-				cli.OrDash(strings.Join(u.GetLines(), ", ")),
-				cli.FormatTime(u.GetCreated().AsTime()),
-				u.GetBy(),
-			)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", u.GetName(), u.GetRole(),
+				cli.OrDash(strings.Join(u.GetLines(), ", ")), cli.FormatTime(u.GetCreated().AsTime()), u.GetBy())
 		}
 	})
 }

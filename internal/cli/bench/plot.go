@@ -105,10 +105,8 @@ func plotPage(w io.Writer, r Report) error {
 			px := x(p.Load)
 			py := y(l.of(p))
 			line.Path += fmt.Sprintf("%s%.1f %.1f ", verb, px, py)
-			line.Points = append(
-				line.Points,
-				plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Invalid != ""},
-			)
+			line.Points = append(line.Points,
+				plotPoint{px, py, fmt.Sprintf("load %.2f: %s %.1f ms", p.Load, l.name, l.of(p)), p.Invalid != ""})
 		}
 		d.Lines = append(d.Lines, line)
 	}

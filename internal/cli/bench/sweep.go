@@ -33,12 +33,8 @@ func (f sweepFlags) validate(streams int) error {
 	switch {
 	case f.pattern == "":
 	case !known:
-		return fmt.Errorf(
-			"%w: --pattern %q: write %s",
-			usage.Err,
-			f.pattern,
-			strings.Join(slices.Sorted(maps.Keys(patterns())), ", "),
-		)
+		return fmt.Errorf("%w: --pattern %q: write %s",
+			usage.Err, f.pattern, strings.Join(slices.Sorted(maps.Keys(patterns())), ", "))
 	case len(f.loads) == 0 && f.rate == 0:
 		return fmt.Errorf("%w: --pattern needs a rate: add --rate or --sweep", usage.Err)
 	case streams == 1 && (f.pattern == "together" || f.pattern == "bursts"):
@@ -48,10 +44,8 @@ func (f sweepFlags) validate(streams int) error {
 		return fmt.Errorf("%w: --sweep finds its rates by itself: leave --rate out", usage.Err)
 	}
 	if len(f.loads) == 0 && f.plot != "" {
-		return fmt.Errorf(
-			"%w: --plot shows latency against load: name the loads, as in --sweep 0.1,0.5,0.8,0.9,1.0",
-			usage.Err,
-		)
+		return fmt.Errorf("%w: --plot shows latency against load: name the loads, as in --sweep 0.1,0.5,0.8,0.9,1.0",
+			usage.Err)
 	}
 	for _, l := range f.loads {
 		if !(l > 0 && l <= 10) {
@@ -224,18 +218,13 @@ func measureCapacity(
 	}
 	r := loadgen.NewReport(out)
 	if refused := r.Frames - r.Judged; float64(refused) > maxUnjudgedShare*float64(r.Frames) {
-		warning = fmt.Sprintf(
-			"%d of %d frames were not judged by the model (%s)",
-			refused,
-			r.Frames,
-			cli.CountNames(unjudgedReasons(out)),
-		)
+		warning = fmt.Sprintf("%d of %d frames were not judged by the model (%s)",
+			refused, r.Frames, cli.CountNames(unjudgedReasons(out)))
 	}
 	if rate = loadgen.Throughput(out, duration/10, duration); rate == 0 {
 		return 0, "", fmt.Errorf(
 			"%w: the capacity cannot be measured: %s: give more --seconds, or see 'assay recipes' and 'assay status'",
-			inspection.ErrNotReady,
-			cmp.Or(warning, "no frame was judged in time"),
+			inspection.ErrNotReady, cmp.Or(warning, "no frame was judged in time"),
 		)
 	}
 	return rate, warning, nil
@@ -296,13 +285,8 @@ func printSweep(a *cli.App, r Report, plot string) error {
 	if r.Capacity > 0 {
 		fmt.Fprintf(a.Out, "Capacity %.1f frames/s, each sent as soon as there was a credit. ", r.Capacity)
 	}
-	fmt.Fprintf(
-		a.Out,
-		"%d cameras, recipe %s, images of %d bytes on average.\n\n",
-		r.Streams,
-		cli.OrDash(r.Recipe),
-		r.Bytes,
-	)
+	fmt.Fprintf(a.Out, "%d cameras, recipe %s, images of %d bytes on average.\n\n",
+		r.Streams, cli.OrDash(r.Recipe), r.Bytes)
 	if r.Warning != "" {
 		fmt.Fprintf(a.Out, "The capacity is too low, and so is every load: %s.\n\n", r.Warning)
 	}
@@ -318,28 +302,13 @@ func printSweep(a *cli.App, r Report, plot string) error {
 				if p.Invalid != "" {
 					note = "INVALID"
 				}
-				fmt.Fprintf(
-					w,
-					"%s\t%.1f\t%d\t%.4f\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f\t%s\n",
-					share,
-					p.Offered,
-					p.Frames,
-					p.Goodput,
-					p.P50,
-					p.P99,
-					p.P999,
-					p.Max,
-					p.LagP99,
-					note,
-				)
+				fmt.Fprintf(w, "%s\t%.1f\t%d\t%.4f\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f\t%s\n", share, p.Offered, p.Frames,
+					p.Goodput, p.P50, p.P99, p.P999, p.Max, p.LagP99, note)
 			}
 		},
 	)
-	fmt.Fprintf(
-		a.Out,
-		"\nTimes count from when a frame was due: %s. Fallback answers are among them.\n",
-		patterns()[r.Pattern].description,
-	)
+	fmt.Fprintf(a.Out, "\nTimes count from when a frame was due: %s. Fallback answers are among them.\n",
+		patterns()[r.Pattern].description)
 	for _, p := range r.Points {
 		if p.Invalid != "" {
 			fmt.Fprintf(a.Out, "%s is invalid: %s\n", p.name(), p.Invalid)

@@ -45,14 +45,8 @@ func TestPatternsProduceTheirSchedules(t *testing.T) {
 			streams[a.Stream]++
 		}
 		if n := len(s); n < 1000 || n > 1400 || most != want.most || (len(streams) == cameras) != want.streams {
-			t.Errorf(
-				"%s: %d frames, %d at once, from streams %v; want about 1200, %d at once",
-				name,
-				n,
-				most,
-				streams,
-				want.most,
-			)
+			t.Errorf("%s: %d frames, %d at once, from streams %v; want about 1200, %d at once",
+				name, n, most, streams, want.most)
 		}
 	}
 	if len(patterns()) != 4 {
@@ -261,12 +255,8 @@ func TestMeasureCapacityCountsOnlyModelAnswers(t *testing.T) {
 			frame := inspection.Frame{
 				Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("x"))},
 			}
-			rate, warning, err := measureCapacity(
-				t.Context(),
-				client,
-				100*time.Millisecond,
-				loadgen.Options{Frames: []inspection.Frame{frame}},
-			)
+			rate, warning, err := measureCapacity(t.Context(), client, 100*time.Millisecond,
+				loadgen.Options{Frames: []inspection.Frame{frame}})
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) ||
 				err == nil && rate <= 0 {
 				t.Errorf("%s: %v frames/s, %v; want an error with %q", c.name, rate, err, c.want)
@@ -321,16 +311,8 @@ func TestClosedLoopBenchIgnoresRecipeBudget(t *testing.T) {
 				judged = r.Summary.Frames
 			}
 			if status != c.status || r.Summary.Frames == 0 || r.Summary.Judged != judged {
-				t.Errorf(
-					"%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v",
-					c.flags,
-					status,
-					r.Summary.Judged,
-					r.Summary.Frames,
-					c.status,
-					judged,
-					errs,
-				)
+				t.Errorf("%v: exit status %d, %d of %d frames judged, want status %d and %d judged\n%v",
+					c.flags, status, r.Summary.Judged, r.Summary.Frames, c.status, judged, errs)
 			}
 		})
 	}

@@ -141,10 +141,8 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 		return printJSON(c.App, rows)
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(
-			c.Out,
-			"No camera is connected or configured. Check power, cable and subnet, or start with 'assay cameras init'.",
-		)
+		fmt.Fprintln(c.Out,
+			"No camera is connected or configured. Check power, cable and subnet, or start with 'assay cameras init'.")
 		return nil
 	}
 	err := c.PrintTable("NAME\tMODEL\tSERIAL\tADDRESS\tSTATE\tFRAMES/S\tLOST", func(w io.Writer) {
@@ -160,11 +158,8 @@ func (c *command) printList(rows []agent.CameraStatus) error {
 	})
 	for _, r := range rows {
 		if problem := cmp.Or(r.Problem, r.NodeProblem); problem != "" {
-			fmt.Fprintf(
-				c.Out,
-				"\n%s\n",
-				cli.OneLine(cmp.Or(r.Name, r.Serial)+": "+strings.ReplaceAll(problem, "\n", "; ")),
-			)
+			fmt.Fprintf(c.Out, "\n%s\n",
+				cli.OneLine(cmp.Or(r.Name, r.Serial)+": "+strings.ReplaceAll(problem, "\n", "; ")))
 		}
 	}
 	return err

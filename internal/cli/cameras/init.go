@@ -37,10 +37,8 @@ func (c *command) initCommand() *cobra.Command {
 		Args:    cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := os.Stat(c.file); err == nil && !force {
-				return fmt.Errorf(
-					"%s exists: edit it, name another file with --config, or replace it with --force",
-					c.file,
-				)
+				return fmt.Errorf("%s exists: edit it, name another file with --config, or replace it with --force",
+					c.file)
 			}
 			if err := d.chooseNode(cmd); err != nil {
 				return err
@@ -113,10 +111,8 @@ func (c *command) write(d newConfig) error {
 		fmt.Fprintf(c.Out, "%s: %s at %s\n", f.Name, f.Model, f.Address)
 	}
 	if len(d.Cameras) == 0 {
-		fmt.Fprintln(
-			c.Out,
-			"No free camera was found. Check power, cable and subnet, or start from an example in the file.",
-		)
+		fmt.Fprintln(c.Out,
+			"No free camera was found. Check power, cable and subnet, or start from an example in the file.")
 	}
 	fmt.Fprintf(c.Out, "Wrote %s. Review it, then try it with 'assay cameras check'.\n", c.file)
 	return nil

@@ -74,11 +74,8 @@ func (c *command) run(ctx context.Context, listen string, log *slog.Logger) erro
 	// The port also keeps a second agent from sending the same folders.
 	addr, stop, err := serve(listen, localapi.Handler(a, metrics), log)
 	if err != nil {
-		return fmt.Errorf(
-			"%w: see with 'assay cameras' whether an agent runs already, or set listen in %s",
-			err,
-			c.file,
-		)
+		return fmt.Errorf("%w: see with 'assay cameras' whether an agent runs already, or set listen in %s",
+			err, c.file)
 	}
 	defer stop()
 	if cfg.MetricsListen != "" {

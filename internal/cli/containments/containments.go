@@ -207,12 +207,8 @@ func await(ctx context.Context, conn *grpc.ClientConn, next call) (*assayv1.Cont
 			return c, err
 		}
 		if polls == 10 {
-			fmt.Fprintf(
-				os.Stderr,
-				"Containment %s is %s. The nodes go on if you stop waiting.\n",
-				c.GetId(),
-				stateOf(c),
-			)
+			fmt.Fprintf(os.Stderr, "Containment %s is %s. The nodes go on if you stop waiting.\n",
+				c.GetId(), stateOf(c))
 		}
 		if !syncutil.Sleep(ctx, pollEvery) {
 			return nil, ctx.Err()

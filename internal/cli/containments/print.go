@@ -54,18 +54,10 @@ func list(ctx context.Context, a *cli.App, service client) error {
 	}
 	return a.PrintTable("ID\tSTATE\tAFFECTED\tUNJUDGED\tPENDING\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
 		for _, c := range all {
-			fmt.Fprintf(
-				w,
-				"%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n",
-				c.GetId(),
-				stateOf(c),
-				c.GetAffected().GetParts(),
-				c.GetUnjudged().GetParts(),
-				c.GetPending().GetParts(),
-				c.GetAffected().GetHeldFrames()+c.GetUnjudged().GetHeldFrames(),
-				cli.Sanitize(c.GetCreated().GetBy()),
-				describeScope(c.GetScope()),
-			)
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%s\t%s\n", c.GetId(), stateOf(c), c.GetAffected().GetParts(),
+				c.GetUnjudged().GetParts(), c.GetPending().GetParts(),
+				c.GetAffected().GetHeldFrames()+c.GetUnjudged().GetHeldFrames(), cli.Sanitize(c.GetCreated().GetBy()),
+				describeScope(c.GetScope()))
 		}
 	})
 }
@@ -207,18 +199,9 @@ func printItems(
 			if it.GetSerial() == "" && it.GetRunId() != "" {
 				name = "run " + it.GetRunId()
 			}
-			fmt.Fprintf(
-				w,
-				"  %s\t%s\t%s\t%s\t%s\t%s\n",
-				cli.Sanitize(
-					name,
-				),
-				cli.Sanitize(cli.OrDash(it.GetView())),
-				cli.Sanitize(it.GetLine()+"/"+it.GetStation()),
-				cli.FormatTimestamp(it.GetReceived()),
-				it.GetResultId(),
-				cli.OneLine(it.GetWhy()),
-			)
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\n", cli.Sanitize(name), cli.Sanitize(cli.OrDash(it.GetView())),
+				cli.Sanitize(it.GetLine()+"/"+it.GetStation()), cli.FormatTimestamp(it.GetReceived()), it.GetResultId(),
+				cli.OneLine(it.GetWhy()))
 		}
 	})
 	if req.GetPageToken() != "" {
@@ -235,29 +218,21 @@ func printNextSteps(a *cli.App, c *assayv1.Containment) {
 	case inspection.ContainmentPlanned:
 		fmt.Fprintf(a.Out, "This is a dry run: nothing is held. To hold these parts:\n%s\n", apply)
 		if leftOut {
-			fmt.Fprintln(
-				a.Out,
-				"That leaves out the parts that were not judged again. Add --unjudged to hold them too.",
-			)
+			fmt.Fprintln(a.Out,
+				"That leaves out the parts that were not judged again. Add --unjudged to hold them too.")
 		}
 	case inspection.ContainmentApplied:
 		fmt.Fprintln(a.Out, "The interlock refuses each held part until an operator decides it on the review page.")
 		if leftOut {
-			fmt.Fprintf(
-				a.Out,
-				"The parts that were not judged again are NOT held. To hold them:\n%s --unjudged\n",
-				apply,
-			)
+			fmt.Fprintf(a.Out, "The parts that were not judged again are NOT held. To hold them:\n%s --unjudged\n",
+				apply)
 		}
 	default:
 		fmt.Fprintln(a.Out, "Its holds are withdrawn. Operators' decisions and other containments' holds stay.")
 		return
 	}
 	if away := c.GetAwayNodes(); len(away) > 0 {
-		fmt.Fprintf(
-			a.Out,
-			"Away, and perhaps with further frames: node %s. They are added when they arrive.\n",
-			cli.Sanitize(strings.Join(away, ", ")),
-		)
+		fmt.Fprintf(a.Out, "Away, and perhaps with further frames: node %s. They are added when they arrive.\n",
+			cli.Sanitize(strings.Join(away, ", ")))
 	}
 }

@@ -79,10 +79,8 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 		if d.GetFailingSince() != nil {
 			state = fmt.Sprintf("failing since %s: %s", cli.FormatTimestamp(d.GetFailingSince()), d.GetLastError())
 		}
-		cells = append(
-			cells,
-			[]string{d.GetName(), fmt.Sprint(d.GetBacklog()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state},
-		)
+		cells = append(cells,
+			[]string{d.GetName(), fmt.Sprint(d.GetBacklog()), fmt.Sprint(d.GetRefused()), d.GetUrl(), state})
 	}
 	err := a.PrintGrid(
 		[]cli.Column{
@@ -99,15 +97,8 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	}
 	for _, d := range resp.GetDeliveries() {
 		for _, r := range d.GetLatestRefused() {
-			fmt.Fprintf(
-				a.Out,
-				"%s refused part %s, revision %d, at %s: %s\n",
-				d.GetName(),
-				r.GetId(),
-				r.GetRevision(),
-				cli.FormatTimestamp(r.GetAt()),
-				cli.Sanitize(r.GetError()),
-			)
+			fmt.Fprintf(a.Out, "%s refused part %s, revision %d, at %s: %s\n",
+				d.GetName(), r.GetId(), r.GetRevision(), cli.FormatTimestamp(r.GetAt()), cli.Sanitize(r.GetError()))
 		}
 	}
 	return nil

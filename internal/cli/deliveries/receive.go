@@ -70,17 +70,8 @@ func printPart(a *cli.App, id string, p *assayv1.Part) error {
 	if a.JSON {
 		return a.PrintProto(p)
 	}
-	_, err := fmt.Fprintf(
-		a.Out,
-		"%s  %s %s  %s/%s run %d: %s\n",
-		id,
-		cli.OrDash(cli.Sanitize(p.GetSerial())),
-		cli.VerdictName(p.GetVerdict()),
-		p.GetLine(),
-		p.GetStation(),
-		p.GetRun(),
-		parts.DescribeViews(p),
-	)
+	_, err := fmt.Fprintf(a.Out, "%s  %s %s  %s/%s run %d: %s\n", id, cli.OrDash(cli.Sanitize(p.GetSerial())),
+		cli.VerdictName(p.GetVerdict()), p.GetLine(), p.GetStation(), p.GetRun(), parts.DescribeViews(p))
 	return err
 }
 
@@ -89,16 +80,8 @@ func printAlarm(a *cli.App, m *assayv1.Alarm) error {
 	if a.JSON {
 		return a.PrintProto(m)
 	}
-	_, err := fmt.Fprintf(
-		a.Out,
-		"%s  alarm %s %s  %s/%s: %s\n",
-		m.GetId(),
-		m.GetKind(),
-		m.GetState(),
-		cli.OrDash(m.GetLine()),
-		cli.OrDash(m.GetStation()),
-		cli.Sanitize(m.GetMessage()),
-	)
+	_, err := fmt.Fprintf(a.Out, "%s  alarm %s %s  %s/%s: %s\n", m.GetId(), m.GetKind(), m.GetState(),
+		cli.OrDash(m.GetLine()), cli.OrDash(m.GetStation()), cli.Sanitize(m.GetMessage()))
 	return err
 }
 

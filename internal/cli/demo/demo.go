@@ -99,13 +99,9 @@ func runLine(ctx context.Context, a *cli.App, opts Options) error {
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
-	fmt.Fprintf(
-		a.Out,
+	fmt.Fprintf(a.Out,
 		"A node is up at %s: model pcb-pair, recipe demo-board, %d boards of %d products come past its camera.\n\n",
-		node.GRPC,
-		opts.Boards,
-		source.Series().Products(),
-	)
+		node.GRPC, opts.Boards, source.Series().Products())
 	verdict, err := streamBoards(ctx, a, source)
 	if err != nil {
 		return err
@@ -176,13 +172,9 @@ func streamBoards(ctx context.Context, a *cli.App, source *synthetic.Source) (fa
 			if o.Answer != nil {
 				found = cli.Classes(o.Answer.Judgement.Called())
 			}
-			return rows.PrintRow(
-				o.Frame.Serial,
-				o.Verdict.String(),
-				cli.FormatMillis(o.Latency),
+			return rows.PrintRow(o.Frame.Serial, o.Verdict.String(), cli.FormatMillis(o.Latency),
 				cli.VerdictSummary(cli.JudgedByModel(o), found, string(o.Reason), cli.OutcomeDetail(o)),
-				truthText(names, len(marks)),
-			)
+				truthText(names, len(marks)))
 		},
 	)
 	if err := errors.Join(err, cli.CloseStream(ctx, s, FrameTimeout)); err != nil {
@@ -233,16 +225,13 @@ func (g *groundTruthScore) add(truth []synthetic.Defect, marks []synthetic.Mark,
 		})
 	}
 	for _, d := range o.Answer.Judgement.Called() {
-		g.found = append(
-			g.found,
-			eval.Detection{
-				Image:  g.boards,
-				Class:  d.Class,
-				Score:  d.Score,
-				Box:    d.Box,
-				Called: true,
-			},
-		)
+		g.found = append(g.found, eval.Detection{
+			Image:  g.boards,
+			Class:  d.Class,
+			Score:  d.Score,
+			Box:    d.Box,
+			Called: true,
+		})
 		middle := image.Pt(int(d.Box.X1+d.Box.X2)/2, int(d.Box.Y1+d.Box.Y2)/2)
 		if slices.ContainsFunc(marks, func(m synthetic.Mark) bool {
 			return middle.In(m.Box)
@@ -263,14 +252,8 @@ func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck,
 		return nil, fmt.Errorf("compare with the truth: %w", err)
 	}
 	c := report.Total
-	fmt.Fprintf(
-		out,
-		"Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n",
-		c.TruePositives,
-		c.TruePositives+c.FalseNegatives,
-		cli.FormatPercent(c.Recall()),
-		c.FalsePositives,
-	)
+	fmt.Fprintf(out, "Agreement with the truth: %d of %d defects found (%s %%), %d called that are none.\n",
+		c.TruePositives, c.TruePositives+c.FalseNegatives, cli.FormatPercent(c.Recall()), c.FalsePositives)
 	if g.harmless > 0 {
 		fmt.Fprintf(
 			out,
@@ -284,11 +267,8 @@ func (g *groundTruthScore) report(out io.Writer, sum *cli.Summary) (failedCheck,
 	}
 	if c.TruePositives+c.FalseNegatives > 0 && !(c.Recall() >= minRecall) {
 		return &cli.CheckError{
-			Reason: fmt.Sprintf(
-				"only %s %% of the planted defects were found, want at least %.0f %%",
-				cli.FormatPercent(c.Recall()),
-				100*minRecall,
-			),
+			Reason: fmt.Sprintf("only %s %% of the planted defects were found, want at least %.0f %%",
+				cli.FormatPercent(c.Recall()), 100*minRecall),
 		}, nil
 	}
 	return sum.Check(), nil
@@ -326,10 +306,8 @@ func printFinalHints(a *cli.App, demo, dir string, kept bool, settings ...string
 		}
 		next = append(next, [2]string{node, "a node with the demo's recipe and what was recorded"})
 	} else {
-		next = append(
-			next,
-			[2]string{cli.ProgramPath() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"},
-		)
+		next = append(next,
+			[2]string{cli.ProgramPath() + " " + demo + " --dir my-demo", "keeps the node's recipe and data in my-demo"})
 	}
 	PrintHints(a, "The node has done its work and ends now. Where to look next:", next)
 }

@@ -135,13 +135,8 @@ func TestScoreCountsCalledMarksAsFalseCalls(t *testing.T) {
 	if _, err := score.report(&out, sum); err != nil || marks == 0 {
 		t.Fatalf("got %v with %d marks", err, marks)
 	}
-	clitest.Contains(
-		t,
-		out.String(),
-		"0 of 0 defects found",
-		fmt.Sprintf("%d called that are none", marks),
-		fmt.Sprintf("%d of these false calls", marks),
-	)
+	clitest.Contains(t, out.String(), "0 of 0 defects found",
+		fmt.Sprintf("%d called that are none", marks), fmt.Sprintf("%d of these false calls", marks))
 }
 
 // judgedAfter is the outcome of a frame that the model judged.

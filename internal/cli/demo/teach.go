@@ -74,14 +74,8 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 		cmd.Stderr = os.Stderr
 		return cmd.Run()
 	}
-	err = assayd(
-		"teach --name cover --size 256",
-		"--models",
-		models,
-		"--recipes",
-		filepath.Join(opts.Dir, "recipes"),
-		good,
-	)
+	err = assayd("teach --name cover --size 256",
+		"--models", models, "--recipes", filepath.Join(opts.Dir, "recipes"), good)
 	if err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
@@ -149,11 +143,8 @@ func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(
-		a.Out,
-		"\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n",
-		"",
-	)
+	fmt.Fprintf(a.Out,
+		"\nAnother 40 covers, which had no part in learning or in that comparison:\n\n%18sVERSION 1   VERSION 2\n", "")
 	const row = "%-18s%2d of %d    %2d of %d\n"
 	fmt.Fprintf(a.Out, row, "false calls", before.falseCalls, before.good, after.falseCalls, after.good)
 	fmt.Fprintf(a.Out, row+"\n", "defects found", before.found, before.defective, after.found, after.defective)
@@ -269,13 +260,7 @@ func drawCalled(ctx context.Context, a *cli.App, called map[string]inspection.Re
 	}
 	defer conn.Close()
 	for serial, id := range called {
-		err := results.Draw(
-			ctx,
-			a,
-			assayv1.NewResultServiceClient(conn),
-			string(id),
-			filepath.Join(dir, serial+".png"),
-		)
+		err := results.Draw(ctx, a, assayv1.NewResultServiceClient(conn), string(id), filepath.Join(dir, serial+".png"))
 		if err != nil {
 			return err
 		}

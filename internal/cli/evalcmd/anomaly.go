@@ -85,17 +85,8 @@ func (f anomalyMetrics) print(a *cli.App) error {
 			if f.NoPixelsReason == "" {
 				defects = fmt.Sprint(k.Defects)
 			}
-			fmt.Fprintf(
-				w,
-				"%s\t%d\t%s\t%s\t%s\t%s\t%d\n",
-				name,
-				k.Images,
-				cli.FormatPercent(k.Image.AUC),
-				cli.FormatPercent(k.Pixel.AUC),
-				cli.FormatPercent(k.AUPRO),
-				defects,
-				k.Called,
-			)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, k.Images, cli.FormatPercent(k.Image.AUC),
+				cli.FormatPercent(k.Pixel.AUC), cli.FormatPercent(k.AUPRO), defects, k.Called)
 		}
 		fmt.Fprintf(w, "%s (normal)\t%d\t\t\t\t\t%d\n", cli.Sanitize(f.Normal.Kind), f.Normal.Images, f.Normal.Called)
 	})
@@ -193,13 +184,8 @@ func (f anomalyMetrics) plot(w io.Writer, title string) error {
 	for _, k := range f.Kinds {
 		add(k.Kind, k.Image)
 	}
-	return chart.Curves(
-		w,
-		title+"ROC of images; dot: the recipe's thresholds",
-		"normal called",
-		"anomalous called",
-		lines,
-	)
+	return chart.Curves(w, title+"ROC of images; dot: the recipe's thresholds",
+		"normal called", "anomalous called", lines)
 }
 
 // downsampleCurve leaves out points that are closer than a plot can show.

@@ -47,31 +47,16 @@ const maxPrintedClasses = 20
 func (f classMetrics) print(a *cli.App) error {
 	err := a.PrintTable("CLASS\tIMAGES\tPRECISION\tRECALL\tF1\tRIGHT\tFALSE\tMISSED", func(w io.Writer) {
 		row := func(name string, images int, precision, recall, f1 float64, c eval.Counts) {
-			fmt.Fprintf(
-				w,
-				"%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n",
-				name,
-				images,
-				cli.FormatPercent(precision),
-				cli.FormatPercent(recall),
-				cli.FormatPercent(f1),
-				c.TruePositives,
-				c.FalsePositives,
-				c.FalseNegatives,
-			)
+			fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", name, images, cli.FormatPercent(precision),
+				cli.FormatPercent(recall), cli.FormatPercent(f1), c.TruePositives, c.FalsePositives, c.FalseNegatives)
 		}
 		for i, class := range f.Classes {
 			c := f.ClassCounts(i)
 			row(fmt.Sprintf("%d %s", i+1, cli.Sanitize(class)), f.Support(i), c.Precision(), c.Recall(), c.F1(), c)
 		}
 	})
-	fmt.Fprintf(
-		a.Out,
-		"Accuracy %s %%, macro F1 %s %% of %d images.\n\n",
-		cli.FormatPercent(f.Accuracy()),
-		cli.FormatPercent(f.MacroF1()),
-		f.images(),
-	)
+	fmt.Fprintf(a.Out, "Accuracy %s %%, macro F1 %s %% of %d images.\n\n",
+		cli.FormatPercent(f.Accuracy()), cli.FormatPercent(f.MacroF1()), f.images())
 	if err != nil || len(f.Classes) > maxPrintedClasses {
 		return err
 	}
@@ -129,12 +114,8 @@ func (f classMetrics) json() map[string]any {
 func (f classMetrics) plot(w io.Writer, title string) error {
 	return chart.Matrix(
 		w,
-		fmt.Sprintf(
-			"%saccuracy %s %%, macro F1 %s %%",
-			title,
-			cli.FormatPercent(f.Accuracy()),
-			cli.FormatPercent(f.MacroF1()),
-		),
+		fmt.Sprintf("%saccuracy %s %%, macro F1 %s %%",
+			title, cli.FormatPercent(f.Accuracy()), cli.FormatPercent(f.MacroF1())),
 		f.Classes,
 		append(append([]string{}, f.Classes...), noClass),
 		f.Counts,

@@ -72,17 +72,9 @@ func (f detectionMetrics) print(a *cli.App) error {
 			for _, r := range f.reports {
 				fmt.Fprint(w, "\t", cli.FormatPercent(ap(r)))
 			}
-			fmt.Fprintf(
-				w,
-				"\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n",
-				truths,
-				cli.FormatPercent(c.Precision()),
-				cli.FormatPercent(c.Recall()),
-				cli.FormatPercent(c.F1()),
-				c.TruePositives,
-				c.FalsePositives,
-				c.FalseNegatives,
-			)
+			fmt.Fprintf(w, "\t%d\t%s\t%s\t%s\t%d\t%d\t%d\n", truths, cli.FormatPercent(c.Precision()),
+				cli.FormatPercent(c.Recall()), cli.FormatPercent(c.F1()), c.TruePositives, c.FalsePositives,
+				c.FalseNegatives)
 		}
 		for i, c := range first.Classes {
 			row(cli.Sanitize(c.Class), func(r eval.Report) float64 {
@@ -136,14 +128,11 @@ func (f detectionMetrics) json() map[string]any {
 		for _, c := range r.Classes {
 			classes = append(classes, of(c.Class, c.AP, c.Truths, c.Counts))
 		}
-		all = append(
-			all,
-			map[string]any{
-				"iou":     r.IoU,
-				"classes": classes,
-				"all":     of("", r.MeanAP, r.Truths(), r.Total),
-			},
-		)
+		all = append(all, map[string]any{
+			"iou":     r.IoU,
+			"classes": classes,
+			"all":     of("", r.MeanAP, r.Truths(), r.Total),
+		})
 	}
 	// The first report is repeated at the top level, because most runs have one IoU threshold.
 	return map[string]any{
@@ -173,12 +162,8 @@ func (f detectionMetrics) plot(w io.Writer, title string) error {
 	}
 	return chart.Curves(
 		w,
-		fmt.Sprintf(
-			"%smean AP %s at IoU %g; dots: the recipe's reject_at",
-			title,
-			cli.FormatPercent(first.MeanAP),
-			first.IoU,
-		),
+		fmt.Sprintf("%smean AP %s at IoU %g; dots: the recipe's reject_at",
+			title, cli.FormatPercent(first.MeanAP), first.IoU),
 		"recall",
 		"precision",
 		lines,

@@ -71,32 +71,16 @@ func Command(a *cli.App) *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.camera.Register(f, "eval")
-	f.StringVar(
-		&o.task,
-		"task",
-		"",
-		"detect, classify or anomaly (default: from the set's layout and the model's task)",
-	)
-	f.StringVar(
-		&o.normal,
-		"normal",
-		"",
-		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")",
-	)
+	f.StringVar(&o.task, "task", "",
+		"detect, classify or anomaly (default: from the set's layout and the model's task)")
+	f.StringVar(&o.normal, "normal", "",
+		"anomaly: the folder of normal images (default: "+strings.Join(eval.DefaultNormal(), " or ")+")")
 	f.StringVar(&o.view, "view", "", "view of images that state none")
 	f.StringVar(&o.reference, "reference", "", "reference key of images that state none")
-	f.Float64SliceVar(
-		&o.ious,
-		"iou",
-		[]float64{0.5},
-		"detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first",
-	)
-	f.Float64Var(
-		&o.reportAt,
-		"report-at",
-		0,
-		"detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)",
-	)
+	f.Float64SliceVar(&o.ious, "iou", []float64{0.5},
+		"detect: IoU thresholds, such as 0.33,0.5; precision and recall use the first")
+	f.Float64Var(&o.reportAt, "report-at", 0,
+		"detect, anomaly: lowest score that counts (default: the recipe's report_at, below which it keeps nothing)")
 	f.DurationVar(&o.timeout, "wait", time.Minute, "time limit per image; overrides the recipe's budget")
 	f.StringVar(&o.report, "report", "", "also write the report to this file as JSON")
 	f.StringVar(&o.plot, "plot", "", "file for a PNG: precision-recall curves, the confusion matrix, or ROC curves")
@@ -215,13 +199,8 @@ func prepareEval(ctx context.Context, a *cli.App, conn *grpc.ClientConn, o evalO
 	if o.task == "" && task != run.set.Task && readsFolders {
 		// A folder's layout is ambiguous: a classifier may have a class "good".
 		if run.set, err = eval.Read(run.path, task, o.normal); err != nil {
-			return fmt.Errorf(
-				"model %s@%s is for the task %s: %w",
-				run.model.GetName(),
-				run.model.GetVersion(),
-				task,
-				err,
-			)
+			return fmt.Errorf("model %s@%s is for the task %s: %w",
+				run.model.GetName(), run.model.GetVersion(), task, err)
 		}
 	}
 	if !o.useRecipeReportAt {
@@ -307,10 +286,8 @@ func (r *evalRun) checkClasses(labels []string) error {
 			return fmt.Errorf("the set has class %q, which model %s@%s does not call (it calls: %s): %s",
 				class, r.model.GetName(), r.model.GetVersion(), strings.Join(labels, ", "), remedy)
 		default:
-			r.set.Notes = append(
-				r.set.Notes,
-				fmt.Sprintf("category %s, which no annotation has and the model does not call, is left out", class),
-			)
+			r.set.Notes = append(r.set.Notes,
+				fmt.Sprintf("category %s, which no annotation has and the model does not call, is left out", class))
 		}
 	}
 	for _, label := range labels {
@@ -329,11 +306,8 @@ func fetchProfile(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *e
 	p, err := assayv1.NewModelServiceClient(conn).
 		ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {
-		fmt.Fprintln(
-			os.Stderr,
-			"assay: the rate of ONNX Runtime alone is not known:",
-			a.WrapError("profile model "+run.model.GetName(), err),
-		)
+		fmt.Fprintln(os.Stderr, "assay: the rate of ONNX Runtime alone is not known:",
+			a.WrapError("profile model "+run.model.GetName(), err))
 		return
 	}
 	run.profile = p
@@ -358,13 +332,8 @@ func reportEval(a *cli.App, o evalOptions, run *evalRun, f metrics) error {
 		)
 	}
 	if o.plot != "" {
-		title := fmt.Sprintf(
-			"%s@%s, recipe %s revision %d: ",
-			run.model.GetName(),
-			run.model.GetVersion(),
-			run.recipe.GetName(),
-			run.recipe.GetRevision(),
-		)
+		title := fmt.Sprintf("%s@%s, recipe %s revision %d: ",
+			run.model.GetName(), run.model.GetVersion(), run.recipe.GetName(), run.recipe.GetRevision())
 		errs = append(errs, cli.WriteFile(o.plot, func(w io.Writer) error {
 			return f.plot(w, title)
 		}))
@@ -382,16 +351,9 @@ func (r *evalRun) rate() float64 {
 
 // String names the model and the recipe, and compares the throughput with that of ONNX Runtime alone.
 func (r *evalRun) String() string {
-	s := fmt.Sprintf(
-		"Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s",
-		r.model.GetName(),
-		r.model.GetVersion(),
-		r.model.GetDigest(),
-		r.recipe.GetName(),
-		r.recipe.GetRevision(),
-		r.recipe.GetDigest(),
-		r.rate(),
-	)
+	s := fmt.Sprintf("Model %s@%s (digest %.12s), recipe %s revision %d (digest %.12s).\nServed %.1f frames/s",
+		r.model.GetName(), r.model.GetVersion(), r.model.GetDigest(), r.recipe.GetName(), r.recipe.GetRevision(),
+		r.recipe.GetDigest(), r.rate())
 	if t := r.profile.GetThroughput(); t != nil {
 		s += fmt.Sprintf(
 			"; ONNX Runtime alone was measured at %.1f samples/s (%s, "+

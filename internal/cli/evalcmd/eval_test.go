@@ -28,12 +28,8 @@ func TestCheckClassesReconcilesSetAndModel(t *testing.T) {
 	run := &evalRun{set: set}
 	err := run.checkClasses([]string{"dent", "scratch"})
 	if err != nil || !slices.Equal(run.set.Classes, []string{"scratch", "dent"}) || len(run.set.Notes) != 1 {
-		t.Errorf(
-			"got classes %q, notes %q, %v; want scratch and dent, and a word of my-project",
-			run.set.Classes,
-			run.set.Notes,
-			err,
-		)
+		t.Errorf("got classes %q, notes %q, %v; want scratch and dent, and a word of my-project",
+			run.set.Classes, run.set.Notes, err)
 	}
 	run = &evalRun{set: set}
 	if err := run.checkClasses([]string{"dent"}); err == nil || !strings.Contains(err.Error(), `class "scratch"`) {

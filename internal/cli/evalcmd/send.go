@@ -50,15 +50,8 @@ func (s *setSource) Next(ctx context.Context) (camera.Acquisition, error) {
 		image.Width = im.Width
 		image.Height = im.Height
 	case im.Width != 0 && im.Width != image.Width || im.Height != 0 && im.Height != image.Height:
-		return camera.Acquisition{}, fmt.Errorf(
-			"%w: the set says %d x %d px, the image has %d x %d (%s)",
-			inspection.ErrImage,
-			im.Width,
-			im.Height,
-			image.Width,
-			image.Height,
-			im.File,
-		)
+		return camera.Acquisition{}, fmt.Errorf("%w: the set says %d x %d px, the image has %d x %d (%s)",
+			inspection.ErrImage, im.Width, im.Height, image.Width, image.Height, im.File)
 	}
 	frame := inspection.Frame{
 		RunID:     fmt.Sprintf("eval-%d", s.next-1), // a serial would contradict a code in the image
@@ -99,13 +92,8 @@ func sendSet(
 			sent[o.Frame.Key.Seq] = image
 			if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {
 				_ = bar.Clear()
-				fmt.Fprintf(
-					os.Stderr,
-					"assay: %s was not judged by the model: %s %s\n",
-					cli.Sanitize(acquisition.Name),
-					o.Verdict,
-					cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)),
-				)
+				fmt.Fprintf(os.Stderr, "assay: %s was not judged by the model: %s %s\n", cli.Sanitize(acquisition.Name),
+					o.Verdict, cli.VerdictSummary(false, nil, string(o.Reason), cli.OutcomeDetail(o)))
 			}
 			return nil
 		},

@@ -107,10 +107,8 @@ func checkCommand(code, command string, apertures map[string]bool) error {
 		}
 	case "%IP", "%IR", "%MI", "%OF", "%SF", "%AS", "%IF":
 		if !identityTransform.MatchString(command) {
-			return fmt.Errorf(
-				"%s is deprecated, and changes the layer against its outline: export it as Gerber X2",
-				command,
-			)
+			return fmt.Errorf("%s is deprecated, and changes the layer against its outline: export it as Gerber X2",
+				command)
 		}
 	}
 	if m := apertureSelection.FindStringSubmatch(command); m != nil && !apertures[m[1]] {

@@ -279,11 +279,8 @@ func (f importFlags) modelName(file string) (string, error) {
 		}, base), "-_")
 	}
 	if !models.ValidName(name) {
-		return "", fmt.Errorf(
-			"%w: model name %q: use a-z, 0-9, _ and -, and begin with a letter or digit (--name)",
-			usage.Err,
-			name,
-		)
+		return "", fmt.Errorf("%w: model name %q: use a-z, 0-9, _ and -, and begin with a letter or digit (--name)",
+			usage.Err, name)
 	}
 	return name, nil
 }
@@ -338,12 +335,8 @@ func printImport(a *cli.App, result importResult) error {
 		fmt.Fprintln(a.Out, "\nNext:")
 	}
 	if !result.Complete {
-		fmt.Fprintf(
-			a.Out,
-			"  edit %s: it is refused until nothing in it is %s\n",
-			cli.Sanitize(manifest),
-			models.Placeholder,
-		)
+		fmt.Fprintf(a.Out, "  edit %s: it is refused until nothing in it is %s\n",
+			cli.Sanitize(manifest), models.Placeholder)
 	}
 	if result.Samples == nil {
 		fmt.Fprintln(a.Out, "  repeat this command with --good DIR --bad DIR: "+
@@ -353,12 +346,8 @@ func printImport(a *cli.App, result importResult) error {
 		fmt.Fprintf(a.Out, "\nSpeed: %s\n", p.Advice)
 	}
 	fmt.Fprintf(a.Out, "\nOn a new node, with a recipe in my-recipes that says model: %s\n", name)
-	fmt.Fprintf(
-		a.Out,
-		"  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
-		cli.SiblingPath(a.Program, "assayd"),
-		cli.Sanitize(repository),
-	)
+	fmt.Fprintf(a.Out, "  %s --set models.dir=%s --set recipes.dir=my-recipes\n",
+		cli.SiblingPath(a.Program, "assayd"), cli.Sanitize(repository))
 	fmt.Fprintf(a.Out, "\nOn a node that runs\n  %s models push %s\n", a.Program, cli.Sanitize(dir))
 	_, err := fmt.Fprintf(a.Out, "  %s models activate %s@%s --reason imported\n", a.Program, name, filepath.Base(dir))
 	return err

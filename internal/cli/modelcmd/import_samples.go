@@ -51,8 +51,7 @@ func (f *sampleFlags) register(fs *pflag.FlagSet) {
 func (f sampleFlags) check() error {
 	if f.bad == "" && (f.good != "" || f.ignore != nil || f.threshold != 0) {
 		return fmt.Errorf(
-			"%w: --good, --ignore and --threshold need --bad: good images alone cannot show a blind model",
-			usage.Err,
+			"%w: --good, --ignore and --threshold need --bad: good images alone cannot show a blind model", usage.Err,
 		)
 	}
 	if !(f.threshold >= 0 && f.threshold <= 1) {

@@ -121,12 +121,8 @@ func TestImportReadsOnlyTheAdjacentDataFile(t *testing.T) {
 		return "accepted"
 	}
 	copied := os.CopyFS(dir, os.DirFS("testdata/pytorch"))
-	clitest.Contains(
-		t,
-		try(errors.Join(copied, os.Rename(filepath.Join(dir, "t.onnx"), file))),
-		"u.onnx.data",
-		"copy the export's",
-	)
+	clitest.Contains(t, try(errors.Join(copied, os.Rename(filepath.Join(dir, "t.onnx"), file))), "u.onnx.data",
+		"copy the export's")
 	clitest.Contains(t, try(os.Symlink(named, file+".data")), "links are not followed")
 	clitest.Contains(t, try(os.Rename(named, file+".data")), "accepted")
 }

@@ -78,10 +78,8 @@ func printModelTable(a *cli.App, models []*assayv1.Model) error {
 	for _, m := range models {
 		var inputs []string
 		for _, in := range m.GetInputs() {
-			inputs = append(
-				inputs,
-				fmt.Sprintf("%dx%dx%d %s", in.GetWidth(), in.GetHeight(), in.GetChannels(), in.GetType()),
-			)
+			inputs = append(inputs,
+				fmt.Sprintf("%dx%dx%d %s", in.GetWidth(), in.GetHeight(), in.GetChannels(), in.GetType()))
 		}
 		active := "-"
 		if m.GetActive() {

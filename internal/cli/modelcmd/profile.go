@@ -53,19 +53,9 @@ func profileCommand(a *cli.App) *cobra.Command {
 func printProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	err := a.PrintTable("GRAPH\tTHREADS\tCALLERS\tBATCH\tMEDIAN\tP99\tIMAGES/S\tRUNS\tCHOSEN", func(w io.Writer) {
 		for _, q := range p.GetPoints() {
-			fmt.Fprintf(
-				w,
-				"%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n",
-				q.GetVariant(),
-				q.GetThreads(),
-				q.GetConcurrency(),
-				q.GetBatch(),
-				formatMillis(q.GetMedian()),
-				formatMillis(q.GetP99()),
-				q.GetSamplesPerSecond(),
-				q.GetRuns(),
-				selectedFor(p, q),
-			)
+			fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\t%s\t%.1f\t%d\t%s\n", q.GetVariant(), q.GetThreads(), q.GetConcurrency(),
+				q.GetBatch(), formatMillis(q.GetMedian()), formatMillis(q.GetP99()), q.GetSamplesPerSecond(),
+				q.GetRuns(), selectedFor(p, q))
 		}
 	})
 	if err != nil {
@@ -75,24 +65,15 @@ func printProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 	if p.GetCached() {
 		how = "kept from an earlier start"
 	}
-	fmt.Fprintf(
-		a.Out,
-		"\n%s@%s on %s, measured %s in %s, %s\n",
-		p.GetModel().GetName(),
-		p.GetModel().GetVersion(),
-		p.GetDevice(),
-		cli.FormatTime(p.GetMeasured().AsTime()),
-		p.GetElapsed().AsDuration().Round(time.Millisecond),
-		how,
-	)
+	fmt.Fprintf(a.Out, "\n%s@%s on %s, measured %s in %s, %s\n", p.GetModel().GetName(), p.GetModel().GetVersion(),
+		p.GetDevice(), cli.FormatTime(p.GetMeasured().AsTime()), p.GetElapsed().AsDuration().Round(time.Millisecond),
+		how)
 	switch {
 	case p.GetIdle() == nil && !p.GetComplete():
 		fmt.Fprintln(a.Out, "idle: a single frame also runs on one thread; intra-op parallelism was not measured")
 	case p.GetIdle() == nil:
-		fmt.Fprintln(
-			a.Out,
-			"idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent",
-		)
+		fmt.Fprintln(a.Out,
+			"idle: a single frame also runs on one thread; intra-op parallelism gains less than 10 percent")
 	}
 	for _, refused := range p.GetRejectedVariants() {
 		fmt.Fprintln(a.Out, "WARNING:", refused)
@@ -121,14 +102,8 @@ func printProfile(a *cli.App, p *assayv1.ProfileModelResponse) error {
 
 func printRunEstimate(a *cli.App, by string, e *assayv1.RunEstimate) {
 	if e.GetRuns() > 0 {
-		fmt.Fprintf(
-			a.Out,
-			"now by %s: %d runs, mean %s, p99 %s\n",
-			by,
-			e.GetRuns(),
-			formatMillis(e.GetMean()),
-			formatMillis(e.GetP99()),
-		)
+		fmt.Fprintf(a.Out, "now by %s: %d runs, mean %s, p99 %s\n",
+			by, e.GetRuns(), formatMillis(e.GetMean()), formatMillis(e.GetP99()))
 	}
 }
 

@@ -109,16 +109,8 @@ func push(ctx context.Context, a *cli.App, dir string, header *assayv1.PushHeade
 	if resp.GetExisted() {
 		how = "was there already"
 	}
-	_, err = fmt.Fprintf(
-		a.Out,
-		"%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n",
-		name,
-		version,
-		how,
-		resp.GetModel().GetDigest(),
-		name,
-		version,
-	)
+	_, err = fmt.Fprintf(a.Out, "%s@%s %s: digest %s\nTo activate it: assay models activate %s@%s\n",
+		name, version, how, resp.GetModel().GetDigest(), name, version)
 	return err
 }
 
@@ -402,13 +394,8 @@ func activationRevision(x *assayv1.Activation) string {
 }
 
 func printActivation(a *cli.App, x *assayv1.Activation) error {
-	_, err := fmt.Fprintf(
-		a.Out,
-		"%s: version %s is active, %s was before\n",
-		x.GetName(),
-		x.GetTo(),
-		cli.OrDash(x.GetFrom()),
-	)
+	_, err := fmt.Fprintf(a.Out, "%s: version %s is active, %s was before\n",
+		x.GetName(), x.GetTo(), cli.OrDash(x.GetFrom()))
 	for _, name := range x.GetRecipes() {
 		fmt.Fprintf(a.Out, "Recipe %s now has the thresholds of this version.\n", cli.Sanitize(name))
 	}

@@ -50,12 +50,8 @@ func InterlockCommand(a *cli.App) *cobra.Command {
 			}
 			if !resp.GetAllowed() {
 				return &cli.CheckError{
-					Reason: fmt.Sprintf(
-						"%s may not pass: %s: %s",
-						req.GetSerial(),
-						resp.GetRefusal(),
-						resp.GetDetail(),
-					),
+					Reason: fmt.Sprintf("%s may not pass: %s: %s",
+						req.GetSerial(), resp.GetRefusal(), resp.GetDetail()),
 				}
 			}
 			if !a.JSON {

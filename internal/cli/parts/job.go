@@ -102,17 +102,9 @@ func printJobOrders(a *cli.App, resp *assayv1.GetJobResponse) error {
 			if o.GetRecipeKept() {
 				recipe += " (kept)"
 			}
-			fmt.Fprintf(
-				w,
-				"%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
-				cli.FormatTime(o.GetTime().AsTime()),
-				cli.OrDash(o.GetLot()),
-				cli.OrDash(o.GetWorkOrder()),
-				cli.OrDash(o.GetProduct()),
-				recipe,
-				o.GetExpected(),
-				cli.Sanitize(o.GetBy()),
-			)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.FormatTime(o.GetTime().AsTime()), cli.OrDash(o.GetLot()),
+				cli.OrDash(o.GetWorkOrder()), cli.OrDash(o.GetProduct()), recipe, o.GetExpected(),
+				cli.Sanitize(o.GetBy()))
 		}
 	})
 }

@@ -59,24 +59,14 @@ func Command(a *cli.App) *cobra.Command {
 			defer conn.Close()
 			client := assayv1.NewPartServiceClient(conn)
 			if bind != "" {
-				return bindSerial(
-					cmd.Context(),
-					a,
-					client,
-					&assayv1.SetSerialRequest{Id: bind, Serial: filter.GetSerial()},
-				)
+				return bindSerial(cmd.Context(), a, client,
+					&assayv1.SetSerialRequest{Id: bind, Serial: filter.GetSerial()})
 			}
 			if watch {
 				return watchParts(cmd.Context(), a, client, &assayv1.WatchPartsRequest{Filter: filter, Cursor: cursor})
 			}
-			return listParts(
-				cmd.Context(),
-				a,
-				client,
-				&assayv1.ListPartsRequest{Filter: filter, PageToken: pageToken},
-				limit,
-				all,
-			)
+			return listParts(cmd.Context(), a, client, &assayv1.ListPartsRequest{Filter: filter, PageToken: pageToken},
+				limit, all)
 		},
 	}
 	flags := cmd.Flags()

@@ -31,8 +31,7 @@ func ReleaseCommand(a *cli.App) *cobra.Command {
 			}
 			if req.GetReason() == "" {
 				return fmt.Errorf(
-					"%w: --reason is missing: say how you know that the parts did not fail after the backup",
-					usage.Err,
+					"%w: --reason is missing: say how you know that the parts did not fail after the backup", usage.Err,
 				)
 			}
 			return cli.Call(
@@ -50,11 +49,8 @@ func ReleaseCommand(a *cli.App) *cobra.Command {
 					case req.GetAll():
 						serials = []string{"all parts"}
 					}
-					fmt.Fprintf(
-						a.Out,
-						"Released %s: measurements from before the restore count again.\n",
-						strings.Join(serials, ", "),
-					)
+					fmt.Fprintf(a.Out, "Released %s: measurements from before the restore count again.\n",
+						strings.Join(serials, ", "))
 					return nil
 				},
 			)

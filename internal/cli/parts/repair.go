@@ -64,11 +64,8 @@ func nextStepAfterRepair(p *assayv1.Part) string {
 		return "No defect stood against it there."
 	}
 	if f := p.GetStanding()[0]; f.GetStation() != "" {
-		return fmt.Sprintf(
-			"Now measure it again at %s/%s, or at a station with that recipe.",
-			f.GetLine(),
-			f.GetStation(),
-		)
+		return fmt.Sprintf("Now measure it again at %s/%s, or at a station with that recipe.",
+			f.GetLine(), f.GetStation())
 	}
 	return "Now measure it there again."
 }

@@ -168,8 +168,7 @@ func printPLCValues(a *cli.App, r *assayv1.Recipe) error {
 	}
 	fmt.Fprintln(a.Out)
 	return a.PrintGrid(
-		[]cli.Column{{Name: "TOOL"}, {Name: "PLC BIT"}, {Name: "CLASS"}, {Name: "CODE"}, {Name: "PLC DEFECT"}},
-		rows,
+		[]cli.Column{{Name: "TOOL"}, {Name: "PLC BIT"}, {Name: "CLASS"}, {Name: "CODE"}, {Name: "PLC DEFECT"}}, rows,
 	)
 }
 

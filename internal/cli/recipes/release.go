@@ -26,12 +26,8 @@ func saveDraft(a *cli.App, cmd *cobra.Command, files []recipeFile, models []stri
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
 	defer cancel()
-	d, err := a.SaveDraft(
-		ctx,
-		conn,
-		&assayv1.SaveDraftRequest{Models: models, By: flags.By, Reason: flags.Reason},
-		messages,
-	)
+	d, err := a.SaveDraft(ctx, conn, &assayv1.SaveDraftRequest{Models: models, By: flags.By, Reason: flags.Reason},
+		messages)
 	if err != nil {
 		return err
 	}

@@ -31,10 +31,8 @@ func TemplateCommand(a *cli.App) *cobra.Command {
 		Args:    cli.Args(1, 1, "the Gerber file of a copper layer"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.Outline == "" || o.Scale <= 0 {
-				return fmt.Errorf(
-					"%w: --outline or --scale is missing: give the board's edge layer, and pixels per mm",
-					usage.Err,
-				)
+				return fmt.Errorf("%w: --outline or --scale is missing: give the board's edge layer, and pixels per mm",
+					usage.Err)
 			}
 			if _, err := fmt.Sscanf(size, "%dx%d", &o.Size.X, &o.Size.Y); size != "" && err != nil {
 				return fmt.Errorf("%w: --size %q: give width and height in pixels, such as 2448x2048", usage.Err, size)
@@ -66,12 +64,8 @@ func TemplateCommand(a *cli.App) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.Outline, "outline", "", "Gerber file of the board's edge (required)")
 	f.Float64Var(&o.Scale, "scale", 0, "pixels per mm in the camera's images (required)")
-	f.StringVar(
-		&size,
-		"size",
-		"",
-		"width and height of the camera's images, with the board in the centre (default: the outline's)",
-	)
+	f.StringVar(&size, "size", "",
+		"width and height of the camera's images, with the board in the centre (default: the outline's)")
 	f.BoolVar(&o.Mirror, "mirror", false, "swap left and right, for a bottom layer")
 	f.StringVar(&out, "out", "", "PNG file to write (default: the layer's name)")
 	return cmd

@@ -55,30 +55,18 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 }
 
 func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
-	fmt.Fprintf(
-		a.Out,
-		"Recipe %s revision %d, model %s@%s: the last %d parts.\n",
-		cli.Sanitize(r.GetRecipe().GetName()),
-		r.GetRecipe().GetRevision(),
-		r.GetModel().GetName(),
-		r.GetModel().GetVersion(),
-		r.GetParts(),
-	)
+	fmt.Fprintf(a.Out, "Recipe %s revision %d, model %s@%s: the last %d parts.\n",
+		cli.Sanitize(r.GetRecipe().GetName()), r.GetRecipe().GetRevision(), r.GetModel().GetName(),
+		r.GetModel().GetVersion(), r.GetParts())
 	if r.GetNotJudged()+r.GetOtherModel()+r.GetOtherSettings() > 0 {
-		fmt.Fprintf(
-			a.Out,
+		fmt.Fprintf(a.Out,
 			"Left out: %d not judged, %d of another model version, %d of another template, alignment or tiling.\n",
-			r.GetNotJudged(),
-			r.GetOtherModel(),
-			r.GetOtherSettings(),
-		)
+			r.GetNotJudged(), r.GetOtherModel(), r.GetOtherSettings())
 	}
 	for _, c := range r.GetClasses() {
 		fmt.Fprintf(a.Out, "\nClass %s\n", cli.Sanitize(c.GetClass()))
-		err := a.PrintTable(
-			"SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
-			func(w io.Writer) { writeScoreHistogram(w, c.GetParts()) },
-		)
+		err := a.PrintTable("SCORE\tGOOD\tDEFECTIVE\tOTHER DEFECT\tUNDECIDED",
+			func(w io.Writer) { writeScoreHistogram(w, c.GetParts()) })
 		if err != nil {
 			return err
 		}
@@ -94,10 +82,8 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 			return err
 		}
 		if c.GetProposal() == nil {
-			fmt.Fprintln(
-				a.Out,
-				"No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.",
-			)
+			fmt.Fprintln(a.Out,
+				"No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.")
 		} else if 2*c.GetProposal().GetPass() < c.GetCurrent().GetPass() {
 			fmt.Fprintln(
 				a.Out,
@@ -160,19 +146,7 @@ func writeOutcomeRow(w io.Writer, name string, o *assayv1.ThresholdOutcome) {
 	if at := o.GetThresholds().GetRejectAt(); at != inspection.NeverReject {
 		reject = strconv.FormatFloat(at, 'g', -1, 64)
 	}
-	fmt.Fprintf(
-		w,
-		"%s\t%g\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n",
-		name,
-		o.GetThresholds().GetReviewAt(),
-		reject,
-		o.GetPass(),
-		o.GetReview(),
-		o.GetFail(),
-		o.GetUnknown(),
-		o.GetMissed(),
-		o.GetFalseCalls(),
-		o.GetFalseRejects(),
-		o.GetSaved(),
-	)
+	fmt.Fprintf(w, "%s\t%g\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", name, o.GetThresholds().GetReviewAt(), reject,
+		o.GetPass(), o.GetReview(), o.GetFail(), o.GetUnknown(), o.GetMissed(), o.GetFalseCalls(), o.GetFalseRejects(),
+		o.GetSaved())
 }

@@ -156,11 +156,8 @@ func cancelCommand(a *cli.App) *cobra.Command {
 						return a.PrintProto(resp.GetReplay())
 					}
 					if resp.GetReplay().GetLive() != nil {
-						_, err = fmt.Fprintf(
-							a.Out,
-							"Replay %s has ended. See 'assay replay show %[1]s'.\n",
-							req.GetId(),
-						)
+						_, err = fmt.Fprintf(a.Out, "Replay %s has ended. See 'assay replay show %[1]s'.\n",
+							req.GetId())
 						return err
 					}
 					_, err = fmt.Fprintf(a.Out, "Replay %s is cancelled after %s images.\n", req.GetId(),

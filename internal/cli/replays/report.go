@@ -98,11 +98,8 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if err := s.printComparison(title, p.GetUnseen(), r.GetBaseline() != nil); err != nil {
 		return err
 	}
-	if err := s.printComparison(
-		"Images that a model learned from",
-		p.GetLearned(),
-		r.GetBaseline() != nil,
-	); err != nil {
+	err := s.printComparison("Images that a model learned from", p.GetLearned(), r.GetBaseline() != nil)
+	if err != nil {
 		return err
 	}
 	if p.GetDraftLatency().GetImages() > 0 {

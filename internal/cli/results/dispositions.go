@@ -32,15 +32,8 @@ func printDispositions(a *cli.App, result *assayv1.Result) error {
 			if d.Kind != inspection.Withdrawn && !active[d.ID] {
 				kind += " (withdrawn)"
 			}
-			fmt.Fprintf(
-				w,
-				"  %s\t%s\t%s\t%s\t%s\n",
-				cli.FormatTime(d.At),
-				cli.Sanitize(d.Operator),
-				cli.Sanitize(kind),
-				cli.Sanitize(describeTarget(r, d)),
-				cli.OneLine(cli.OrDash(d.Comment)),
-			)
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\n", cli.FormatTime(d.At), cli.Sanitize(d.Operator), cli.Sanitize(kind),
+				cli.Sanitize(describeTarget(r, d)), cli.OneLine(cli.OrDash(d.Comment)))
 		}
 	})
 }

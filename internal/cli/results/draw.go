@@ -28,8 +28,7 @@ func Draw(ctx context.Context, a *cli.App, client assayv1.ResultServiceClient, i
 	if len(im.Data.Bytes()) == 0 {
 		return fmt.Errorf(
 			"result %s has no image to draw on (%s): the recipe's keep.pass selects which PASS images are kept",
-			id,
-			imageColumn(r.GetImage()),
+			id, imageColumn(r.GetImage()),
 		)
 	}
 	frame, err := imagefile.Frame(im)
@@ -68,8 +67,7 @@ func fetchResultAndImage(
 		}
 		if time.Now().After(end) {
 			return nil, inspection.Image{}, fmt.Errorf(
-				"the image of result %s is not written yet: the node's disk is busy; try again later",
-				id,
+				"the image of result %s is not written yet: the node's disk is busy; try again later", id,
 			)
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -93,11 +91,8 @@ func getResultWithImage(
 ) (*assayv1.GetResultResponse, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
-	resp, err := client.GetResult(
-		ctx,
-		&assayv1.GetResultRequest{Id: id, WithImage: true},
-		grpc.MaxCallRecvMsgSize(math.MaxInt32),
-	)
+	resp, err := client.GetResult(ctx, &assayv1.GetResultRequest{Id: id, WithImage: true},
+		grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
 		return nil, a.WrapError("get the image of result "+id, err)
 	}
@@ -142,19 +137,17 @@ func annotations(j *assayv1.Judgement) []chart.Annotation {
 // resampleHeatmap returns a score for each pixel of a frame, scaled from 0 at the heatmap's lowest to 1 at its highest.
 func resampleHeatmap(h *assayv1.Heatmap, width, height int) ([]float64, error) {
 	b := h.GetArea()
-	m, err := eval.DecodeHeatmap(
-		inspection.Heatmap{
-			PNG:  h.GetPng(),
-			Low:  0,
-			High: 1,
-			Area: inspection.Box{
-				X1: b.GetX1(),
-				Y1: b.GetY1(),
-				X2: b.GetX2(),
-				Y2: b.GetY2(),
-			},
+	m, err := eval.DecodeHeatmap(inspection.Heatmap{
+		PNG:  h.GetPng(),
+		Low:  0,
+		High: 1,
+		Area: inspection.Box{
+			X1: b.GetX1(),
+			Y1: b.GetY1(),
+			X2: b.GetX2(),
+			Y2: b.GetY2(),
 		},
-	)
+	})
 	if err != nil {
 		return nil, errors.Join(errors.New("the result's heatmap cannot be read"), err)
 	}

@@ -112,13 +112,8 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 		hot := at(620, 300)
 		if line.R < 200 || line.G > 60 || cold != (color.RGBA{90, 90, 90, 255}) || hot.R < 180 ||
 			hot.G > 80 {
-			t.Errorf(
-				"%s: got %v at the defect's edge, %v where the map is cold and %v where it is hot",
-				name,
-				line,
-				cold,
-				hot,
-			)
+			t.Errorf("%s: got %v at the defect's edge, %v where the map is cold and %v where it is hot",
+				name, line, cold, hot)
 		}
 	}
 	missing := fakeResultClient{

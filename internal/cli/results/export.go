@@ -49,12 +49,8 @@ func ExportCommand(a *cli.App) *cobra.Command {
 				_, err := download(cmd.Context(), a, req, a.Out)
 				return err
 			}
-			name := fmt.Sprintf(
-				"assay-%s-%s.%s",
-				req.GetTable(),
-				time.Now().UTC().Format("20060102T150405Z"),
-				extension,
-			)
+			name := fmt.Sprintf("assay-%s-%s.%s", req.GetTable(), time.Now().UTC().Format("20060102T150405Z"),
+				extension)
 			return exportFile(cmd.Context(), a, req, cmp.Or(out, name))
 		},
 	}
@@ -69,11 +65,8 @@ func ExportCommand(a *cli.App) *cobra.Command {
 func exportRequest(args []string, format, labels, out string) (_ *assayv1.ExportRequest, extension string, _ error) {
 	if labels != "" {
 		if len(args) > 0 || format != "" || labels != "coco" && labels != "yolo" {
-			return nil, "", fmt.Errorf(
-				"%w: --labels %q: give coco or yolo, without a table and without --format",
-				usage.Err,
-				labels,
-			)
+			return nil, "", fmt.Errorf("%w: --labels %q: give coco or yolo, without a table and without --format",
+				usage.Err, labels)
 		}
 		return &assayv1.ExportRequest{Table: "labels", Format: labels}, labels + ".zip", nil
 	}
@@ -89,11 +82,8 @@ func exportRequest(args []string, format, labels, out string) (_ *assayv1.Export
 
 func exportFile(ctx context.Context, a *cli.App, req *assayv1.ExportRequest, name string) error {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() { // the rename would replace it
-		return fmt.Errorf(
-			"%w: --out %s is not a regular file: name one, or give - for standard output",
-			usage.Err,
-			name,
-		)
+		return fmt.Errorf("%w: --out %s is not a regular file: name one, or give - for standard output",
+			usage.Err, name)
 	}
 	f, err := atomicfile.Create(name, 0o666)
 	if err != nil {
@@ -114,13 +104,8 @@ func exportFile(ctx context.Context, a *cli.App, req *assayv1.ExportRequest, nam
 			"left_out": sum.GetLeftOut(),
 		})
 	}
-	fmt.Fprintf(
-		a.Out,
-		"Wrote %d %s to %s.\n",
-		sum.GetRows(),
-		strings.Replace(req.GetTable(), "labels", "labelled images", 1),
-		name,
-	)
+	fmt.Fprintf(a.Out, "Wrote %d %s to %s.\n",
+		sum.GetRows(), strings.Replace(req.GetTable(), "labels", "labelled images", 1), name)
 	for _, reason := range slices.Sorted(maps.Keys(sum.GetLeftOut())) {
 		fmt.Fprintf(a.Out, "Left out (%s): %d\n", cli.Sanitize(reason), sum.GetLeftOut()[reason])
 	}

@@ -26,10 +26,8 @@ func saveFalseCalls(
 	dir string,
 ) error {
 	if len(filter.GetVerdicts()) > 0 {
-		return fmt.Errorf(
-			"%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out",
-			usage.Err,
-		)
+		return fmt.Errorf("%w: --false-calls with --verdict: false calls are always PASS: leave --verdict out",
+			usage.Err)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil { //nolint:gosec // images for all who may read the folder
 		return fmt.Errorf("save false calls: %w", err)
@@ -74,10 +72,8 @@ func saveFalseCalls(
 		return nil
 	}
 	if saved+missing == 0 {
-		fmt.Fprintln(
-			a.Out,
-			"No false calls were found. Mark them on the review page, and check the filters, such as --recipe.",
-		)
+		fmt.Fprintln(a.Out,
+			"No false calls were found. Mark them on the review page, and check the filters, such as --recipe.")
 		return nil
 	}
 	fmt.Fprintf(a.Out, "%d false calls were saved in %s.\n", saved, dir)

@@ -45,12 +45,8 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 	flags.BoolVar(&f.filter.Open, "open", false, "only results that await review")
 	flags.BoolVar(&f.filter.Held, "held", false, "only results that an operator held for an engineer, with the note")
 	f.period.Register(flags)
-	flags.StringVar(
-		&f.simulated,
-		"simulated",
-		"exclude",
-		"simulated frames (eval, benchmarks): exclude, only or include",
-	)
+	flags.StringVar(&f.simulated, "simulated", "exclude",
+		"simulated frames (eval, benchmarks): exclude, only or include")
 }
 
 func (f *resultFlags) build() (*assayv1.ResultFilter, error) {

@@ -21,16 +21,9 @@ func printHeldTable(a *cli.App, rows []*assayv1.Result) error {
 					hold = d
 				}
 			}
-			fmt.Fprintf(
-				w,
-				"%s\t%s\t%s\t%s\t%s\t%s\n",
-				r.ID,
-				cli.Sanitize(cli.OrDash(r.Frame.Serial)),
-				cli.Sanitize(r.Frame.Key.Line+"/"+r.Frame.Key.Station),
-				cli.FormatTime(hold.At),
-				cli.Sanitize(hold.Operator),
-				cli.OneLine(cli.OrDash(hold.Comment)),
-			)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.ID, cli.Sanitize(cli.OrDash(r.Frame.Serial)),
+				cli.Sanitize(r.Frame.Key.Line+"/"+r.Frame.Key.Station), cli.FormatTime(hold.At),
+				cli.Sanitize(hold.Operator), cli.OneLine(cli.OrDash(hold.Comment)))
 		}
 	})
 }

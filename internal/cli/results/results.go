@@ -258,12 +258,8 @@ func resultRow(r *assayv1.Result) []string {
 		infer,
 		key.GetLine() + "/" + key.GetStation() + "/" + key.GetCamera(),
 		imageColumn(r.GetImage()),
-		cli.VerdictSummary(
-			j.GetSource() == assayv1.Source_SOURCE_MODEL,
-			calledClasses(j.GetDefects()),
-			r.GetEffective().GetReason(),
-			j.GetDetail(),
-		),
+		cli.VerdictSummary(j.GetSource() == assayv1.Source_SOURCE_MODEL, calledClasses(j.GetDefects()),
+			r.GetEffective().GetReason(), j.GetDetail()),
 	}
 }
 

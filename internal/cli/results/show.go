@@ -92,57 +92,30 @@ func printResult(a *cli.App, r *assayv1.Result) error {
 		}
 	}
 	for _, n := range r.GetAnnounced() {
-		fmt.Fprintf(
-			a.Out,
-			"\nAnnounced: %s by %s %s at %s\n",
-			cli.VerdictName(n.GetVerdict()),
-			enumName(n.GetSource(), "SOURCE_"),
-			n.GetReason(),
-			cli.FormatTime(n.GetAt().AsTime()),
-		)
+		fmt.Fprintf(a.Out, "\nAnnounced: %s by %s %s at %s\n", cli.VerdictName(n.GetVerdict()),
+			enumName(n.GetSource(), "SOURCE_"), n.GetReason(), cli.FormatTime(n.GetAt().AsTime()))
 	}
 	return printDispositions(a, r)
 }
 
 func printJudgement(a *cli.App, i int, j *assayv1.Judgement) error {
-	fmt.Fprintf(
-		a.Out,
-		"\nJudgement %d: %s by %s (%s) %s\n",
-		i,
-		cli.VerdictName(j.GetVerdict()),
-		enumName(j.GetSource(), "SOURCE_"),
-		enumName(j.GetRole(), "ROLE_"),
-		j.GetReason(),
-	)
+	fmt.Fprintf(a.Out, "\nJudgement %d: %s by %s (%s) %s\n", i, cli.VerdictName(j.GetVerdict()),
+		enumName(j.GetSource(), "SOURCE_"), enumName(j.GetRole(), "ROLE_"), j.GetReason())
 	if j.GetDetail() != "" {
 		for line := range strings.Lines(j.GetDetail()) {
 			fmt.Fprintf(a.Out, "  %s\n", cli.Sanitize(strings.TrimSpace(line)))
 		}
 	}
-	fmt.Fprintf(
-		a.Out,
-		"  model %s, recipe %s revision %d %.12s, node %s, device %s\n",
-		formatModels(j.GetModel()),
-		j.GetRecipe().GetName(),
-		j.GetRecipe().GetRevision(),
-		j.GetRecipe().GetDigest(),
-		j.GetNode(),
-		cli.OrDash(j.GetDevice()),
-	)
+	fmt.Fprintf(a.Out, "  model %s, recipe %s revision %d %.12s, node %s, device %s\n", formatModels(j.GetModel()),
+		j.GetRecipe().GetName(), j.GetRecipe().GetRevision(), j.GetRecipe().GetDigest(), j.GetNode(),
+		cli.OrDash(j.GetDevice()))
 	if steps := formatTimings(j.GetTimings()); steps != "" {
 		fmt.Fprintf(a.Out, "  ms: %s\n", steps)
 	}
 
 	if f := j.GetImageStats(); f != nil {
-		fmt.Fprintf(
-			a.Out,
-			"  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f",
-			f.GetWidth(),
-			f.GetHeight(),
-			f.GetMean(),
-			f.GetContrast(),
-			f.GetSharpness(),
-		)
+		fmt.Fprintf(a.Out, "  image: %dx%d px, mean %.1f, contrast %.1f, sharpness %.1f",
+			f.GetWidth(), f.GetHeight(), f.GetMean(), f.GetContrast(), f.GetSharpness())
 		if f.GetAligned() {
 			fmt.Fprintf(a.Out, ", shifted by %.2f, %.2f px", f.GetShiftX(), f.GetShiftY())
 		}
@@ -153,13 +126,8 @@ func printJudgement(a *cli.App, i int, j *assayv1.Judgement) error {
 			p.GetAngle(), p.GetX(), p.GetY(), p.GetScore())
 	}
 	if h := j.GetHeatmap(); h != nil {
-		fmt.Fprintf(
-			a.Out,
-			"  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n",
-			formatBox(h.GetArea(), 1),
-			h.GetLow(),
-			h.GetHigh(),
-		)
+		fmt.Fprintf(a.Out, "  heatmap: over %s px, scores %.4g to %.4g; --heatmap FILE writes its image\n",
+			formatBox(h.GetArea(), 1), h.GetLow(), h.GetHigh())
 	}
 	if err := printRegions(a, j); err != nil {
 		return err
@@ -234,17 +202,8 @@ func printDefects(a *cli.App, defects []*assayv1.Defect) error {
 				called = "yes"
 				verdict = cli.VerdictName(d.GetVerdict())
 			}
-			fmt.Fprintf(
-				w,
-				"  %d\t%s\t%.3f\t%s\t%s\t%s\t%s",
-				d.GetId(),
-				cli.Sanitize(defectName(d)),
-				d.GetScore(),
-				called,
-				verdict,
-				cli.Sanitize(cli.OrDash(d.GetCode())),
-				formatBox(d.GetBox(), 1),
-			)
+			fmt.Fprintf(w, "  %d\t%s\t%.3f\t%s\t%s\t%s\t%s", d.GetId(), cli.Sanitize(defectName(d)), d.GetScore(),
+				called, verdict, cli.Sanitize(cli.OrDash(d.GetCode())), formatBox(d.GetBox(), 1))
 			if inMM {
 				fmt.Fprintf(w, "\t%s", formatBox(d.GetBoxMm(), 3))
 			}
@@ -257,17 +216,8 @@ func formatBox(b *assayv1.Box, digits int) string {
 	if b == nil {
 		return "-"
 	}
-	return fmt.Sprintf(
-		"%.*f, %.*f - %.*f, %.*f",
-		digits,
-		b.GetX1(),
-		digits,
-		b.GetY1(),
-		digits,
-		b.GetX2(),
-		digits,
-		b.GetY2(),
-	)
+	return fmt.Sprintf("%.*f, %.*f - %.*f, %.*f",
+		digits, b.GetX1(), digits, b.GetY1(), digits, b.GetX2(), digits, b.GetY2())
 }
 
 func formatEncoder(f *assayv1.FrameInfo) string {

@@ -69,10 +69,8 @@ func printTestSets(a *cli.App, sets ...*assayv1.TestSet) error {
 	case a.JSON:
 		return nil
 	case len(sets) == 0:
-		fmt.Fprintln(
-			a.Out,
-			"No test set has an image yet. A recipe's own set grows as operators decide on its results.",
-		)
+		fmt.Fprintln(a.Out,
+			"No test set has an image yet. A recipe's own set grows as operators decide on its results.")
 		return nil
 	}
 	err := a.PrintGrid([]cli.Column{

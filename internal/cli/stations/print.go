@@ -63,12 +63,8 @@ func printHandshake(a *cli.App, h *assayv1.Handshake) error {
 		fmt.Fprintf(a.Out, "Node %s holds the station.\n", cli.Sanitize(h.GetHolder()))
 	}
 	if m := h.GetModbus(); m != nil {
-		fmt.Fprintf(
-			a.Out,
-			"The PLC at %s last wrote by Modbus %s ago.\n",
-			cli.Sanitize(m.GetHost()),
-			took(m.GetSilentFor()),
-		)
+		fmt.Fprintf(a.Out, "The PLC at %s last wrote by Modbus %s ago.\n",
+			cli.Sanitize(m.GetHost()), took(m.GetSilentFor()))
 	}
 	if len(h.GetRequests()) == 0 {
 		fmt.Fprintln(a.Out, cli.Sanitize(cmp.Or(h.GetProblem(), "No line controller has announced a part yet.")))

@@ -75,11 +75,8 @@ func selectAlarms(active []*assayv1.Alarm, prefixes []string, filter *assayv1.Li
 	for _, prefix := range prefixes {
 		found := slices.DeleteFunc(slices.Clone(all), func(id string) bool { return !strings.HasPrefix(id, prefix) })
 		if len(found) != 1 || prefix == "" {
-			return nil, fmt.Errorf(
-				"%d active alarms have the id %q: give one that 'assay alarms' shows",
-				len(found),
-				prefix,
-			)
+			return nil, fmt.Errorf("%d active alarms have the id %q: give one that 'assay alarms' shows",
+				len(found), prefix)
 		}
 		ids = append(ids, found[0])
 	}

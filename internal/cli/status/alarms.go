@@ -40,10 +40,8 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 				}
 				return printAlarms(a, resp.GetEvents(), "No alarm was recorded.")
 			}
-			resp, err := client.ListAlarms(
-				ctx,
-				&assayv1.ListAlarmsRequest{Line: req.GetLine(), Station: req.GetStation()},
-			)
+			resp, err := client.ListAlarms(ctx,
+				&assayv1.ListAlarmsRequest{Line: req.GetLine(), Station: req.GetStation()})
 			if err != nil {
 				return a.WrapError("list alarms", err)
 			}
@@ -64,14 +62,9 @@ func printAlarms(a *cli.App, alarms []*assayv1.Alarm, emptyText string) error {
 	}
 	for _, alarm := range alarms {
 		if !a.JSON {
-			fmt.Fprintf(
-				a.Out,
-				"%.8s  %s  %-7s  %s\n",
-				alarm.GetId(),
+			fmt.Fprintf(a.Out, "%.8s  %s  %-7s  %s\n", alarm.GetId(),
 				cli.FormatTimestamp(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
-				proto.EnumName(alarm.GetState()),
-				describeAlarm(alarm),
-			)
+				proto.EnumName(alarm.GetState()), describeAlarm(alarm))
 		} else if err := a.PrintProto(alarm); err != nil {
 			return err
 		}
@@ -86,11 +79,8 @@ func describeAlarm(a *assayv1.Alarm) string {
 	}
 	text := a.GetKind() + where + ": " + a.GetMessage()
 	if a.GetAcknowledgedBy() != "" {
-		text += fmt.Sprintf(
-			" (acknowledged by %s at %s)",
-			a.GetAcknowledgedBy(),
-			cli.FormatTimestamp(a.GetAcknowledgedAt()),
-		)
+		text += fmt.Sprintf(" (acknowledged by %s at %s)",
+			a.GetAcknowledgedBy(), cli.FormatTimestamp(a.GetAcknowledgedAt()))
 	}
 	return cli.Sanitize(text)
 }

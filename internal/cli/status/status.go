@@ -112,12 +112,8 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		fmt.Fprintf(w, "version\t%s, up %v\n", s.GetVersion(), s.GetUptime().AsDuration().Round(time.Second))
 		fmt.Fprintf(w, "ready\t%s\n", ready)
 		fmt.Fprintf(w, "streams\t%d, %d frames in flight\n", s.GetStreams(), s.GetInFlight())
-		fmt.Fprintf(
-			w,
-			"frames\t%s; %d answered after their deadline\n",
-			cli.FormatCounts(s.GetFrames()),
-			s.GetDeadlineMisses(),
-		)
+		fmt.Fprintf(w, "frames\t%s; %d answered after their deadline\n",
+			cli.FormatCounts(s.GetFrames()), s.GetDeadlineMisses())
 		fmt.Fprintf(w, "libraries\t%s\n", cli.FormatCounts(s.GetLibraries()))
 		for _, d := range s.GetDevices() {
 			fmt.Fprintf(w, "device\t%s\n", describeDevice(d))
@@ -127,21 +123,11 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())
 			return
 		}
-		fmt.Fprintf(
-			w,
-			"data\t%s: %s used, %s free\n",
-			st.GetDirectory(),
-			humanize.IBytes(st.GetUsedBytes()),
-			humanize.IBytes(st.GetFreeBytes()),
-		)
+		fmt.Fprintf(w, "data\t%s: %s used, %s free\n",
+			st.GetDirectory(), humanize.IBytes(st.GetUsedBytes()), humanize.IBytes(st.GetFreeBytes()))
 		fmt.Fprintf(w, "results\t%d\n", st.GetResults())
-		fmt.Fprintf(
-			w,
-			"images\t%s of %s; %s\n",
-			humanize.IBytes(st.GetImageBytes()),
-			humanize.IBytes(st.GetImageBudgetBytes()),
-			cli.FormatCounts(st.GetImages()),
-		)
+		fmt.Fprintf(w, "images\t%s of %s; %s\n", humanize.IBytes(st.GetImageBytes()),
+			humanize.IBytes(st.GetImageBudgetBytes()), cli.FormatCounts(st.GetImages()))
 		days := "not known yet: too little was recorded to estimate the rate"
 		if st.DaysLeft != nil {
 			days = fmt.Sprintf("%.1f at the last day's rate", st.GetDaysLeft())

@@ -88,12 +88,8 @@ func Command(a *cli.App) *cobra.Command {
 	f.StringVar(&policy, "policy", "block", "what to do when the buffer is full: block, drop-oldest, drop-newest")
 	f.IntVar(&limits.MaxFrames, "keep-frames", limits.MaxFrames, "maximum frames buffered until they are recorded")
 	f.Int64Var(&limits.MaxBytes, "keep-bytes", limits.MaxBytes, "maximum image bytes buffered until they are recorded")
-	f.BoolVar(
-		&cam.NewProduct,
-		"new-product",
-		false,
-		"send although the node lacks the recipe, to teach it on the page from these frames",
-	)
+	f.BoolVar(&cam.NewProduct, "new-product", false,
+		"send although the node lacks the recipe, to teach it on the page from these frames")
 	f.BoolVar(&simulated, "simulated", false, "mark the frames as simulated: recorded separately from production")
 	f.BoolVarP(&quiet, "quiet", "q", false, "print only the summary")
 	return cmd
@@ -186,11 +182,8 @@ func startStallNotices(s *camera.Stream) (stop func()) {
 			}
 			now := s.Stats()
 			if now.Buffered > 0 && now.Answers == before.Answers {
-				fmt.Fprintf(
-					os.Stderr,
-					"assay: waiting for the answers to %d frames; --verbose says more\n",
-					now.Buffered,
-				)
+				fmt.Fprintf(os.Stderr, "assay: waiting for the answers to %d frames; --verbose says more\n",
+					now.Buffered)
 			}
 			before = now
 		}
@@ -268,15 +261,9 @@ func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outco
 func printCameraStats(live camera.Live) {
 	if live != nil {
 		s := live.LiveStats()
-		fmt.Fprintf(
-			os.Stderr,
+		fmt.Fprintf(os.Stderr,
 			"assay: camera: %d frames whole, %d incomplete, %d missing; %d packets resent; %d reconnects\n",
-			s.Whole,
-			s.Incomplete,
-			s.Missing,
-			s.Resent,
-			s.Reconnects,
-		)
+			s.Whole, s.Incomplete, s.Missing, s.Resent, s.Reconnects)
 	}
 }
 

@@ -47,10 +47,8 @@ func (c Config) validate() error {
 			return fmt.Errorf("%q is no host: write a name such as db1.plant, or an address, without a port", host)
 		}
 		if host == "localhost" || net.ParseIP(host).IsLoopback() {
-			return fmt.Errorf(
-				"other machines cannot reach %s: give this machine's name or address on the network",
-				host,
-			)
+			return fmt.Errorf("other machines cannot reach %s: give this machine's name or address on the network",
+				host)
 		}
 	}
 	for _, network := range c.Networks {

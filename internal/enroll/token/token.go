@@ -74,10 +74,6 @@ func Read[T Token](r io.Reader) (T, error) {
 	if strings.HasPrefix(text, prefix) {
 		return none, fmt.Errorf("%w: %s is incomplete: copy the whole line", inspection.ErrInvalid, name)
 	}
-	return none, fmt.Errorf(
-		"%w: that is not %s: paste the line that begins with %s",
-		inspection.ErrInvalid,
-		name,
-		prefix,
-	)
+	return none, fmt.Errorf("%w: that is not %s: paste the line that begins with %s",
+		inspection.ErrInvalid, name, prefix)
 }

@@ -31,11 +31,8 @@ func (r *Request) Armed() bool {
 // Cancel disarms the station and makes the part UNDETERMINED, unless all its views have arrived.
 func (r *Request) Cancel() {
 	r.station.step(func(now time.Time) {
-		r.station.seq.cancel(
-			r.request,
-			"the request was cancelled before all images had arrived: inspect the part again",
-			now,
-		)
+		r.station.seq.cancel(r.request,
+			"the request was cancelled before all images had arrived: inspect the part again", now)
 	})
 }
 
@@ -153,8 +150,7 @@ func (s *Station) decide(
 ) inspection.ArmState {
 	if part.Serial == "" && p.serial != "" {
 		part.InDoubt = fmt.Sprintf(
-			"%q stands for a code that was not read: bind the part's serial, or inspect it again",
-			p.serial,
+			"%q stands for a code that was not read: bind the part's serial, or inspect it again", p.serial,
 		)
 	}
 	answer := inspection.MayPass(part, inspection.InterlockConditions{})

@@ -285,11 +285,8 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 	case r.complete() || slices.Contains(r.views, im.view):
 		why = "an extra image arrived, and may show this part or its neighbour: trigger once per part, after armed"
 	case im.serial != "" && im.serial != r.serial:
-		why = fmt.Sprintf(
-			"the camera states serial %q and the request %q: let the camera send none, or the same",
-			im.serial,
-			r.serial,
-		)
+		why = fmt.Sprintf("the camera states serial %q and the request %q: let the camera send none, or the same",
+			im.serial, r.serial)
 	default:
 		r.views = append(r.views, im.view)
 	}

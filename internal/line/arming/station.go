@@ -196,10 +196,8 @@ func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part
 		return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == p.RunID)
 	})
 	if faulted || newest != nil && !s.covers(&p, newest) {
-		p.InDoubt = cmp.Or(
-			p.InDoubt,
-			"the outcome of a request for this part is not recorded yet: ask again, or inspect the part again",
-		)
+		p.InDoubt = cmp.Or(p.InDoubt,
+			"the outcome of a request for this part is not recorded yet: ask again, or inspect the part again")
 	}
 	return p, err
 }
@@ -298,15 +296,8 @@ func (s *Station) recordPending(ctx context.Context) error {
 		})
 		for _, e := range batch {
 			if d := e.Drop; d != nil {
-				s.log.Warn(
-					"arming fault: the part may not pass",
-					"serial",
-					d.Serial,
-					"run_id",
-					d.RunID,
-					"why",
-					d.Detail,
-				)
+				s.log.Warn("arming fault: the part may not pass",
+					"serial", d.Serial, "run_id", d.RunID, "why", d.Detail)
 			}
 		}
 	}

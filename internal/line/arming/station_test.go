@@ -131,11 +131,8 @@ func TestExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
 		l.want(a(), pass)
 		l.DiskFull.Store(true)
 		extra := l.Capture()
-		if err := l.Station.Assign(l.t.Context(), &extra).
-			Prepare(l.t.Context()); !errors.Is(
-			err,
-			inspection.ErrDiskFull,
-		) {
+		assigned := l.Station.Assign(l.t.Context(), &extra)
+		if err := assigned.Prepare(l.t.Context()); !errors.Is(err, inspection.ErrDiskFull) {
 			l.t.Fatalf("got %v, want the image refused until the fault is recorded", err)
 		}
 		l.want(a(), undetermined)
@@ -334,12 +331,8 @@ func TestOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 			l.t.Errorf("got %v, want a refusal", err)
 		}
 		good.Bulk = "b"
-		if out, err := l.DisposeBulk(
-			ctx,
-			good,
-			[]inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}},
-			true,
-		); err != nil ||
+		out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}, true)
+		if err != nil ||
 			len(out.Skipped) != 1 {
 			l.t.Errorf("got %+v, %v, want the fault skipped", out, err)
 		}

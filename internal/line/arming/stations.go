@@ -248,10 +248,8 @@ func (s *Stations) Warnings() (warnings []string) {
 	for _, st := range s.list() {
 		st.mu.Lock()
 		if ago := time.Since(st.warnedAt); ago < 10*time.Minute {
-			warnings = append(
-				warnings,
-				fmt.Sprintf("armed station %s, %v ago: %s", st.name, ago.Round(time.Second), st.warning),
-			)
+			warnings = append(warnings,
+				fmt.Sprintf("armed station %s, %v ago: %s", st.name, ago.Round(time.Second), st.warning))
 		}
 		st.mu.Unlock()
 	}

@@ -185,11 +185,8 @@ func Pong(m Message) (Message, bool) {
 
 // RefusalNotification returns the Notification that refuses a second downstream machine.
 func RefusalNotification() Message {
-	return newNotification(
-		codeConnectionRefused,
-		severityError,
-		"Connection refused because of an established connection",
-	)
+	return newNotification(codeConnectionRefused, severityError,
+		"Connection refused because of an established connection")
 }
 
 // ShutdownNotification returns the Notification of a machine that shuts down.
@@ -200,13 +197,6 @@ func ShutdownNotification() Message {
 func newNotification(code, severity, text string) Message {
 	const maxDescription = 254 // characters, by the standard
 	runes := []rune(text)
-	return New(
-		Notification,
-		"NotificationCode",
-		code,
-		"Severity",
-		severity,
-		"Description",
-		string(runes[:min(len(runes), maxDescription)]),
-	)
+	return New(Notification, "NotificationCode", code, "Severity", severity, "Description",
+		string(runes[:min(len(runes), maxDescription)]))
 }

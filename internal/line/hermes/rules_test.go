@@ -91,10 +91,8 @@ func TestSubBoards(t *testing.T) {
 		}
 		node := Decision{Quality: c.node}
 		for i, u := range c.units {
-			node.Units = append(
-				node.Units,
-				inspection.UnitResult{Unit: strconv.Itoa(i + 1), Good: u == 'g', Classes: []string{string(u)}},
-			)
+			node.Units = append(node.Units,
+				inspection.UnitResult{Unit: strconv.Itoa(i + 1), Good: u == 'g', Classes: []string{string(u)}})
 		}
 		panel := withSubBoards(board("a").WithQuality(c.upstream), subs)
 		offer := rules.Offer(panel, rules.Decide(panel, node, 0))

@@ -47,10 +47,8 @@ func alarmFields(alarm *assayv1.Alarm, active bool) []ua.Field {
 }
 
 func addEventTypes(space ua.Space) error {
-	return errors.Join(
-		space.AddEventType(id(resultEventType), name(resultEventType), resultFields(nil)),
-		space.AddEventType(id(alarmEventType), name(alarmEventType), alarmFields(nil, false)),
-	)
+	return errors.Join(space.AddEventType(id(resultEventType), name(resultEventType), resultFields(nil)),
+		space.AddEventType(id(alarmEventType), name(alarmEventType), alarmFields(nil, false)))
 }
 
 func (s *Station) emit(eventType, message string, severity uint16, fields []ua.Field) {

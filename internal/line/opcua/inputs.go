@@ -177,8 +177,7 @@ func (w write) written(path string) (string, error) {
 	if !ok {
 		return "", fmt.Errorf(
 			"this session has not written %s: write it, even if it is empty, and then the number again (%w)",
-			path,
-			ua.BadInvalidState,
+			path, ua.BadInvalidState,
 		)
 	}
 	return text, nil
@@ -192,11 +191,8 @@ func (s *Station) writeRequest(w write) error {
 			return err
 		}
 		if w.request.GetNumber() == uint32(number) && w.request.GetSerial() != serial {
-			return fmt.Errorf(
-				"number %d has failed with another serial: write a new one (%w)",
-				number,
-				ua.BadInvalidState,
-			)
+			return fmt.Errorf("number %d has failed with another serial: write a new one (%w)",
+				number, ua.BadInvalidState)
 		}
 		command = requestCommand(number, serial, as[bool](w.values["Part/Trigger"]))
 	}

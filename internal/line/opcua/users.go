@@ -77,11 +77,8 @@ func (g *Gateway) checkPassword(
 	})
 	if err != nil {
 		// Not the name: it may be a password that was typed in the wrong field.
-		g.cfg.Log.Warn(
-			"a login is refused: give an account with its password, or a key's name with the key",
-			"err",
-			err,
-		)
+		g.cfg.Log.Warn("a login is refused: give an account with its password, or a key's name with the key",
+			"err", err)
 		if statusOf(err) == ua.BadUserAccessDenied {
 			return who, "", ua.BadUserAccessDenied
 		}

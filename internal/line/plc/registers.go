@@ -139,10 +139,8 @@ func (r *registers) inputs(format StringFormat, setup bool) (in [InputCount]uint
 			continue
 		}
 		s := p.shown(setup)
-		copy(
-			in[InputSlots+i*SlotSize:],
-			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))},
-		)
+		copy(in[InputSlots+i*SlotSize:],
+			[]uint16{p.number, uint16(s.Verdict), flags(s), uint16(min(s.Defects, math.MaxUint16))})
 		findings := in[InputFindings+i*FindingsSize:][:FindingsSize]
 		findings[0] = p.number
 		findings[1] = s.Findings.DefectNumber()

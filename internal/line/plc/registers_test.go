@@ -57,10 +57,8 @@ func TestSlotIsOKOnlyForPartWithItsNumber(t *testing.T) {
 			},
 			"": func(t *rapid.T) {
 				for i := range uint16(Slots) {
-					own := slices.DeleteFunc(
-						slices.Clone(sinceReset),
-						func(p *partRequest) bool { return p.number%Slots != i },
-					)
+					own := slices.DeleteFunc(slices.Clone(sinceReset),
+						func(p *partRequest) bool { return p.number%Slots != i })
 					want := len(own) > 0 && good[own[0]] && (len(own) == 1 || own[1].number != own[0].number)
 					got := r.slot(i)
 					if (got[2] == FlagOK) != want || (got[1] == 1) != want || got[0] != 0 && got[0] != own[0].number {

@@ -166,10 +166,8 @@ func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f.await(InputArmed, 1)
 	f.Trigger(inspection.Pass)
 	f.await(20, 1, 0, FlagNG|FlagError) // the serial was the first one's
-	if got := strings.Join(
-		f.server.Warnings(),
-		"\n",
-	); !strings.Contains(got, "heartbeat") ||
+	got := strings.Join(f.server.Warnings(), "\n")
+	if !strings.Contains(got, "heartbeat") ||
 		!strings.Contains(got, "no serial") {
 		t.Errorf("warnings are %q, want heartbeat and serial", got)
 	}

@@ -191,12 +191,8 @@ func (in Installer) checkSpace(dir string, needed int64) error {
 		return err
 	}
 	if free < needed {
-		return fmt.Errorf(
-			"%s needs %s, and its disk has %s free: make room there",
-			dir,
-			humanize.Bytes(uint64(needed)),
-			humanize.Bytes(uint64(free)),
-		)
+		return fmt.Errorf("%s needs %s, and its disk has %s free: make room there",
+			dir, humanize.Bytes(uint64(needed)), humanize.Bytes(uint64(free)))
 	}
 	return nil
 }

@@ -239,10 +239,8 @@ func TestInstallMendsWhatANodeRefuses(t *testing.T) {
 		fetches bool
 	}{
 		"killed while unpacking": {func(dir, folder string) error {
-			return errors.Join(
-				os.Remove(filepath.Join(dir, cudalibs.Provider)),
-				os.Rename(folder, filepath.Join(dir, staging)),
-			)
+			return errors.Join(os.Remove(filepath.Join(dir, cudalibs.Provider)),
+				os.Rename(folder, filepath.Join(dir, staging)))
 		}, true},
 		"killed before the last link": {func(dir, _ string) error {
 			return os.Remove(filepath.Join(dir, cudalibs.Provider))
@@ -318,14 +316,12 @@ func TestDownloadThenInstallWithoutNetwork(t *testing.T) {
 	if got := f.requests.Load(); got != 3 {
 		t.Errorf("got %d requests, want 3: only the damaged wheel twice", got)
 	}
-	if got, want := slices.Sorted(
+	got, want := slices.Sorted(
 		maps.Keys(tree(t, stick)),
 	), slices.Sorted(
 		maps.Keys(f.wheels),
-	); !slices.Equal(
-		got,
-		want,
-	) {
+	)
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	f.server.Close()

@@ -49,10 +49,7 @@ func (f Folder) check(wheels []cudalibs.Wheel) error {
 	}
 	return fmt.Errorf(
 		"%s lacks %d of %d wheels:\n  %s\nget them with --download-only or --print-urls of this version of assayd",
-		f,
-		len(missing),
-		len(wheels),
-		strings.Join(missing, "\n  "),
+		f, len(missing), len(wheels), strings.Join(missing, "\n  "),
 	)
 }
 

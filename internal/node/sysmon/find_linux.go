@@ -35,10 +35,8 @@ func findSysmon(timeout time.Duration) (int, error) {
 		if len(sleeps) == 0 {
 			continue
 		}
-		oldest := slices.MinFunc(
-			slices.Collect(maps.Keys(sleeps)),
-			func(a, b int) int { return cmp.Compare(startOrder(a), startOrder(b)) },
-		)
+		oldest := slices.MinFunc(slices.Collect(maps.Keys(sleeps)),
+			func(a, b int) int { return cmp.Compare(startOrder(a), startOrder(b)) })
 		if sleeps[oldest] >= minSleeps {
 			return oldest, nil
 		}

@@ -81,11 +81,7 @@ func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 		}
 	}
 	if sleeps <= waits/2 {
-		t.Errorf(
-			"thread %s was in nanosleep in %d of %d samples while a goroutine was busy: it is not sysmon",
-			slowed[0],
-			sleeps,
-			waits,
-		)
+		t.Errorf("thread %s was in nanosleep in %d of %d samples while a goroutine was busy: it is not sysmon",
+			slowed[0], sleeps, waits)
 	}
 }

@@ -396,10 +396,8 @@ func TestUnreadableDirectoryIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop := s.start()
-	s.waitFor(
-		"it is a reason",
-		func() bool { return strings.Contains(strings.Join(s.unready(), ";"), "recipes.dir cannot be read") },
-	)
+	s.waitFor("it is a reason",
+		func() bool { return strings.Contains(strings.Join(s.unready(), ";"), "recipes.dir cannot be read") })
 	if err := os.Mkdir(s.dir, 0o750); err != nil {
 		t.Fatal(err)
 	}

@@ -49,11 +49,8 @@ func (s *imageSizes) missingSizeHint(r *inspection.Recipe) string {
 	if len(s.seen[r.Name]) > 0 {
 		write = "if they were measured on images as the last frames, " + r.SizeHint(line)
 	}
-	return fmt.Sprintf(
-		"none of its frames can PASS: it does not say for which size of image its %s hold: %s",
-		strings.Join(r.PixelSettings(views[0]), ", "),
-		write,
-	)
+	return fmt.Sprintf("none of its frames can PASS: it does not say for which size of image its %s hold: %s",
+		strings.Join(r.PixelSettings(views[0]), ", "), write)
 }
 
 // sizeHistory is how many results are looked through for the sizes of earlier frames.

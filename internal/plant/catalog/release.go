@@ -219,14 +219,10 @@ func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspect
 	for _, t := range trials {
 		name := t.Draft.Recipe.Name
 		rev := c.plant.Active(inspection.RevisionRecipe, name)
-		if i := slices.IndexFunc(
-			r.draft.Recipes,
-			func(p inspection.DraftRecipe) bool { return p.Name == name },
-		); i >= 0 {
+		i := slices.IndexFunc(r.draft.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == name })
+		if i >= 0 {
 			rev = r.draft.Recipes[i].Revision()
-		} else if _, _, err := c.Resolve(
-			name,
-		); err != nil {
+		} else if _, _, err := c.Resolve(name); err != nil {
 			continue
 		}
 		_ = c.obtain(ctx, t.Draft.Model) // the engine says what is still missing

@@ -15,10 +15,8 @@ func (c *Catalog) undo(r *release, undone inspection.Revision) error {
 	r.redoes = undone.Rollback
 	recipes := r.draft.Recipes
 	models := r.draft.Models
-	active := slices.Concat(
-		c.plant.AllActive(inspection.RevisionRecipe),
-		c.plant.AllActive(inspection.RevisionActivation),
-	)
+	active := slices.Concat(c.plant.AllActive(inspection.RevisionRecipe),
+		c.plant.AllActive(inspection.RevisionActivation))
 	for _, other := range active {
 		if other.Draft == "" || other.Draft != undone.Draft || other.Key() == undone.Key() {
 			continue

@@ -118,8 +118,7 @@ func (s *ServedModels) acquire(name, version string) (*servedVersion, error) {
 	if found == nil {
 		return nil, fmt.Errorf(
 			"%w: %.100q is not served: add it to models.serve in the node's configuration, and restart",
-			inspection.ErrUnknownModel,
-			selector,
+			inspection.ErrUnknownModel, selector,
 		)
 	}
 	if found.err != nil {

@@ -232,10 +232,8 @@ func (c *Catalog) Problems() []string {
 	defer c.mu.RUnlock()
 	var list []string
 	if c.scanErr != nil {
-		list = append(
-			list,
-			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr),
-		)
+		list = append(list,
+			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr))
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
 		if f := c.files[name]; f.problem != "" && c.bindingOf(f.Defines) == nil {
@@ -300,12 +298,8 @@ func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status
 	if l, ok := loaded[s.Ref]; ok {
 		s.State = modelStates[l.State]
 		s.Devices = l.Devices
-		messages := slices.Concat(
-			[]string{l.Message},
-			l.RejectedVariants,
-			l.Fallbacks,
-			[]string{l.Aliasing, m.CropWarning(), e.Note},
-		)
+		messages := slices.Concat([]string{l.Message}, l.RejectedVariants, l.Fallbacks,
+			[]string{l.Aliasing, m.CropWarning(), e.Note})
 		s.Message = strings.Join(slices.DeleteFunc(messages, func(text string) bool {
 			return text == ""
 		}), "; ")
@@ -363,11 +357,8 @@ func (c *Catalog) ProfileModel(ctx context.Context, name, version string, again 
 	for _, r := range p.Plan.Refused {
 		out.Refused = append(
 			out.Refused,
-			fmt.Sprintf(
-				"graph %s was not measured, because %s: correct it, or take it out of the manifest",
-				r.Variant,
-				r.Reason,
-			),
+			fmt.Sprintf("graph %s was not measured, because %s: correct it, or take it out of the manifest",
+				r.Variant, r.Reason),
 		)
 	}
 	if p.Plan.Choice.Idle != nil {

@@ -378,13 +378,8 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 		named := r.recipe.Models()
 		switch {
 		case slices.Contains(named, inspection.ModelSelector{Name: name, Version: version}):
-			return fmt.Errorf(
-				"%w: recipe %q names %s@%s: change it first",
-				inspection.ErrRefused,
-				r.recipe.Name,
-				name,
-				version,
-			)
+			return fmt.Errorf("%w: recipe %q names %s@%s: change it first",
+				inspection.ErrRefused, r.recipe.Name, name, version)
 		case isActive && slices.Contains(named, inspection.ModelSelector{Name: name}):
 			return fmt.Errorf(
 				"%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe",
@@ -401,10 +396,7 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 			len(s.Recipes) > 0 {
 			return fmt.Errorf(
 				"%w: %s@%s is judging, or was until a moment ago: frames may be in flight: try again in %v",
-				inspection.ErrRefused,
-				name,
-				version,
-				c.retireDelay,
+				inspection.ErrRefused, name, version, c.retireDelay,
 			)
 		}
 	}

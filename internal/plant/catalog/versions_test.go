@@ -101,10 +101,8 @@ func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	s.recipe("b")
 	s.start()
 	s.waitFor("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
-	if _, changed, err := s.Activate(
-		t.Context(),
-		toTwo,
-	); err != nil || !changed || s.version("a") != "2" ||
+	_, changed, err := s.Activate(t.Context(), toTwo)
+	if err != nil || !changed || s.version("a") != "2" ||
 		s.version("b") != "2" {
 		t.Errorf("got %v, %v; a on %s, b on %s", changed, err, s.version("a"), s.version("b"))
 	}
@@ -129,10 +127,8 @@ func TestRecipeWithToolsFollowsEachOfItsModels(t *testing.T) {
 	apply("both", "{x: {model: m, "+classes+"}, y: {model: a, "+classes+"}}")
 	apply("pinned", "{x: {model: m, "+classes+"}, y: {model: m@1, "+classes+"}}")
 	apply("codes", "{x: {code: {format: qr}}, y: {code: {format: qr}}}")
-	if _, _, err := s.Activate(
-		t.Context(),
-		toTwo,
-	); err != nil || s.version("both") != "1+2" ||
+	_, _, err := s.Activate(t.Context(), toTwo)
+	if err != nil || s.version("both") != "1+2" ||
 		s.version("pinned") != "2+1" {
 		t.Errorf("got %v, both on %q and pinned on %q; want 1+2 and 2+1", err, s.version("both"), s.version("pinned"))
 	}
@@ -154,10 +150,8 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 		s.recipe(name)
 	}
 	s.start()
-	s.waitFor(
-		"all judge",
-		func() bool { return s.version("a") == "1" && s.version("b") == "1" && s.version("c") == "1" },
-	)
+	s.waitFor("all judge",
+		func() bool { return s.version("a") == "1" && s.version("b") == "1" && s.version("c") == "1" })
 	tried := 0
 	s.engine.prepareOn = func(r *inspection.Recipe) error {
 		if tried++; tried == 3 {
@@ -169,19 +163,11 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "it does not fit; version 1 stays active") {
 		t.Errorf("got %v, want why and what stays", err)
 	}
-	if got := s.engine.pinned(
-		1,
-	); got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m", false)) != 1 ||
+	got := s.engine.pinned(1)
+	if got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m", false)) != 1 ||
 		s.engine.held.Load() != 0 {
-		t.Errorf(
-			"%d pins, %d held, versions %s %s %s, record %v; want as before",
-			got,
-			s.engine.held.Load(),
-			s.version("a"),
-			s.version("b"),
-			s.version("c"),
-			s.Activations("m", false),
-		)
+		t.Errorf("%d pins, %d held, versions %s %s %s, record %v; want as before",
+			got, s.engine.held.Load(), s.version("a"), s.version("b"), s.version("c"), s.Activations("m", false))
 	}
 }
 
@@ -211,12 +197,8 @@ func TestActivateIgnoresFailingRecipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.version("a") != "2" || s.version("bad") != "" || s.version("mended") != "2" {
-		t.Errorf(
-			"a on %q, bad on %q, mended on %q; want 2, none, 2",
-			s.version("a"),
-			s.version("bad"),
-			s.version("mended"),
-		)
+		t.Errorf("a on %q, bad on %q, mended on %q; want 2, none, 2",
+			s.version("a"), s.version("bad"), s.version("mended"))
 	}
 }
 
@@ -241,13 +223,8 @@ func TestReadinessToleratesFailedRecipe(t *testing.T) {
 		if got := <-loading; got != name {
 			t.Fatalf("recipe %s is loaded, want %s", got, name)
 		}
-		if got := strings.Join(
-			s.unready(),
-			"; ",
-		); !strings.Contains(
-			got,
-			`"draft": not ready: its model is being loaded`,
-		) {
+		got := strings.Join(s.unready(), "; ")
+		if !strings.Contains(got, `"draft": not ready: its model is being loaded`) {
 			t.Errorf("while %s is loaded the node is not ready for %q, want that draft is being loaded", name, got)
 		}
 		if name == "a" {
@@ -264,17 +241,12 @@ func TestReadinessToleratesFailedRecipe(t *testing.T) {
 	<-loading
 	if got := s.warnings(); len(s.unready()) != 0 || len(got) != 2 ||
 		!strings.Contains(got[1], `"later": not ready: its model is being loaded`) {
-		t.Errorf(
-			"a recipe that comes later: not ready for %q, warns of %q; want ready, and a warning",
-			s.unready(),
-			got,
-		)
+		t.Errorf("a recipe that comes later: not ready for %q, warns of %q; want ready, and a warning",
+			s.unready(), got)
 	}
 	loaded <- errors.New("unknown model")
-	s.waitFor(
-		"it was tried",
-		func() bool { return strings.Contains(strings.Join(s.warnings(), "; "), `"later": unknown model`) },
-	)
+	s.waitFor("it was tried",
+		func() bool { return strings.Contains(strings.Join(s.warnings(), "; "), `"later": unknown model`) })
 }
 
 // Shutdown cancels an activation in flight and refuses new ones.

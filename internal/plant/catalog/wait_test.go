@@ -38,10 +38,7 @@ func (s *fixture) inspect(deadline time.Time) <-chan inspectResult {
 		j, err := waitForModel{
 			echoInspector{},
 			s.Catalog,
-		}.Inspect(
-			context.Background(),
-			inspection.Job{Recipe: r, Model: model, Deadline: deadline},
-		)
+		}.Inspect(context.Background(), inspection.Job{Recipe: r, Model: model, Deadline: deadline})
 		out <- inspectResult{j, err}
 	}()
 	return out
@@ -90,9 +87,8 @@ func TestWaitForModelFailsOnLoadError(t *testing.T) {
 		!strings.Contains(got.err.Error(), "no memory") {
 		t.Errorf("a frame that waited: %+v, want NOT_READY with the load's words", got)
 	}
-	if got := <-s.inspect(
-		time.Now().Add(time.Hour),
-	); !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) ||
+	got := <-s.inspect(time.Now().Add(time.Hour))
+	if !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) ||
 		!strings.Contains(got.err.Error(), "no memory") {
 		t.Errorf("a frame afterwards: %+v, want the load's error at once", got)
 	}
@@ -121,10 +117,8 @@ func TestUnreadyRecipeIsRemovedWithItsFile(t *testing.T) {
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error { return errors.New("no memory") }
 	s.write("1s")
 	s.start()
-	s.waitFor(
-		"it is a reason",
-		func() bool { return len(s.unready()) == 1 && len(s.Recipes()) == 1 && s.Recipes()[0].Message != "" },
-	)
+	s.waitFor("it is a reason",
+		func() bool { return len(s.unready()) == 1 && len(s.Recipes()) == 1 && s.Recipes()[0].Message != "" })
 	if err := os.Remove(filepath.Join(s.dir, "x.yaml")); err != nil {
 		t.Fatal(err)
 	}

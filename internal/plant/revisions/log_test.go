@@ -210,14 +210,12 @@ func TestFileThatLosesARaceOrFailsItsCheckChangesNothing(t *testing.T) {
 	a := open(t, db, t.TempDir())
 	b := open(t, db, t.TempDir())
 	errCheck := errors.New("no such model")
-	if _, err := b.SubmitFile(
+	_, err := b.SubmitFile(
 		t.Context(),
 		change("b", 0),
 		func() error { return errCheck },
-	); !errors.Is(
-		err,
-		errCheck,
-	) {
+	)
+	if !errors.Is(err, errCheck) {
 		t.Errorf("got %v, want the error of the check", err)
 	}
 	submit(t, a, "a", 0)

@@ -142,8 +142,7 @@ func (s *Service) Rollback(
 	if i < 0 {
 		return active, false, fmt.Errorf(
 			"the revision of %s to go back to: %w: 'assay settings history %[1]s' lists all",
-			section,
-			inspection.ErrNotFound,
+			section, inspection.ErrNotFound,
 		)
 	}
 	if base == 0 {

@@ -86,13 +86,8 @@ func (n *testNode) expect(days, revision int, says string) {
 	n.submitFile(n.t.Context())
 	v := n.Current()
 	if v.Retention.Days != days || v.Revisions["retention"] != revision {
-		n.t.Fatalf(
-			"got %d days in revision %d, want %d in %d",
-			v.Retention.Days,
-			v.Revisions["retention"],
-			days,
-			revision,
-		)
+		n.t.Fatalf("got %d days in revision %d, want %d in %d",
+			v.Retention.Days, v.Revisions["retention"], days, revision)
 	}
 	lines := slices.Concat(n.Warnings(), n.Notes())
 	if len(lines) != min(len(says), 1) || !strings.Contains(fmt.Sprint(lines), says) {

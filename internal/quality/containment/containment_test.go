@@ -62,12 +62,8 @@ func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
 	p.measure("SHED", defects(), nil)
 	p.measure("BLURRED", defects(), &refused)
 	bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "li"}
-	_, err := p.store.DisposeBulk(
-		t.Context(),
-		bulk,
-		[]inspection.BulkTarget{{ID: inBulk.ID, Revision: inBulk.Revision}},
-		false,
-	)
+	_, err := p.store.DisposeBulk(t.Context(), bulk,
+		[]inspection.BulkTarget{{ID: inBulk.ID, Revision: inBulk.Revision}}, false)
 	p.must(err)
 	_, cursor := p.events(0)
 
@@ -141,12 +137,8 @@ func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {
 	}
 	bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "eva"}
 	for revision, overrule := range map[uint64]bool{seen: true, p.result(id).Revision: false} {
-		_, err := p.store.DisposeBulk(
-			t.Context(),
-			bulk,
-			[]inspection.BulkTarget{{ID: id, Revision: revision}},
-			overrule,
-		)
+		_, err := p.store.DisposeBulk(t.Context(), bulk, []inspection.BulkTarget{{ID: id, Revision: revision}},
+			overrule)
 		p.must(err)
 	}
 	p.decide(id, inspection.Disposition{Kind: inspection.JudgedGood, Blind: true})
@@ -159,9 +151,8 @@ func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {
 	p.wantVerdicts(fail, "B")
 	p.wantQueue()
 	r := p.result(cracked)
-	if found := stats.Defects(
-		&r,
-	); len(found) != 1 || found[0].Outcome != stats.Missed ||
+	found := stats.Defects(&r)
+	if len(found) != 1 || found[0].Outcome != stats.Missed ||
 		stats.Overruled(&r) != -1 {
 		t.Errorf("the confirmed defect counts as %+v, want an escape", found)
 	}
@@ -341,12 +332,7 @@ func aLotCoversAllViewsOfItsParts(t *testing.T, p *plant) {
 	p.measure("A", defects(), nil, view("side", "lot-7"))
 	p.measure("A", defects(), nil, view("bottom", ""))
 	p.measure("OTHER-LOT", defects(), defects(0))
-	c, err := p.Plan(
-		t.Context(),
-		[]string{p.replay(inspection.ReplayDone, inspection.Query{Lot: "lot-7"})},
-		nil,
-		"eva",
-	)
+	c, err := p.Plan(t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{Lot: "lot-7"})}, nil, "eva")
 	p.must(err)
 	p.settle(c.ID)
 	c = p.apply(c.ID, true)

@@ -88,12 +88,8 @@ func TestIntegrationDryRunTakesNoWriteLock(t *testing.T) {
 	s := storetest.OpenShared(t, db, "a")
 	p := newPlant(t, s, s)
 	p.measure("A", defects(), defects(0))
-	c, err := p.Plan(
-		t.Context(),
-		[]string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})},
-		nil,
-		"eva",
-	)
+	c, err := p.Plan(t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})}, nil,
+		"eva")
 	p.must(err)
 	other := postgres.Open(db, 1, time.Minute)
 	defer other.Close()
@@ -176,12 +172,8 @@ func (p *plant) replay(state inspection.ReplayState, q inspection.Query) string 
 // dryRun makes a containment of all frames so far.
 func (p *plant) dryRun() inspection.Containment {
 	p.t.Helper()
-	c, err := p.Plan(
-		p.t.Context(),
-		[]string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})},
-		nil,
-		"eva",
-	)
+	c, err := p.Plan(p.t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})}, nil,
+		"eva")
 	p.must(err)
 	return p.settle(c.ID)
 }

@@ -35,7 +35,13 @@ type Service struct {
 
 // New returns a service on a store.
 func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
-	return &Service{store: replay.SQLStore{Store: s}, replays: replays, awayNodes: s.AwayNodes, log: log, wake: make(chan struct{}, 1)}
+	return &Service{
+		store:     replay.SQLStore{Store: s},
+		replays:   replays,
+		awayNodes: s.AwayNodes,
+		log:       log,
+		wake:      make(chan struct{}, 1),
+	}
 }
 
 // PlanHold begins the dry run of a containment that holds every frame of a scope without looking at it. scope.To may be

@@ -217,17 +217,9 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		// A model passes the images that it has learned from, whatever it does on the line.
 		calls := r.Report.Unseen.Draft.FalseCalls
 		if calls.Of > 0 && float64(calls.Count)/float64(calls.Of) > rule.MaxFalseCalls+1e-12 {
-			c.object(
-				failsRule,
-				inspection.ObjectionFalseCalls,
-				evidence{r, calls.Count},
+			c.object(failsRule, inspection.ObjectionFalseCalls, evidence{r, calls.Count},
 				"allows %.4g%% false calls, and report %s has %d among the %d good images of test set %s",
-				100*rule.MaxFalseCalls,
-				r.ID,
-				calls.Count,
-				calls.Of,
-				set.Name,
-			)
+				100*rule.MaxFalseCalls, r.ID, calls.Count, calls.Of, set.Name)
 		}
 		if r.Report.Unjudged > 0 {
 			c.object(failsRule, inspection.ObjectionNotJudged, evidence{r, r.Report.Unjudged},

@@ -320,13 +320,8 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
 		a, err := New(p, p).Assess(access.WithCaller(t.Context(), ann), d, []inspection.Trial{trialWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
-			t.Errorf(
-				"%s: got %v, %d new replays and %d kept; want none",
-				name,
-				err,
-				len(p.replays)-replays,
-				len(p.kept),
-			)
+			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
+				name, err, len(p.replays)-replays, len(p.kept))
 		}
 		var causes []any
 		for _, o := range a.Objections {
@@ -352,15 +347,8 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 			}
 			p.replay(t, "cups")
 			override := inspection.Approval{Override: true}
-			if _, err := p.check(
-				t,
-				rule,
-				bob,
-				override,
-			); errors.Is(
-				err,
-				inspection.ErrForbidden,
-			) != (c.objections > 0) {
+			_, err := p.check(t, rule, bob, override)
+			if errors.Is(err, inspection.ErrForbidden) != (c.objections > 0) {
 				t.Errorf("%+v: an engineer's override: got %v", c, err)
 			}
 			consent, err := p.check(t, rule, access.Principal{Role: access.Admin}, override)

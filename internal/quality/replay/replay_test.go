@@ -292,10 +292,8 @@ func draftThatCannotLoadFailsItsReplay(t *testing.T, p *plant) {
 	p.work(s)
 	req := request(item(inspection.TestDefect, "1 PASS PASS"))
 	req.Draft = side("broken")
-	if _, err := s.Run(
-		t.Context(),
-		req,
-	); err == nil ||
+	_, err := s.Run(t.Context(), req)
+	if err == nil ||
 		!strings.Contains(err.Error(), "node a cannot load it: no such") {
 		t.Errorf("got %v, want the reason", err)
 	}

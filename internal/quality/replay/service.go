@@ -211,11 +211,8 @@ func (s *Service) newReplay(
 	r.Items = nil
 	switch {
 	case req.Draft.Key() == "" || req.Draft.Model.Digest == "":
-		return r, nil, fmt.Errorf(
-			"%w: recipe %q has no model to replay: push one first",
-			inspection.ErrInvalid,
-			r.Recipe(),
-		)
+		return r, nil, fmt.Errorf("%w: recipe %q has no model to replay: push one first",
+			inspection.ErrInvalid, r.Recipe())
 	case req.Live():
 		var err error
 		r.Filter, err = liveFilter(r)

@@ -29,11 +29,8 @@ func liveFilter(r inspection.Replay) (*inspection.Query, error) {
 		return nil, fmt.Errorf("%w: the share of live frames is %g %%: give more than 0, and at most 100 %%",
 			inspection.ErrInvalid, 100*r.LiveShare)
 	case r.LiveFor < 0 || r.LiveFor > maxLiveTime:
-		return nil, fmt.Errorf(
-			"%w: a live replay cannot last %v: give at most 30 days",
-			inspection.ErrInvalid,
-			r.LiveFor,
-		)
+		return nil, fmt.Errorf("%w: a live replay cannot last %v: give at most 30 days",
+			inspection.ErrInvalid, r.LiveFor)
 	case r.TestSet != "" || r.Filter != nil && !(r.Filter.From.IsZero() && r.Filter.To.IsZero()):
 		return nil, fmt.Errorf("%w: a live replay sees the frames from now on: give no test set and no time range",
 			inspection.ErrInvalid)

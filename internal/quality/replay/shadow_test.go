@@ -89,7 +89,8 @@ func TestLiveReplaySurvivesRestartAndTakesLaterTruth(t *testing.T) {
 				t.Fatalf("got %+v with %+v, want 2 frames, 1 changed", r, r.Report)
 			}
 			changed := p.images(s, id, inspection.ReplayChanged)[0]
-			if data, err := s.deps.Store.testImages().TestImage(t.Context(), changed.Image.SHA256); string(data) != "1 FAIL PASS" {
+			data, err := s.deps.Store.testImages().TestImage(t.Context(), changed.Image.SHA256)
+			if string(data) != "1 FAIL PASS" {
 				t.Errorf("the changed verdict has the image %q, %v", data, err)
 			}
 			if p.timesJudged("active 1 FAIL PASS") != 0 {

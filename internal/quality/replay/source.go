@@ -27,9 +27,7 @@ func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, erro
 	if !q.From.Before(q.To) {
 		return nil, fmt.Errorf(
 			"%w: the time range begins at %s, which is not before its end, %s: give an earlier start",
-			inspection.ErrInvalid,
-			q.From.UTC().Format(time.RFC3339),
-			q.To.UTC().Format(time.RFC3339),
+			inspection.ErrInvalid, q.From.UTC().Format(time.RFC3339), q.To.UTC().Format(time.RFC3339),
 		)
 	}
 	return &q, nil

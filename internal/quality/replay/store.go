@@ -82,7 +82,11 @@ func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node st
 
 // Replay returns one replay. The error wraps inspection.ErrNotFound.
 func (s SQLStore) Replay(ctx context.Context, id string) (inspection.Replay, error) {
-	r, err := store.ReadFirst(ctx, s.DB().Node, store.SelectRows(replayColumns, "replays WHERE id = $1 AND kept >= 0", id))
+	r, err := store.ReadFirst(
+		ctx,
+		s.DB().Node,
+		store.SelectRows(replayColumns, "replays WHERE id = $1 AND kept >= 0", id),
+	)
 	if err != nil {
 		return r, fmt.Errorf("store: read replay: %w", err)
 	}

@@ -47,7 +47,11 @@ func (s SQLStore) AddReplayImages(
 		})
 	}
 	return s.writeReplay(ctx, id, func(t *store.Tx) error {
-		set := []store.Column{{"total", total + len(rows)}, {"done", store.Compute("done + %s", done)}, {"cursor", cursor}}
+		set := []store.Column{
+			{"total", total + len(rows)},
+			{"done", store.Compute("done + %s", done)},
+			{"cursor", cursor},
+		}
 		if cursor == "" {
 			set = append(set, store.Column{"listed", 1}, store.Column{"led_until", 0})
 		}
@@ -216,7 +220,8 @@ func (s SQLStore) FinishReplayClaim(ctx context.Context, c ReplayClaim, detail s
 			case im.Pause > 0:
 				set = append(set, store.Column{"due", s.after(im.Pause)}, store.Column{"waits", im.Waits + 1})
 			}
-			if err := t.Update("replay_images", set, store.Column{"replay", c.Replay}, store.Column{"n", im.N}); err != nil {
+			key := []store.Column{{"replay", c.Replay}, {"n", im.N}}
+			if err := t.Update("replay_images", set, key...); err != nil {
 				return err
 			}
 		}

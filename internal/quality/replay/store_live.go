@@ -37,7 +37,11 @@ func (s SQLStore) AddLiveImages(
 		if err != nil || len(before) == 0 {
 			return err
 		}
-		known, err := store.SelectValues[inspection.ResultID](ofResults, id, store.JSONList(results)).All(t.Context(), t)
+		known, err := store.SelectValues[inspection.ResultID](
+			ofResults,
+			id,
+			store.JSONList(results),
+		).All(t.Context(), t)
 		if err != nil {
 			return err
 		}

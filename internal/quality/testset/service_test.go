@@ -264,10 +264,8 @@ func TestDefectLeavesASetOnlyWithAReason(t *testing.T) {
 		p.want(c.Set, "defect:d1 good:g2")
 		defect := []string{storetest.SHA256([]byte("crack"))[:32]}
 		_, errRemove := p.Remove(ctx, c, defect)
-		if _, err := p.Delete(
-			ctx,
-			c,
-		); !errors.Is(err, inspection.ErrInvalid) ||
+		_, err = p.Delete(ctx, c)
+		if !errors.Is(err, inspection.ErrInvalid) ||
 			!errors.Is(errRemove, inspection.ErrInvalid) {
 			p.t.Errorf("without a reason: got %v and %v, want both refused", errRemove, err)
 		}

@@ -80,10 +80,8 @@ func selectTestSummaries(terms string, args ...any) store.Query[testItemRow] {
 
 // TestSetNames returns the names of the sets that have an item, sorted.
 func (s SQLStore) TestSetNames(ctx context.Context) ([]string, error) {
-	names, err := store.ReadAll(
-		ctx, s.DB().Queries,
-		store.SelectValues[string]("SELECT DISTINCT test_set FROM test_items ORDER BY 1"),
-	)
+	names, err := store.ReadAll(ctx, s.DB().Queries,
+		store.SelectValues[string]("SELECT DISTINCT test_set FROM test_items ORDER BY 1"))
 	if err != nil {
 		return nil, fmt.Errorf("store: list test sets: %w", err)
 	}
@@ -236,7 +234,12 @@ func pinTestItems(
 			continue
 		case found:
 			out.Known++
-			err = t.Update("test_items", []store.Column{{"pinned", true}}, store.Column{"test_set", c.Set}, store.Column{"id", it.ID})
+			err = t.Update(
+				"test_items",
+				[]store.Column{{"pinned", true}},
+				store.Column{"test_set", c.Set},
+				store.Column{"id", it.ID},
+			)
 		default:
 			out.Added++
 			err = insertTestItem(t, c.Set, it)
@@ -254,10 +257,7 @@ func pinTestItems(
 	case pinned.Items > MaxPinnedItems || pinned.Bytes > maxPinnedBytes:
 		return fmt.Errorf(
 			"%w: test set %s may have %d added images with %d GiB in all: remove some, or use a second set",
-			inspection.ErrRefused,
-			c.Set,
-			MaxPinnedItems,
-			maxPinnedBytes>>30,
+			inspection.ErrRefused, c.Set, MaxPinnedItems, maxPinnedBytes>>30,
 		)
 	}
 	e := testSetEntry("testset.add", c, changed)
@@ -325,7 +325,10 @@ func (s SQLStore) RemoveTestItems(ctx context.Context, c inspection.TestSetChang
 		terms := store.Statement{"test_set = $1", []any{c.Set}}
 		if ids != nil {
 			action = "testset.remove"
-			terms = store.Statement{terms.Text + " AND " + t.Dialect().InStrings("id", "$2"), []any{c.Set, store.JSONList(ids)}}
+			terms = store.Statement{
+				terms.Text + " AND " + t.Dialect().InStrings("id", "$2"),
+				[]any{c.Set, store.JSONList(ids)},
+			}
 		}
 		rows, err := selectTestSummaries(terms.Text+" ORDER BY id", terms.Args...).All(t.Context(), t)
 		if err != nil {

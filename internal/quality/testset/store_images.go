@@ -83,11 +83,8 @@ func (s SQLStore) TestImage(ctx context.Context, digest string) ([]byte, error) 
 	case len(pieces) == 0:
 		return nil, fmt.Errorf("no test set has this image: %w", inspection.ErrNotFound)
 	case hex.EncodeToString(sum[:]) != digest:
-		return nil, fmt.Errorf(
-			"%w: the copy of test image %s is damaged: check the database",
-			inspection.ErrImage,
-			digest,
-		)
+		return nil, fmt.Errorf("%w: the copy of test image %s is damaged: check the database",
+			inspection.ErrImage, digest)
 	}
 	return data, nil
 }
@@ -97,7 +94,11 @@ func (s SQLStore) SweepTestImages(ctx context.Context) error {
 	const unused = `keep_until < $1
 		AND (sha256 = '' OR NOT EXISTS (SELECT 1 FROM test_items i WHERE i.sha256 = test_images.sha256))`
 	now := s.DB().Now().UnixMicro()
-	ids, err := store.ReadAll(ctx, s.DB().Node, store.SelectValues[string]("SELECT id FROM test_images WHERE "+unused, now))
+	ids, err := store.ReadAll(
+		ctx,
+		s.DB().Node,
+		store.SelectValues[string]("SELECT id FROM test_images WHERE "+unused, now),
+	)
 	for _, id := range ids {
 		var doomed bool
 		err = s.DB().Transact(ctx, func(t *store.Tx) error { // somebody may have stored the image again since
@@ -154,7 +155,8 @@ func (s SQLStore) SetTestImage(
 	}
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		if state == inspection.ImageKept { // another node may have come too late for the file, and said so first
-			if err := t.Update("test_items", set, store.Column{"id", id}, store.Column{"image_state", "lost"}); err != nil {
+			lost := []store.Column{{"id", id}, {"image_state", "lost"}}
+			if err := t.Update("test_items", set, lost...); err != nil {
 				return err
 			}
 		}

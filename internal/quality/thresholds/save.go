@@ -35,10 +35,8 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (revis
 // edit returns the active revision with the new thresholds.
 func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (none inspection.RecipeChange, _ error) {
 	if strings.TrimSpace(c.By) == "" || strings.TrimSpace(c.Reason) == "" || c.Digest == "" {
-		return none, fmt.Errorf(
-			"%w: by, reason or digest is empty: say who changes which revision, and why",
-			inspection.ErrInvalid,
-		)
+		return none, fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why",
+			inspection.ErrInvalid)
 	}
 	active, text, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
 	switch {
@@ -59,12 +57,8 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (none 
 	if err != nil {
 		return none, err
 	}
-	what := fmt.Sprintf(
-		"set %s to %s (was %s)",
-		c.Class,
-		describe(c.To),
-		describe(thresholdsOf(active.Recipe, c.Class)),
-	)
+	what := fmt.Sprintf("set %s to %s (was %s)",
+		c.Class, describe(c.To), describe(thresholdsOf(active.Recipe, c.Class)))
 	return inspection.RecipeChange{
 		YAML:      edited,
 		Templates: recipe.Templates(active.Recipe),

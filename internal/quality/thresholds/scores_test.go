@@ -31,10 +31,8 @@ type fakeLine struct {
 }
 
 func (l *fakeLine) revise(format string, args ...any) *fakeLine {
-	l.texts = append(
-		l.texts,
-		"name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n",
-	)
+	l.texts = append(l.texts,
+		"name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n")
 	return l
 }
 
@@ -137,10 +135,8 @@ classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true
 		for range n(1, 2) {
 			var found candidates
 			for range n(0, 8) {
-				found = append(
-					found,
-					at([]string{"b", "a", "c", "dust"}[n(0, 3)], float64(n(0, 10))/10, float64(10*n(1, 9))),
-				)
+				found = append(found,
+					at([]string{"b", "a", "c", "dust"}[n(0, 3)], float64(n(0, 10))/10, float64(10*n(1, 9))))
 			}
 			frames = append(frames, l.judge(found))
 			want = inspection.Strictest(want, next.judge(found).Effective.Verdict)
@@ -180,11 +176,8 @@ func TestTruthAndDefectScore(t *testing.T) {
 	check("good", "good -1 false", l.judge(two, good), l.judge(low))
 	check("corrected", "good -1 false", l.judge(two, on(1, inspection.RealDefect), good))
 	check("bad", "defective 0.9 false", l.judge(two, bad))
-	check(
-		"beside a false call",
-		"defective 0.6 true",
-		l.judge(two, on(1, inspection.FalseCall), on(2, inspection.RealDefect)),
-	)
+	check("beside a false call",
+		"defective 0.6 true", l.judge(two, on(1, inspection.FalseCall), on(2, inspection.RealDefect)))
 	check("escape", "defective 0.3 true", l.judge(low, escape(52)))
 	check("escape without a candidate", "defective -1 true", l.judge(low, escape(80)))
 	check("unknown class", "other_defect -1 true", l.judge(low, bad))
@@ -276,13 +269,11 @@ tools:
 		}
 		job := inspection.Job{Recipe: r, Model: l.model}
 		js := []inspection.Judgement{r.Judge(o).Judgement(job, "", o.Facts, inspection.Timings{}, time.Time{})}
-		l.add(
-			inspection.Result{
-				Judgements:   js,
-				Dispositions: decisions,
-				Effective:    inspection.Effective(js, nil, decisions),
-			},
-		)
+		l.add(inspection.Result{
+			Judgements:   js,
+			Dispositions: decisions,
+			Effective:    inspection.Effective(js, nil, decisions),
+		})
 	}
 	add(candidates{at("pin", 0.9, 10), at("a", 0.2, 20)}, candidates{at("a", 0.8, 60)}, bad)
 	add(candidates{at("a", 0.3, 20)}, candidates{at("a", 0.4, 60)}) // without its pin

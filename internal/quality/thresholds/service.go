@@ -64,22 +64,15 @@ func (s *Service) Scores(
 		return out, err
 	}
 	if !active.Ready {
-		return out, fmt.Errorf(
-			"%w: recipe %s has no model version whose scores would count: see 'assay recipes'",
-			inspection.ErrNotReady,
-			q.Recipe,
-		)
+		return out, fmt.Errorf("%w: recipe %s has no model version whose scores would count: see 'assay recipes'",
+			inspection.ErrNotReady, q.Recipe)
 	}
 	r := newRescorer(active.Recipe)
 	names := r.classes
 	if class != "" {
 		if !slices.Contains(names, class) {
-			return out, fmt.Errorf(
-				"%w: class %.80q has no thresholds: name one of %q",
-				inspection.ErrNotFound,
-				class,
-				names,
-			)
+			return out, fmt.Errorf("%w: class %.80q has no thresholds: name one of %q",
+				inspection.ErrNotFound, class, names)
 		}
 		names = []string{class}
 	}

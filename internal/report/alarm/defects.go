@@ -53,10 +53,8 @@ func summarize(recorded store.PartResults) (part, bool) {
 				p.Classes = append(p.Classes, d.Class)
 			}
 			if x, y, ok := center(d.Box, r.Judgements[i].Facts); ok && len(p.Spots) < maxDefectLocations {
-				p.Spots = append(
-					p.Spots,
-					defectLocation{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y},
-				)
+				p.Spots = append(p.Spots,
+					defectLocation{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y})
 			}
 		}
 	}
@@ -116,12 +114,8 @@ func (s *station) checkSeries(tr *tracker, r Rule, p part) {
 	}
 	for _, class := range p.Classes {
 		if countParts(class) == r.Count {
-			tr.trigger(
-				s.key(r.Kind, class),
-				"%d parts in a row have defect %q: check the process before this station",
-				r.Count,
-				class,
-			)
+			tr.trigger(s.key(r.Kind, class), "%d parts in a row have defect %q: check the process before this station",
+				r.Count, class)
 		}
 	}
 	tr.resolveIf(s.key(r.Kind, ""), func(class string) bool {

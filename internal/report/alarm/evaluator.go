@@ -127,11 +127,8 @@ func (e *evaluator) sync(ctx context.Context) error {
 		e.pending = nil
 		e.state = newState()
 		if err := json.Unmarshal([]byte(c.State), &e.state); err != nil && c.State != "" {
-			e.m.log.Error(
-				"the saved state of the alarms cannot be read: active alarms stay, and counting starts anew",
-				"error",
-				err,
-			)
+			e.m.log.Error("the saved state of the alarms cannot be read: active alarms stay, and counting starts anew",
+				"error", err)
 			e.state = newState()
 		}
 	}
@@ -143,10 +140,8 @@ func (e *evaluator) sync(ctx context.Context) error {
 func (e *evaluator) setActive(active []inspection.Alarm) {
 	e.m.recorded = active
 	e.resolved = e.state.Resolved
-	e.active = slices.DeleteFunc(
-		applyEvents(active, e.pending),
-		func(a inspection.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() },
-	)
+	e.active = slices.DeleteFunc(applyEvents(active, e.pending),
+		func(a inspection.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() })
 }
 
 func (e *evaluator) save(ctx context.Context) error {

@@ -60,10 +60,8 @@ func TestCountingAlarms(t *testing.T) {
 					if n.record(string(code)); restarts {
 						n.restart()
 					}
-					n.expect(
-						map[byte]string{'+': "+" + c.subject, '-': "-" + c.subject}[c.events[i]],
-						"after "+c.frames[:i+1],
-					)
+					n.expect(map[byte]string{'+': "+" + c.subject, '-': "-" + c.subject}[c.events[i]],
+						"after "+c.frames[:i+1])
 				}
 			})
 		}

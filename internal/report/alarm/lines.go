@@ -67,13 +67,8 @@ func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.D
 			s.Checked = false
 			continue
 		}
-		if err := s.checkSilence(
-			&e.tracker,
-			r,
-			o,
-			elapsed,
-			func() (bool, error) { return m.store.LotIsComplete(ctx, o) },
-		); err != nil {
+		err := s.checkSilence(&e.tracker, r, o, elapsed, func() (bool, error) { return m.store.LotIsComplete(ctx, o) })
+		if err != nil {
 			return err
 		}
 	}
@@ -99,12 +94,9 @@ func (m *Monitor) checkConsumers(ctx context.Context, e *evaluator, elapsed time
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		// A failure during the off-delay continues the alarm.
 		if key.Subject = name; e.state.Failing[name] >= r.For || e.index(key) >= 0 {
-			e.trigger(
-				key,
+			e.trigger(key,
 				"consumer %s has been failing for %v; its messages wait: see 'assay deliveries' for the error",
-				name,
-				r.For,
-			)
+				name, r.For)
 		} else {
 			e.state.Failing[name] += elapsed
 		}

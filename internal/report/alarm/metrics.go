@@ -7,18 +7,10 @@ import (
 )
 
 var (
-	activeDesc = prometheus.NewDesc(
-		"assay_alarms_active",
-		"Active alarms; the same on all nodes of a cluster.",
-		[]string{"kind", "line", "station"},
-		nil,
-	)
-	delayedDesc = prometheus.NewDesc(
-		"assay_alarms_delayed",
-		"1 while alarms cannot be evaluated or recorded.",
-		nil,
-		nil,
-	)
+	activeDesc = prometheus.NewDesc("assay_alarms_active", "Active alarms; the same on all nodes of a cluster.",
+		[]string{"kind", "line", "station"}, nil)
+	delayedDesc = prometheus.NewDesc("assay_alarms_delayed", "1 while alarms cannot be evaluated or recorded.",
+		nil, nil)
 )
 
 type collector struct{ m *Monitor }

@@ -199,10 +199,8 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 
 // clearFormerNodes clears the disk alarms of nodes that were renamed or removed. Their own monitor no longer runs.
 func (m *Monitor) clearFormerNodes(ctx context.Context) error {
-	others := slices.DeleteFunc(
-		slices.Clone(m.recorded),
-		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node },
-	)
+	others := slices.DeleteFunc(slices.Clone(m.recorded),
+		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node })
 	if len(others) == 0 {
 		return nil
 	}

@@ -71,10 +71,8 @@ func (r Rule) validate() error {
 		return errors.New("a recipe's challenge turns this kind on: remove the rule")
 	}
 	if !known {
-		return fmt.Errorf(
-			"the kind is unknown: give one of %v",
-			slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge),
-		)
+		return fmt.Errorf("the kind is unknown: give one of %v",
+			slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge))
 	}
 	for _, limit := range [...]struct {
 		name                string

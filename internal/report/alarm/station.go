@@ -89,12 +89,9 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 				c.Repeats,
 			)
 		}
-		tr.resolveIf(
-			s.key(rule.Kind, ""),
-			func(name string) bool {
-				return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count
-			},
-		)
+		tr.resolveIf(s.key(rule.Kind, ""), func(name string) bool {
+			return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count
+		})
 	}
 }
 

@@ -84,7 +84,11 @@ func (s SQLStore) RecordAlarms(ctx context.Context, events ...inspection.Alarm) 
 
 // AcknowledgeAlarms records that a person has seen alarms, and returns those of them that are active. An earlier
 // acknowledgement stays.
-func (s SQLStore) AcknowledgeAlarms(ctx context.Context, ids []string, by string) (active []inspection.Alarm, err error) {
+func (s SQLStore) AcknowledgeAlarms(
+	ctx context.Context,
+	ids []string,
+	by string,
+) (active []inspection.Alarm, err error) {
 	err = s.DB().Transact(ctx, func(t *store.Tx) (err error) {
 		from := "alarms WHERE " + t.Dialect().InStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
 		if active, err = store.SelectRows(activeColumns, from, store.JSONList(ids)).All(t.Context(), t); err != nil {
@@ -98,7 +102,10 @@ func (s SQLStore) AcknowledgeAlarms(ctx context.Context, ids []string, by string
 			}
 			a.AcknowledgedBy = store.StorableText(by)
 			a.AcknowledgedAt = t.WallClock().UTC().Truncate(time.Microsecond)
-			set := []store.Column{{"acknowledged_by", a.AcknowledgedBy}, {"acknowledged_at", store.Micros(a.AcknowledgedAt)}}
+			set := []store.Column{
+				{"acknowledged_by", a.AcknowledgedBy},
+				{"acknowledged_at", store.Micros(a.AcknowledgedAt)},
+			}
 			if err := t.Update("alarms", set, store.Column{"id", a.ID}); err != nil {
 				return err
 			}
@@ -122,7 +129,8 @@ func (s SQLStore) ForgetCamera(ctx context.Context, name inspection.CameraName, 
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		const from = "alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
 		kind := string(inspection.AlarmCameraAway)
-		a, err := store.SelectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).First(t.Context(), t)
+		a, err := store.SelectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).
+			First(t.Context(), t)
 		if err != nil {
 			return err
 		}

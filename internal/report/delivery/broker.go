@@ -46,8 +46,7 @@ func (b Broker) endpoint(scheme, port, tlsPort string) (e endpoint, err error) {
 		return e, fmt.Errorf("it has a ca_file, but its url is not encrypted: write %ss://", scheme)
 	case b.Password != "" && !b.AllowPlaintextPassword && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
 		return e, fmt.Errorf(
-			"its password would cross the network unencrypted: write %ss://, or set allow_plaintext_password",
-			scheme,
+			"its password would cross the network unencrypted: write %ss://, or set allow_plaintext_password", scheme,
 		)
 	}
 	e.url = &url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))}

@@ -111,10 +111,8 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	}, refusal)
 	if p.Verdict == inspection.Pass && !p.Replaced && withheld {
 		return refusalError{
-			fmt.Errorf(
-				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
-				refusal,
-			),
+			fmt.Errorf("the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",
+				refusal),
 		}
 	}
 	var results []inspection.Result
@@ -209,8 +207,7 @@ func (s *cfxSink) connect(ctx context.Context) (err error) {
 	}
 	if s.conn, err = amqp.NewConn(ctx, s.socket, options); err != nil {
 		return fmt.Errorf(
-			"cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0",
-			err,
+			"cannot log in: %w: check user, password_file and virtual_host, and that the broker speaks AMQP 1.0", err,
 		)
 	}
 	session, err := s.conn.NewSession(ctx, nil)
@@ -218,11 +215,8 @@ func (s *cfxSink) connect(ctx context.Context) (err error) {
 		s.sender, err = session.NewSender(ctx, s.Address, nil)
 	}
 	if err != nil {
-		return fmt.Errorf(
-			"cannot send to %s: %w: check that it exists, and that the user may write to it",
-			s.Address,
-			err,
-		)
+		return fmt.Errorf("cannot send to %s: %w: check that it exists, and that the user may write to it",
+			s.Address, err)
 	}
 	return nil
 }

@@ -130,11 +130,9 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 		wrong := d
 		change(&wrong)
 		o, stop := run(t, s, wrong)
-		if got := waitForStatus(
-			t,
-			o,
-			func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 },
-		); got.Behind != 1 {
+		got := waitForStatus(t, o,
+			func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 })
+		if got.Behind != 1 {
 			t.Fatalf("%s: got %+v, want the part to wait", want, got)
 		}
 		stop()
@@ -151,11 +149,13 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, &want)
 	}
 	const topic = "CFX.Production.TestAndInspection"
+	properties := map[string]any{
+		"cfx-topic":   topic,
+		"cfx-message": topic + ".UnitsInspected",
+		"cfx-handle":  "Assay.l.s",
+	}
 	if !m.Header.Durable || *m.Properties.Subject != "Assay.l.s."+topic+".UnitsInspected" ||
-		!maps.Equal(
-			m.ApplicationProperties,
-			map[string]any{"cfx-topic": topic, "cfx-message": topic + ".UnitsInspected", "cfx-handle": "Assay.l.s"},
-		) {
+		!maps.Equal(m.ApplicationProperties, properties) {
 		t.Errorf("got the headers %+v, %+v, %v", m.Header, m.Properties, m.ApplicationProperties)
 	}
 	a := raiseAndClear(t, s, "s")

@@ -15,15 +15,8 @@ const retryInterval = 30
 
 func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why error) error {
 	if c.state().FailingSince.IsZero() { // an outage is logged once
-		c.log.Warn(
-			"a part was not delivered: it is set aside and tried again",
-			"part",
-			p.ID,
-			"serial",
-			p.Serial,
-			"error",
-			why,
-		)
+		c.log.Warn("a part was not delivered: it is set aside and tried again",
+			"part", p.ID, "serial", p.Serial, "error", why)
 	}
 	return c.store.AddDeadLetter(ctx, inspection.RefusedPart{
 		Consumer: c.Name,

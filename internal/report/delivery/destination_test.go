@@ -42,14 +42,8 @@ func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) 
 		Site:      site,
 		Readiness: func(context.Context) delivery.Readiness { return delivery.Readiness{Ready: true} },
 	}
-	o, err := delivery.New(
-		t.Context(),
-		node,
-		[]delivery.Destination{d},
-		s,
-		slog.New(slog.DiscardHandler),
-		prometheus.NewRegistry(),
-	)
+	o, err := delivery.New(t.Context(), node, []delivery.Destination{d}, s, slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry())
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -154,14 +148,8 @@ func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
 		"csv or ndjson": {delivery.Files{Folder: "f", Format: "xls"}},
 		"lot or hour":   {delivery.Files{Folder: "f", Per: "day"}},
 	} {
-		_, err := delivery.New(
-			t.Context(),
-			delivery.Node{},
-			all,
-			s,
-			slog.New(slog.DiscardHandler),
-			prometheus.NewRegistry(),
-		)
+		_, err := delivery.New(t.Context(), delivery.Node{}, all, s, slog.New(slog.DiscardHandler),
+			prometheus.NewRegistry())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v, want an error with %q and no password", err, want)
 		}
@@ -173,9 +161,8 @@ func TestWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 	got := make(chan string, 100)
 	var up atomic.Bool
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body, _ := io.ReadAll(
-			r.Body,
-		); !up.Load() ||
+		body, _ := io.ReadAll(r.Body)
+		if !up.Load() ||
 			proto.VerifyWebhook(secrets, r.Header, time.Now(), body) != nil {
 			w.WriteHeader(http.StatusBadGateway)
 			return

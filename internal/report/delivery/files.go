@@ -106,14 +106,9 @@ func (s *fileSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
 		if err := os.Mkdir(filepath.Join(s.dir.path, "alarms"), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		return s.dir.write(
-			func(w io.Writer) error { return writeAlarm(w, s.Format, a) },
+		return s.dir.write(func(w io.Writer) error { return writeAlarm(w, s.Format, a) },
 			func(_ string, atLeast int) (int, error) { return atLeast, nil },
-			filepath.Join(
-				"alarms",
-				a.At().UTC().Format("20060102T150405.000Z-")+fileStem(a.ID)+"."+a.State(),
-			),
-			s.Format,
-		)
+			filepath.Join("alarms", a.At().UTC().Format("20060102T150405.000Z-")+fileStem(a.ID)+"."+a.State()),
+			s.Format)
 	})
 }

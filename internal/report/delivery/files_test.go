@@ -165,10 +165,8 @@ func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 	must(t, os.Mkdir(d.Folder, 0o700))
 	var got published
 	must(t, json.Unmarshal(take(t, d, "2020-03-04T05Z.ndjson"), &got))
-	must(
-		t,
-		json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got),
-	)
+	must(t,
+		json.Unmarshal(take(t, d, "alarms/"+a.At().UTC().Format("20060102T150405.000Z-")+a.EventID()+".ndjson"), &got))
 	if got.Serial != "A" || got.State != "ALARM_STATE_CLEARED" {
 		t.Errorf("got %+v, want part A and the alarm", got)
 	}

@@ -93,11 +93,8 @@ func (f *folder) withWatchdog(ctx context.Context, work func(context.Context) er
 // redactError removes file names from an error. They contain lots, which a reader of the status may not see.
 func (f *folder) redactError(err error) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && !errors.Is(err, inspection.ErrNotReady) {
-		return fmt.Errorf(
-			"cannot write to %s: %w: check that it exists, is mounted and writable, and has free space",
-			f.path,
-			errno,
-		)
+		return fmt.Errorf("cannot write to %s: %w: check that it exists, is mounted and writable, and has free space",
+			f.path, errno)
 	}
 	return err
 }

@@ -98,8 +98,7 @@ func (c *consumer) holdLease(ctx context.Context, lease *ConsumerLease, requeste
 	if err != nil {
 		c.log.Info(
 			"a consumer's lease has ended: delivery resumes from the saved cursor, so some parts may be sent twice",
-			"error",
-			err,
+			"error", err,
 		)
 	}
 }

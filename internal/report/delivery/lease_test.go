@@ -127,7 +127,10 @@ func TestIntegrationNodesShareConsumers(t *testing.T) {
 	c.FailingSince = time.Now()
 	must(t, b.RenewConsumer(ctx, c, &lease, time.Hour))
 	key := record(t, b, "SN1", inspection.Pass)
-	must(t, b.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: key.ID(), Error: "\xff", At: time.Now()}))
+	must(
+		t,
+		b.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: key.ID(), Error: "\xff", At: time.Now()}),
+	)
 
 	failing, errFailing := a.FailingConsumers(ctx)
 	refused, _, errRefused := a.DeadLetters(ctx, "mes")

@@ -7,18 +7,10 @@ import (
 )
 
 var (
-	sentDesc = prometheus.NewDesc(
-		"assay_delivery_parts_total",
-		"Part or alarm events that a consumer accepted.",
-		[]string{"consumer"},
-		nil,
-	)
-	failingDesc = prometheus.NewDesc(
-		"assay_delivery_failing_seconds",
-		"How long a consumer has been failing; 0 if it is healthy.",
-		[]string{"consumer"},
-		nil,
-	)
+	sentDesc = prometheus.NewDesc("assay_delivery_parts_total", "Part or alarm events that a consumer accepted.",
+		[]string{"consumer"}, nil)
+	failingDesc = prometheus.NewDesc("assay_delivery_failing_seconds",
+		"How long a consumer has been failing; 0 if it is healthy.", []string{"consumer"}, nil)
 )
 
 // collector exports the delivery progress of each consumer.

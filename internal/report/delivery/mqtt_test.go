@@ -84,11 +84,8 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	s := open(t, dir)
 	got := subscribe(t, b, "assay/+/+/+")
 	o, stop := run(t, s, d)
-	commit(
-		t,
-		s,
-		entry(inspection.Frame{Serial: "A", Key: inspection.FrameKey{Station: "a/+#\uffff 站"}}, inspection.Pass),
-	)
+	commit(t, s,
+		entry(inspection.Frame{Serial: "A", Key: inspection.FrameKey{Station: "a/+#\uffff 站"}}, inspection.Pass))
 	first := expectChained(t, got, published{}, "A")
 	if want := "assay/l/a%2F%2B%23%EF%BF%BF 站/part"; first.Topic != want {
 		t.Errorf("got topic %s, want %s", first.Topic, want)
@@ -161,14 +158,8 @@ func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	run(t, s, d)
 	record(t, s, "new", inspection.Pass)
 	expectChained(t, got, kept, "new")
-	if _, err := s.PartsAfter(
-		t.Context(),
-		inspection.PartChanges{After: lost.Cursor},
-		d.Filter,
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	_, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: lost.Cursor}, d.Filter)
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("closing the gap: got %v, want the restore named", err)
 	}
 }
@@ -198,11 +189,8 @@ func TestIntegrationMQTTStatusIsRetainedAndEndsWithTheNode(t *testing.T) {
 func TestIntegrationMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
 	for want, conf := range map[string]string{"ACL": "acl_file %s", "packet size": "max_packet_size 1200\n# %s", "0x95": "message_size_limit 1200\n# %s"} {
 		t.Run(want, func(t *testing.T) {
-			acl := writeFile(
-				t,
-				filepath.Join(t.TempDir(), "acl"),
-				"topic read #\ntopic write assay/l/s/part\ntopic write assay/nodes/+\n",
-			)
+			acl := writeFile(t, filepath.Join(t.TempDir(), "acl"),
+				"topic read #\ntopic write assay/l/s/part\ntopic write assay/nodes/+\n")
 			b, d := startMosquitto(t, fmt.Sprintf(conf, acl))
 			s := open(t, t.TempDir())
 			got := subscribe(t, b, "assay/+/+/part")

@@ -122,11 +122,8 @@ func (c *mqttClient) publish(ctx context.Context, topic string, body []byte, ret
 	}
 	if size := len(topic) + len(body) + publishOverhead; conn.maxPacket > 0 && size > int(conn.maxPacket) {
 		return refusalError{
-			fmt.Errorf(
-				"the message has %d bytes, and the broker takes %d: raise its maximum packet size",
-				size,
-				conn.maxPacket,
-			),
+			fmt.Errorf("the message has %d bytes, and the broker takes %d: raise its maximum packet size",
+				size, conn.maxPacket),
 		}
 	}
 	// Publish neither returns when the connection is lost, nor interrupts a blocked write.

@@ -87,12 +87,9 @@ func percentEncode(s string, keep func(rune) bool) string {
 // fileStem makes a file name of a lot, valid on Linux and Windows. The dot is encoded too: lot "A.2" is not the second
 // file of lot "A".
 func fileStem(lot string) string {
-	stem := percentEncode(
-		lot,
-		func(r rune) bool {
-			return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_'
-		},
-	)
+	stem := percentEncode(lot, func(r rune) bool {
+		return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_'
+	})
 	if windowsDevice.MatchString(stem) || strings.HasPrefix(stem, "-") { // a script would take that for an option
 		stem = fmt.Sprintf("%%%02X%s", stem[0], stem[1:])
 	}

@@ -155,10 +155,7 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 				warnings,
 				fmt.Sprintf(
 					"%s %s has been failing since %s: %s: events wait and nothing is lost, see 'assay deliveries'",
-					c.kind,
-					c.Name,
-					state.FailingSince.Format(time.RFC3339),
-					state.LastError,
+					c.kind, c.Name, state.FailingSince.Format(time.RFC3339), state.LastError,
 				),
 			)
 		} else if err := c.sinkError(); err != nil {
@@ -176,11 +173,7 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 				warnings,
 				fmt.Sprintf(
 					"%s %s refuses some parts: %d set aside and tried again, latest %s: %s: see 'assay deliveries'",
-					c.kind,
-					c.Name,
-					n,
-					strings.Join(ids, ", "),
-					latest[0].Error,
+					c.kind, c.Name, n, strings.Join(ids, ", "), latest[0].Error,
 				),
 			)
 		}
@@ -232,14 +225,11 @@ func (o *Outbox) Redeliver(ctx context.Context, name string, from time.Time) err
 func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
 	for _, c := range o.consumers() {
 		if state := c.state(); !state.FailingSince.IsZero() {
-			failing = append(
-				failing,
-				inspection.DeliveryStatus{
-					Name:         c.Name,
-					FailingSince: state.FailingSince,
-					LastError:    state.LastError,
-				},
-			)
+			failing = append(failing, inspection.DeliveryStatus{
+				Name:         c.Name,
+				FailingSince: state.FailingSince,
+				LastError:    state.LastError,
+			})
 		}
 	}
 	return failing

@@ -107,7 +107,12 @@ func open(t *testing.T, dir string) delivery.SQLStore {
 }
 
 // startOutbox delivers to m until stop is called.
-func startOutbox(t *testing.T, s delivery.SQLStore, m *mes, filter inspection.PartQuery) (o *delivery.Outbox, stop func()) {
+func startOutbox(
+	t *testing.T,
+	s delivery.SQLStore,
+	m *mes,
+	filter inspection.PartQuery,
+) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
@@ -186,11 +191,8 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
-	if d := waitForStatus(
-		t,
-		o,
-		func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() },
-	); d.Behind != 2 ||
+	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() })
+	if d.Behind != 2 ||
 		!strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)
 	}
@@ -266,20 +268,13 @@ func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 			Secrets:      secrets,
 		}
 	}
-	o, err := delivery.New(
-		t.Context(),
-		delivery.Node{},
-		[]delivery.Destination{hook("long"), hook("short"), hook("new")},
-		s,
-		slog.New(slog.DiscardHandler),
-		reg,
-	)
+	o, err := delivery.New(t.Context(), delivery.Node{},
+		[]delivery.Destination{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w := o.Warnings(
-		t.Context(),
-	); len(w) != 2 || !strings.Contains(w[0], "webhook long") ||
+	w := o.Warnings(t.Context())
+	if len(w) != 2 || !strings.Contains(w[0], "webhook long") ||
 		!strings.Contains(w[0], "503") {
 		t.Errorf("got warnings %q, want one of each webhook that fails", w)
 	}

@@ -47,9 +47,8 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 		defer m.mu.Unlock()
 		return d.Refused > 0 || m.tries["B"] > 6
 	})
-	if w := o.Warnings(
-		t.Context(),
-	); d.Refused != 0 || d.Behind != 2 || len(w) != 1 ||
+	w := o.Warnings(t.Context())
+	if d.Refused != 0 || d.Behind != 2 || len(w) != 1 ||
 		!strings.Contains(w[0], "secret") {
 		t.Fatalf("got %+v and warnings %q, want two parts that wait and a hint at the secret", d, w)
 	}
@@ -72,9 +71,8 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		record(t, s, "C", inspection.Pass)
 		m.waitForExactly("C PASS")
 		waitForAcks(t, o)
-		if w := o.Warnings(
-			t.Context(),
-		); len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) ||
+		w := o.Warnings(t.Context())
+		if len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) ||
 			!strings.Contains(w[0], fmt.Sprint(status)) {
 			t.Errorf("got warnings %q, want one that names the part and %d", w, status)
 		}
@@ -125,14 +123,8 @@ func sendOne(t *testing.T, w delivery.Webhook, reg prometheus.Registerer) *deliv
 	w.Name = "mes"
 	w.Secrets = secrets
 	w.Pause = time.Millisecond
-	o, err := delivery.New(
-		t.Context(),
-		delivery.Node{},
-		[]delivery.Destination{w},
-		s,
-		slog.New(slog.DiscardHandler),
-		reg,
-	)
+	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{w}, s, slog.New(slog.DiscardHandler),
+		reg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,14 +143,8 @@ func TestWebhookTrustsCustomCA(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewTLSServer(m)
 	t.Cleanup(srv.Close)
-	if d := waitForStatus(
-		t,
-		sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()),
-		failing,
-	); !strings.Contains(
-		d.LastError,
-		"ca_file",
-	) {
+	d := waitForStatus(t, sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()), failing)
+	if !strings.Contains(d.LastError, "ca_file") {
 		t.Errorf("without the CA: got %q, want the remedy", d.LastError)
 	}
 	plant := x509.NewCertPool()
@@ -172,18 +158,10 @@ func TestWebhookIgnoresTheProxy(t *testing.T) {
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
 	// TestMain names a proxy. Go would not use it for 127.0.0.1; 0.0.0.0 reaches this machine too.
-	o := sendOne(
-		t,
-		delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
-		prometheus.NewRegistry(),
-	)
-	if d := waitForStatus(
-		t,
-		o,
-		func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 },
-	); failing(
-		d,
-	) {
+	o := sendOne(t, delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
+		prometheus.NewRegistry())
+	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
+	if failing(d) {
 		t.Error(d.LastError)
 	}
 }
@@ -202,12 +180,8 @@ func TestWebhookPathIsRedacted(t *testing.T) {
 		o := sendOne(t, delivery.Webhook{URL: srv.URL + "/hooks/t0ken?key=t0ken#t0ken"}, reg)
 		d := waitForStatus(t, o, failing)
 		metrics, err := reg.Gather()
-		if shown := fmt.Sprint(
-			d,
-			o.Warnings(t.Context()),
-			metrics,
-			err,
-		); strings.Contains(shown, "t0ken") ||
+		shown := fmt.Sprint(d, o.Warnings(t.Context()), metrics, err)
+		if strings.Contains(shown, "t0ken") ||
 			d.URL != srv.URL {
 			t.Errorf("a viewer sees %s, want the host alone", shown)
 		}

@@ -95,7 +95,11 @@ func (s SQLStore) EventsAfter(ctx context.Context, cursor uint64) (n int, err er
 	d := s.DB().Dialect
 	atInsert := "SELECT count(*) FROM " + d.Unindexed("parts") + " WHERE n > $1 AND event = n"
 	later := "SELECT count(*) FROM " + d.Indexed("parts", "parts_event") + " WHERE event > $1 AND event > n"
-	n, err = store.ReadFirst(ctx, s.DB().Queries, store.SelectValues[int]("SELECT ("+atInsert+") + ("+later+")", int64(cursor)))
+	n, err = store.ReadFirst(
+		ctx,
+		s.DB().Queries,
+		store.SelectValues[int]("SELECT ("+atInsert+") + ("+later+")", int64(cursor)),
+	)
 	if err != nil {
 		return 0, fmt.Errorf("store: count events: %w", err)
 	}

@@ -42,12 +42,8 @@ func (s SQLStore) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart
 }
 
 func deleteDeadLetters(t *store.Tx, a inspection.RefusedPart) error {
-	_, err := t.Exec(
-		"DELETE FROM dead_letters WHERE consumer = $1 AND part = $2 AND revision <= $3",
-		a.Consumer,
-		string(a.Part),
-		int64(a.Revision),
-	)
+	_, err := t.Exec("DELETE FROM dead_letters WHERE consumer = $1 AND part = $2 AND revision <= $3",
+		a.Consumer, string(a.Part), int64(a.Revision))
 	return err
 }
 
@@ -67,7 +63,10 @@ func (s SQLStore) DeadLettersAfter(
 }
 
 // DeadLetters returns the number of a consumer's dead letters, and the latest of them.
-func (s SQLStore) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
+func (s SQLStore) DeadLetters(
+	ctx context.Context,
+	consumer string,
+) (n int, latest []inspection.RefusedPart, err error) {
 	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
 		n, err = store.SelectValues[int]("SELECT count(*) FROM dead_letters WHERE consumer = $1", consumer).One(ctx, q)
 		if err != nil || n == 0 {

@@ -30,11 +30,8 @@ type Webhook struct {
 func (w Webhook) validate() error {
 	u, err := url.Parse(w.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fmt.Errorf(
-			"%w: webhook %s: its url is not an http:// or https:// address",
-			inspection.ErrInvalid,
-			w.Name,
-		)
+		return fmt.Errorf("%w: webhook %s: its url is not an http:// or https:// address",
+			inspection.ErrInvalid, w.Name)
 	}
 	if u.User != nil {
 		return fmt.Errorf(
@@ -44,18 +41,12 @@ func (w Webhook) validate() error {
 		)
 	}
 	if w.RootCAs != nil && u.Scheme != "https" {
-		return fmt.Errorf(
-			"%w: webhook %s has a ca_file, but its url is not encrypted: write https://",
-			inspection.ErrInvalid,
-			w.Name,
-		)
+		return fmt.Errorf("%w: webhook %s has a ca_file, but its url is not encrypted: write https://",
+			inspection.ErrInvalid, w.Name)
 	}
 	if len(w.Secrets) == 0 {
-		return fmt.Errorf(
-			"%w: webhook %s has no secret: set one, so that the receiver can verify the sender",
-			inspection.ErrInvalid,
-			w.Name,
-		)
+		return fmt.Errorf("%w: webhook %s has no secret: set one, so that the receiver can verify the sender",
+			inspection.ErrInvalid, w.Name)
 	}
 	return nil
 }
@@ -147,11 +138,8 @@ func (s *webhookSink) post(ctx context.Context, event, id string, body []byte) e
 	case code >= 200 && code < 300:
 		return nil
 	case code == http.StatusBadRequest, code == http.StatusUnauthorized, code == http.StatusForbidden:
-		return fmt.Errorf(
-			"the receiver says %d %s (if to all parts, compare both secrets and both clocks)",
-			code,
-			http.StatusText(code),
-		)
+		return fmt.Errorf("the receiver says %d %s (if to all parts, compare both secrets and both clocks)",
+			code, http.StatusText(code))
 	default:
 		return fmt.Errorf("the receiver says %d %s", code, http.StatusText(code))
 	}

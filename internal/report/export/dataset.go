@@ -89,21 +89,18 @@ func (s *dataset) writeCOCO() error {
 		})
 	}
 	for i, ex := range s.examples {
-		images = append(
-			images,
-			cocoImage{
-				i + 1,
-				ex.file(),
-				ex.width,
-				ex.height,
-				ex.serial,
-				ex.recipe.Name,
-				ex.recipe.Revision,
-				ex.reference,
-				ex.view,
-				ex.pose,
-			},
-		)
+		images = append(images, cocoImage{
+			i + 1,
+			ex.file(),
+			ex.width,
+			ex.height,
+			ex.serial,
+			ex.recipe.Name,
+			ex.recipe.Revision,
+			ex.reference,
+			ex.view,
+			ex.pose,
+		})
 		for _, l := range ex.labels {
 			annotations = append(annotations, cocoAnnotation{
 				ID:       len(annotations) + 1,
@@ -136,15 +133,8 @@ func (s *dataset) writeYOLO() error {
 			b := l.box
 			w := float64(ex.width)
 			h := float64(ex.height)
-			text = fmt.Appendf(
-				text,
-				"%d %.7f %.7f %.7f %.7f\n",
-				slices.Index(classes, l.category()),
-				(b.X1+b.X2)/2/w,
-				(b.Y1+b.Y2)/2/h,
-				b.W()/w,
-				b.H()/h,
-			)
+			text = fmt.Appendf(text, "%d %.7f %.7f %.7f %.7f\n",
+				slices.Index(classes, l.category()), (b.X1+b.X2)/2/w, (b.Y1+b.Y2)/2/h, b.W()/w, b.H()/h)
 		}
 		if err := s.add("labels/"+string(ex.id)+".txt", text); err != nil {
 			return err

@@ -57,11 +57,8 @@ func (e *Exporter) Export(
 	case e.running <- struct{}{}:
 		defer func() { <-e.running }()
 	default:
-		return sum, fmt.Errorf(
-			"%w: %d exports are running: try again when one has ended",
-			inspection.ErrOverloaded,
-			maxRunning,
-		)
+		return sum, fmt.Errorf("%w: %d exports are running: try again when one has ended",
+			inspection.ErrOverloaded, maxRunning)
 	}
 	q := req.Query
 	out := bufio.NewWriterSize(w, bufferSize)
@@ -71,11 +68,8 @@ func (e *Exporter) Export(
 	q.Limit = pageSize
 	switch req.Table {
 	case "parts":
-		sum.Rows, err = writeTable(
-			out,
-			req.Format,
-			func(write func(partRow) error) error { return e.eachPart(ctx, q, write) },
-		)
+		sum.Rows, err = writeTable(out, req.Format,
+			func(write func(partRow) error) error { return e.eachPart(ctx, q, write) })
 	case "results":
 		sum.Rows, err = writeTable(out, req.Format, func(write func(resultRow) error) error {
 			return e.eachResult(ctx, q, func(r inspection.Result) error {
@@ -85,13 +79,9 @@ func (e *Exporter) Export(
 	case "defects":
 		q.DefectClass = "" // the store finds only called defects by class, and would leave out the escapes
 		sum.Rows, err = writeTable(out, req.Format, func(write func(defectRow) error) error {
-			return e.eachResult(
-				ctx,
-				q,
-				func(r inspection.Result) error {
-					return eachDefect(r, req.Query.DefectClass, write)
-				},
-			)
+			return e.eachResult(ctx, q, func(r inspection.Result) error {
+				return eachDefect(r, req.Query.DefectClass, write)
+			})
 		})
 	case "labels":
 		sum, err = e.writeLabels(ctx, q, req.Format, out)
@@ -140,11 +130,8 @@ func partQuery(q inspection.Query) (parts inspection.PartQuery, _ error) {
 		if to := reflect.ValueOf(&parts).Elem().FieldByName(field.Name); to.IsValid() {
 			to.Set(value)
 		} else if !value.IsZero() {
-			return parts, fmt.Errorf(
-				"%w: parts have no filter %s: leave it out, or export results",
-				inspection.ErrInvalid,
-				field.Name,
-			)
+			return parts, fmt.Errorf("%w: parts have no filter %s: leave it out, or export results",
+				inspection.ErrInvalid, field.Name)
 		}
 	}
 	return parts, nil

@@ -155,14 +155,8 @@ func TestExportValidatesBeforeWriting(t *testing.T) {
 	for range maxRunning {
 		e.running <- struct{}{}
 	}
-	if _, err := e.Export(
-		t.Context(),
-		inspection.ExportRequest{},
-		io.Discard,
-	); !errors.Is(
-		err,
-		inspection.ErrOverloaded,
-	) {
+	_, err := e.Export(t.Context(), inspection.ExportRequest{}, io.Discard)
+	if !errors.Is(err, inspection.ErrOverloaded) {
 		t.Errorf("a third export: got %v", err)
 	}
 }
@@ -183,28 +177,20 @@ func (b byCalledClass) List(ctx context.Context, q inspection.Query) (inspection
 	page, err := b.pages.List(ctx, q)
 	page.Results = slices.DeleteFunc(slices.Clone(page.Results), func(r inspection.Result) bool {
 		return q.DefectClass != "" &&
-			!slices.ContainsFunc(
-				r.Primary().Called(),
-				func(d inspection.Defect) bool { return d.Class == q.DefectClass },
-			)
+			!slices.ContainsFunc(r.Primary().Called(),
+				func(d inspection.Defect) bool { return d.Class == q.DefectClass })
 	})
 	return page, err
 }
 
 func TestDefectsOfAClassIncludeItsEscapes(t *testing.T) {
-	r := decided(
-		"r",
-		dispositionJSON{ID: "a", Kind: inspection.Escape, Class: "spur"},
-		dispositionJSON{ID: "b", Kind: inspection.Escape, Class: "short"},
-	)
+	r := decided("r", dispositionJSON{ID: "a", Kind: inspection.Escape, Class: "spur"},
+		dispositionJSON{ID: "b", Kind: inspection.Escape, Class: "short"})
 	r.Judgements = r.Judgements[:1]
 	for class, want := range map[string]int{"spur": 1, "short": 2, "open": 1, "other": 0} {
 		req := inspection.ExportRequest{Table: "defects", Format: "csv", Query: inspection.Query{DefectClass: class}}
-		if sum := must(
-			New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard),
-		); int(
-			sum.Rows,
-		) != want {
+		sum := must(New(byCalledClass{onePage(r)}, nil).Export(t.Context(), req, io.Discard))
+		if int(sum.Rows) != want {
 			t.Errorf("%s: got %d rows, want %d", class, sum.Rows, want)
 		}
 	}

@@ -105,10 +105,8 @@ func (e *Exporter) writeLabels(
 		return sum, err
 	}
 	sum.Rows = int64(len(set.examples))
-	if err := cmp.Or(
-		annotate(),
-		set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut}),
-	); err != nil {
+	err := cmp.Or(annotate(), set.addJSON("summary.json", map[string]any{"images": sum.Rows, "left_out": sum.LeftOut}))
+	if err != nil {
 		return sum, err
 	}
 	return sum, set.zip.Close()
@@ -142,11 +140,8 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 		}
 	}
 	if set.entries += 1 + len(labels); set.entries > maxEntries {
-		return "", fmt.Errorf(
-			"%w: there are more than %d images and boxes: export a shorter period",
-			inspection.ErrRefused,
-			maxEntries,
-		)
+		return "", fmt.Errorf("%w: there are more than %d images and boxes: export a shorter period",
+			inspection.ErrRefused, maxEntries)
 	}
 	ex := example{
 		id:        r.ID,

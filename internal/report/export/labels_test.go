@@ -65,23 +65,13 @@ func TestLabels(t *testing.T) {
 	good := dispositionJSON{Kind: inspection.JudgedGood}
 	spur := dispositionJSON{Kind: inspection.RealDefect, DefectID: 1, Class: "spur"}
 	records := onePage(
-		decided(
-			"bad",
-			spur,
-			dispositionJSON{Kind: inspection.FalseCall, DefectID: 2},
-			dispositionJSON{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}},
-		),
-		decided(
-			"good",
-			good,
-		),
+		decided("bad", spur, dispositionJSON{Kind: inspection.FalseCall, DefectID: 2},
+			dispositionJSON{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}}),
+		decided("good", good),
 		decided("evicted", good),
 		decided("half", spur),
 		decided("bulk", dispositionJSON{Kind: inspection.JudgedGood, Bulk: "b"}),
-		decided(
-			"somewhere",
-			dispositionJSON{Kind: inspection.JudgedBad},
-		),
+		decided("somewhere", dispositionJSON{Kind: inspection.JudgedBad}),
 		decided("no box", good, dispositionJSON{Kind: inspection.Escape, Class: "no"}),
 	)
 	for _, c := range [][3]string{
@@ -94,29 +84,21 @@ func TestLabels(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		must(
-			New(
-				records,
-				rawImages{},
-			).Export(t.Context(), inspection.ExportRequest{Table: "labels", Format: c[0]}, &out),
+			New(records,
+				rawImages{}).Export(t.Context(), inspection.ExportRequest{Table: "labels", Format: c[0]}, &out),
 		)
 		archive := must(zip.NewReader(bytes.NewReader(out.Bytes()), int64(out.Len())))
 		if got := string(must(fs.ReadFile(archive, c[1]))); !strings.Contains(got, c[2]) || c[2] == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", c[1], got, c[2])
 		}
-		if got := fmt.Sprint(
-			must(png.Decode(must(archive.Open("images/good.png")))).At(99, 49),
-		); got != "{200 100 10 255}" {
+		got := fmt.Sprint(must(png.Decode(must(archive.Open("images/good.png")))).At(99, 49))
+		if got != "{200 100 10 255}" {
 			t.Errorf("the last pixel is %s", got)
 		}
 	}
 	req := inspection.ExportRequest{Table: "labels", Format: "coco"}
-	if _, err := New(
-		onePage(decided("away", good)),
-		rawImages{},
-	).Export(t.Context(), req, io.Discard); !errors.Is(
-		err,
-		inspection.ErrNotReady,
-	) {
+	_, err := New(onePage(decided("away", good)), rawImages{}).Export(t.Context(), req, io.Discard)
+	if !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("an image on a node that is off: got %v, want the export to fail", err)
 	}
 }

@@ -60,12 +60,8 @@ type list[M protoreflect.ProtoMessage] struct {
 func (l *list[M]) add(e entry[M]) {
 	l.count++
 	at, _ := slices.BinarySearchFunc(l.entries, e, func(known, e entry[M]) int {
-		return cmp.Or(
-			cmp.Compare(known.rank, e.rank),
-			cmp.Compare(e.severity, known.severity),
-			cmp.Compare(e.score, known.score),
-			-1,
-		)
+		return cmp.Or(cmp.Compare(known.rank, e.rank), cmp.Compare(e.severity, known.severity),
+			cmp.Compare(e.score, known.score), -1)
 	})
 	l.entries = slices.Insert(l.entries, at, e)
 	l.entries = l.entries[:min(len(l.entries), maxEntries)]

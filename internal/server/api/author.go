@@ -25,13 +25,8 @@ func authorName(ctx context.Context, stated string) string {
 func validateAuthor(by, reason string) error {
 	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
 		if len(f.text) > maxAuthorText {
-			return fmt.Errorf(
-				"%w: %s has %d bytes: write at most %d",
-				inspection.ErrInvalid,
-				f.field,
-				len(f.text),
-				maxAuthorText,
-			)
+			return fmt.Errorf("%w: %s has %d bytes: write at most %d",
+				inspection.ErrInvalid, f.field, len(f.text), maxAuthorText)
 		}
 	}
 	if by == "" {

@@ -97,11 +97,8 @@ func (s *CertificateService) IssueCertificate(
 	var lifetime time.Duration
 	if expires := proto.ToTime(c.GetExpires()); !expires.IsZero() {
 		if lifetime = time.Until(expires); lifetime <= 0 {
-			return nil, fmt.Errorf(
-				"%w: the certificate would expire at %s, which is past",
-				inspection.ErrInvalid,
-				expires.UTC().Format(time.RFC3339),
-			)
+			return nil, fmt.Errorf("%w: the certificate would expire at %s, which is past",
+				inspection.ErrInvalid, expires.UTC().Format(time.RFC3339))
 		}
 	}
 	who := access.Principal{

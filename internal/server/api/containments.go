@@ -74,7 +74,10 @@ func (s *ContainmentService) CreateContainment(
 }
 
 // GetContainment implements assayv1.ContainmentServiceServer.
-func (s *ContainmentService) GetContainment(ctx context.Context, r *assayv1.GetContainmentRequest) (*assayv1.Containment, error) {
+func (s *ContainmentService) GetContainment(
+	ctx context.Context,
+	r *assayv1.GetContainmentRequest,
+) (*assayv1.Containment, error) {
 	c, err := s.Containments.Get(ctx, r.GetId())
 	if err == nil && !c.Scope.Within(access.Caller(ctx).Lines) {
 		err = fmt.Errorf("containment %q: %w", r.GetId(), inspection.ErrOtherLine)

@@ -38,12 +38,9 @@ func (w *WaitingBoards) set(b *assayv1.WaitingBoard) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := [2]string{b.GetLine(), b.GetStation()}
-	maps.DeleteFunc(
-		w.reports,
-		func(k [2]string, r waitingReport) bool {
-			return k == key || time.Since(r.at) >= waitingTTL
-		},
-	)
+	maps.DeleteFunc(w.reports, func(k [2]string, r waitingReport) bool {
+		return k == key || time.Since(r.at) >= waitingTTL
+	})
 	switch {
 	case b.GetReason() == "":
 		return nil
@@ -98,12 +95,8 @@ func (s *ConveyorService) ReportWaiting(
 	}
 	at := inspection.JobOrder{Line: b.GetLine(), Station: b.GetStation()}
 	_, forbidden := allowedLines(ctx, []string{at.Line})
-	err := cmp.Or(
-		at.Validate(),
-		forbidden,
-		inspection.ValidName("serial", b.GetSerial()),
-		inspection.ValidName("reason", b.GetReason()),
-	)
+	err := cmp.Or(at.Validate(), forbidden, inspection.ValidName("serial", b.GetSerial()),
+		inspection.ValidName("reason", b.GetReason()))
 	if err == nil {
 		err = s.Waiting.set(b)
 	}

@@ -133,7 +133,10 @@ func (s *DraftService) save(ctx context.Context, u draftUpload) (*assayv1.SaveDr
 }
 
 // ListDrafts implements assayv1.DraftServiceServer.
-func (s *DraftService) ListDrafts(ctx context.Context, r *assayv1.ListDraftsRequest) (*assayv1.ListDraftsResponse, error) {
+func (s *DraftService) ListDrafts(
+	ctx context.Context,
+	r *assayv1.ListDraftsRequest,
+) (*assayv1.ListDraftsResponse, error) {
 	size, before, err := parsePage(r)
 	if err != nil {
 		return nil, err
@@ -219,10 +222,8 @@ func (s *DraftService) message(d inspection.Draft, full bool) *assayv1.Draft {
 			out.Templates = append(out.Templates, fromAttachment(a))
 		}
 		base := active
-		if at := slices.IndexFunc(
-			history,
-			func(rev inspection.Revision) bool { return rev.Number == r.Base },
-		); at >= 0 {
+		at := slices.IndexFunc(history, func(rev inspection.Revision) bool { return rev.Number == r.Base })
+		if at >= 0 {
 			base = history[at]
 		} else if d.State == inspection.DraftReleased { // it made the recipe
 			base = inspection.Revision{}
@@ -294,10 +295,8 @@ func (s *DraftService) ReleaseDraft(
 			if done.Revision != rev.Number {
 				continue
 			}
-			resp.Models = append(
-				resp.Models,
-				&assayv1.ModelRef{Name: done.Model, Version: done.To, Digest: done.Digest},
-			)
+			resp.Models = append(resp.Models,
+				&assayv1.ModelRef{Name: done.Model, Version: done.To, Digest: done.Digest})
 			if done.Warning != "" {
 				resp.Warnings = append(resp.Warnings, done.Warning)
 			}

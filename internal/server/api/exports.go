@@ -104,11 +104,8 @@ func (s *ExportService) Export(
 		case <-s.Drain.Started():
 			return inspection.ErrClosed
 		case <-time.After(exportWriteTimeout):
-			return fmt.Errorf(
-				"%w: the client read nothing for %v: export to a file",
-				inspection.ErrDeadline,
-				exportWriteTimeout,
-			)
+			return fmt.Errorf("%w: the client read nothing for %v: export to a file",
+				inspection.ErrDeadline, exportWriteTimeout)
 		}
 	})
 	if err != nil {

@@ -42,7 +42,11 @@ func withForm[T any, Q interface {
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
 		if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
-			return none, fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err)
+			return none, fmt.Errorf(
+				"%w: the body is no multipart form of at most 1 GiB: %w",
+				inspection.ErrInvalid,
+				err,
+			)
 		}
 		defer func() { _ = r.MultipartForm.RemoveAll() }()
 		files, err := readForm(r.MultipartForm, body, maxImage)

@@ -56,11 +56,8 @@ func (s *HealthService) Check(
 	}
 	st := s.servingStatus(ctx, r.GetService())
 	if st == healthgrpc.HealthCheckResponse_SERVICE_UNKNOWN {
-		return nil, status.Errorf(
-			codes.NotFound,
-			`unknown service: ask for "" or for %q and a recipe's name`,
-			recipeServicePrefix,
-		)
+		return nil, status.Errorf(codes.NotFound, `unknown service: ask for "" or for %q and a recipe's name`,
+			recipeServicePrefix)
 	}
 	return &healthgrpc.HealthCheckResponse{Status: st}, nil
 }

@@ -129,11 +129,8 @@ func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 		return j.Heatmap != nil
 	})
 	if i < 0 {
-		s.Errors.WriteHTTP(
-			w,
-			r,
-			fmt.Errorf("heatmap of result %s: %w: its model gave none", id, inspection.ErrNotFound),
-		)
+		s.Errors.WriteHTTP(w, r,
+			fmt.Errorf("heatmap of result %s: %w: its model gave none", id, inspection.ErrNotFound))
 		return
 	}
 	m := res.Judgements[i].Heatmap

@@ -64,7 +64,10 @@ type ModelService struct {
 // Register adds the service, and the routes that are written by hand.
 func (s *ModelService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterModelServiceServer(server, s)
-	mux.Handle("POST /v1/models/{name}/import", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleImport)))
+	mux.Handle(
+		"POST /v1/models/{name}/import",
+		httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleImport)),
+	)
 	upload := httpjson.Answer(s.Errors, s.handleUpload)
 	mux.Handle("PUT /v1/models/{name}/versions/{version}", httpjson.LongRunning(s.Errors, upload))
 }

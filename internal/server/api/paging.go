@@ -22,20 +22,15 @@ type pageRequest interface {
 func parsePage(r pageRequest) (size int, before uint64, err error) {
 	size = int(r.GetPageSize())
 	if size < 0 || size > maxPageSize {
-		return 0, 0, fmt.Errorf(
-			"%w: page_size is %d: give 1 to %d, or 0 for 100",
-			inspection.ErrInvalid,
-			size,
-			maxPageSize,
-		)
+		return 0, 0, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100",
+			inspection.ErrInvalid, size, maxPageSize)
 	}
 	if token := r.GetPageToken(); token != "" {
 		before, err = strconv.ParseUint(token, 10, 64)
 		if err != nil || before == 0 {
 			return 0, 0, fmt.Errorf(
 				"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged",
-				inspection.ErrInvalid,
-				token,
+				inspection.ErrInvalid, token,
 			)
 		}
 	}

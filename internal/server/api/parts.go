@@ -186,12 +186,8 @@ func (s *PartService) listPartChanges(
 // parsePartQuery parses and validates a filter.
 func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
 	if pageSize < 0 || pageSize > maxPageSize {
-		return inspection.PartQuery{}, fmt.Errorf(
-			"%w: page_size is %d: give 1 to %d, or 0 for 100",
-			inspection.ErrInvalid,
-			pageSize,
-			maxPageSize,
-		)
+		return inspection.PartQuery{}, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100",
+			inspection.ErrInvalid, pageSize, maxPageSize)
 	}
 	q, err := proto.ToPartQuery(f)
 	if err != nil {
@@ -243,11 +239,8 @@ func (s *PartService) CheckInterlock(
 		{"station", q.Station},
 	} {
 		if f.value == "" {
-			return nil, fmt.Errorf(
-				"%w: %s is empty: name the part and the station that it leaves",
-				inspection.ErrInvalid,
-				f.name,
-			)
+			return nil, fmt.Errorf("%w: %s is empty: name the part and the station that it leaves",
+				inspection.ErrInvalid, f.name)
 		}
 	}
 	terms := inspection.InterlockConditions{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
@@ -289,7 +282,12 @@ func (s *PartService) ListPartChanges(
 ) (*assayv1.WatchPartsResponse, error) {
 	wait := r.GetWait().AsDuration()
 	if wait < 0 || wait > maxLongPoll {
-		return nil, fmt.Errorf("%w: wait is %v: give a time such as 30s, at most %v", inspection.ErrInvalid, wait, maxLongPoll)
+		return nil, fmt.Errorf(
+			"%w: wait is %v: give a time such as 30s, at most %v",
+			inspection.ErrInvalid,
+			wait,
+			maxLongPoll,
+		)
 	}
 	watch := &assayv1.WatchPartsRequest{Filter: r.GetFilter(), PageSize: r.GetPageSize(), Details: r.GetDetails()}
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.WatchPartsResponse, error) {

@@ -30,7 +30,16 @@ func (s *PartService) SetSerial(
 	if err != nil {
 		return nil, err // it already names the part
 	}
-	s.Log.InfoContext(ctx, "a serial was bound to a part", "part", string(p.ID), "serial", serial, "peer", transport.PeerAddress(ctx))
+	s.Log.InfoContext(
+		ctx,
+		"a serial was bound to a part",
+		"part",
+		string(p.ID),
+		"serial",
+		serial,
+		"peer",
+		transport.PeerAddress(ctx),
+	)
 	return &assayv1.SetSerialResponse{Part: proto.FromPart(p)}, nil
 }
 

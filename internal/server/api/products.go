@@ -108,17 +108,14 @@ func (s *ProductService) ActivateProposal(
 		return nil, err
 	}
 	a, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.Activation, error) {
-		return s.Products.Activate(
-			ctx,
-			inspection.Activation{
-				Model:    r.GetName(),
-				To:       r.GetVersion(),
-				Reason:   r.GetReason(),
-				Override: r.GetOverride(),
-				By:       by,
-				Peer:     transport.PeerAddress(ctx),
-			},
-		)
+		return s.Products.Activate(ctx, inspection.Activation{
+			Model:    r.GetName(),
+			To:       r.GetVersion(),
+			Reason:   r.GetReason(),
+			Override: r.GetOverride(),
+			By:       by,
+			Peer:     transport.PeerAddress(ctx),
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("activate %s@%s: %w", r.GetName(), r.GetVersion(), err)

@@ -29,11 +29,8 @@ type productForm struct {
 func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
 	if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
-		s.Errors.WriteHTTP(
-			w,
-			r,
-			fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err),
-		)
+		s.Errors.WriteHTTP(w, r,
+			fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err))
 		return
 	}
 	defer func() { _ = r.MultipartForm.RemoveAll() }()

@@ -183,11 +183,8 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 			return err
 		}
 		if t.GetRevision() == 0 {
-			return fmt.Errorf(
-				"%w: result %s has no revision: give the one that was listed",
-				inspection.ErrInvalid,
-				t.GetId(),
-			)
+			return fmt.Errorf("%w: result %s has no revision: give the one that was listed",
+				inspection.ErrInvalid, t.GetId())
 		}
 		if !t.GetShown() {
 			unseen++
@@ -197,17 +194,11 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	case unseen == 0 || body.GetKind() != assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD:
 		return nil
 	case !who.Role.Grants(access.Manage):
-		return fmt.Errorf(
-			"%w: %d of these images were not shown: look at them first, or ask an engineer",
-			inspection.ErrForbidden,
-			unseen,
-		)
+		return fmt.Errorf("%w: %d of these images were not shown: look at them first, or ask an engineer",
+			inspection.ErrForbidden, unseen)
 	case strings.TrimSpace(body.GetComment()) == "":
-		return fmt.Errorf(
-			"%w: %d of these images were not shown: give the reason for passing them as comment",
-			inspection.ErrInvalid,
-			unseen,
-		)
+		return fmt.Errorf("%w: %d of these images were not shown: give the reason for passing them as comment",
+			inspection.ErrInvalid, unseen)
 	}
 	return nil
 }

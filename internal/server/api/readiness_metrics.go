@@ -9,12 +9,8 @@ import (
 
 var (
 	readyDesc       = prometheus.NewDesc("assay_ready", "1 while /readyz is 200.", nil, nil)
-	recipeReadyDesc = prometheus.NewDesc(
-		"assay_recipe_ready",
-		"1 while the recipe's model is warm.",
-		[]string{"recipe"},
-		nil,
-	)
+	recipeReadyDesc = prometheus.NewDesc("assay_recipe_ready", "1 while the recipe's model is warm.",
+		[]string{"recipe"}, nil)
 	budgetDesc = prometheus.NewDesc("assay_recipe_budget_seconds", "The recipe's budget.", []string{"recipe"}, nil)
 )
 

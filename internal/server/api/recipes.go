@@ -87,11 +87,8 @@ func (s *RecipeService) GetRecipe(
 // validateRevision checks the name of a recipe and its revision.
 func validateRevision(name string, revision int) error {
 	if revision < 0 {
-		return fmt.Errorf(
-			"%w: revision is %d: count from 1, or give 0 for the current one",
-			inspection.ErrInvalid,
-			revision,
-		)
+		return fmt.Errorf("%w: revision is %d: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid, revision)
 	}
 	return validateName(name, "")
 }
@@ -178,11 +175,8 @@ func parseRevision(r *http.Request) (int32, error) {
 	text := r.PathValue("revision")
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf(
-			"%w: revision %q is not a number: count from 1, or give 0 for the current one",
-			inspection.ErrInvalid,
-			text,
-		)
+		return 0, fmt.Errorf("%w: revision %q is not a number: count from 1, or give 0 for the current one",
+			inspection.ErrInvalid, text)
 	}
 	return int32(n), nil
 }

@@ -117,7 +117,10 @@ func (s *ReplayService) StartReplay(
 }
 
 // GetReplay implements assayv1.ReplayServiceServer.
-func (s *ReplayService) GetReplay(ctx context.Context, r *assayv1.GetReplayRequest) (*assayv1.GetReplayResponse, error) {
+func (s *ReplayService) GetReplay(
+	ctx context.Context,
+	r *assayv1.GetReplayRequest,
+) (*assayv1.GetReplayResponse, error) {
 	if err := inspection.ValidName("id", r.GetId()); err != nil {
 		return nil, err
 	}
@@ -136,7 +139,10 @@ func (s *ReplayService) GetReplay(ctx context.Context, r *assayv1.GetReplayReque
 }
 
 // ListReplays implements assayv1.ReplayServiceServer.
-func (s *ReplayService) ListReplays(ctx context.Context, r *assayv1.ListReplaysRequest) (*assayv1.ListReplaysResponse, error) {
+func (s *ReplayService) ListReplays(
+	ctx context.Context,
+	r *assayv1.ListReplaysRequest,
+) (*assayv1.ListReplaysResponse, error) {
 	q := inspection.ReplayQuery{Recipe: r.GetRecipe(), DraftID: r.GetDraft(), After: r.GetPageToken()}
 	var err error
 	q.Limit, _, err = parsePage(&assayv1.ListReplaysRequest{PageSize: r.GetPageSize()}) // the token is an id

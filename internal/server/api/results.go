@@ -182,10 +182,8 @@ func (s *ResultService) WatchResults(
 	case errors.Is(context.Cause(ctx), transport.ErrDraining):
 		return transport.ErrDraining
 	case errors.Is(err, inspection.ErrOverloaded):
-		return status.Error(
-			codes.Aborted,
-			"the watch lagged too far behind: resume with the last cursor that you have seen",
-		)
+		return status.Error(codes.Aborted,
+			"the watch lagged too far behind: resume with the last cursor that you have seen")
 	case err != nil:
 		return s.Errors.Status(stream.Context(), "WatchResults", fmt.Errorf("watch results: %w", err))
 	}
@@ -195,10 +193,8 @@ func (s *ResultService) WatchResults(
 // validateID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
 func validateID(id inspection.ResultID) error {
 	if len(id) != resultIDLength || strings.Trim(string(id), "0123456789abcdef") != "" {
-		return fmt.Errorf(
-			"%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
-			inspection.ErrInvalid,
-		)
+		return fmt.Errorf("%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
+			inspection.ErrInvalid)
 	}
 	return nil
 }
@@ -227,24 +223,14 @@ func validateQuery(q inspection.Query) error {
 	}
 	switch {
 	case len(q.Cursor) > maxCursorBytes:
-		return fmt.Errorf(
-			"%w: the page token or cursor has %d bytes: pass it on unchanged",
-			inspection.ErrInvalid,
-			len(q.Cursor),
-		)
+		return fmt.Errorf("%w: the page token or cursor has %d bytes: pass it on unchanged",
+			inspection.ErrInvalid, len(q.Cursor))
 	case len(q.Verdicts) > maxVerdicts:
-		return fmt.Errorf(
-			"%w: verdicts holds %d entries: there are four verdicts",
-			inspection.ErrInvalid,
-			len(q.Verdicts),
-		)
+		return fmt.Errorf("%w: verdicts holds %d entries: there are four verdicts",
+			inspection.ErrInvalid, len(q.Verdicts))
 	case !q.From.IsZero() && !q.To.IsZero() && !q.From.Before(q.To):
-		return fmt.Errorf(
-			"%w: from %s is not before to %s",
-			inspection.ErrInvalid,
-			q.From.Format(time.RFC3339Nano),
-			q.To.Format(time.RFC3339Nano),
-		)
+		return fmt.Errorf("%w: from %s is not before to %s",
+			inspection.ErrInvalid, q.From.Format(time.RFC3339Nano), q.To.Format(time.RFC3339Nano))
 	}
 	return nil
 }

@@ -178,13 +178,8 @@ func allowedLines(ctx context.Context, requested []string) ([]string, error) {
 		return !who.CanAccessLine(line)
 	})
 	if len(own) == 0 {
-		return nil, fmt.Errorf(
-			"%w: the credential of %s is for line %s and not for %q",
-			inspection.ErrForbidden,
-			who.Name,
-			strings.Join(who.Lines, ", "),
-			strings.Join(requested, ", "),
-		)
+		return nil, fmt.Errorf("%w: the credential of %s is for line %s and not for %q",
+			inspection.ErrForbidden, who.Name, strings.Join(who.Lines, ", "), strings.Join(requested, ", "))
 	}
 	return own, nil
 }

@@ -52,19 +52,12 @@ func namedStation(ctx context.Context, r stationRequest) (line, station string, 
 	line = inspection.CleanName(r.GetLine())
 	station = inspection.CleanName(r.GetStation())
 	if line == "" || station == "" {
-		return "", "", fmt.Errorf(
-			"%w: line is %.80q and station %.80q: name both",
-			inspection.ErrInvalid,
-			line,
-			station,
-		)
+		return "", "", fmt.Errorf("%w: line is %.80q and station %.80q: name both",
+			inspection.ErrInvalid, line, station)
 	}
 	_, forbidden := allowedLines(ctx, []string{line})
-	return line, station, cmp.Or(
-		inspection.ValidName("line", line),
-		inspection.ValidName("station", station),
-		forbidden,
-	)
+	return line, station, cmp.Or(inspection.ValidName("line", line), inspection.ValidName("station", station),
+		forbidden)
 }
 
 // ListStations implements assayv1.SetupServiceServer.

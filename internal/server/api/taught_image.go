@@ -145,10 +145,8 @@ func (a *seenArea) upright(crop []byte) (image.Image, error) {
 	for y := range part.Rect.Dy() {
 		for x := range part.Rect.Dx() {
 			p := a.pose.ToFrame(inspection.Point{X: (float64(x) + 0.5) * scale, Y: (float64(y) + 0.5) * scale})
-			part.Set(x, y, from.At(
-				nearest(p.X, a.box.Min.X, a.box.Dx(), from.Bounds().Dx()),
-				nearest(p.Y, a.box.Min.Y, a.box.Dy(), from.Bounds().Dy()),
-			))
+			part.Set(x, y, from.At(nearest(p.X, a.box.Min.X, a.box.Dx(), from.Bounds().Dx()),
+				nearest(p.Y, a.box.Min.Y, a.box.Dy(), from.Bounds().Dy())))
 		}
 	}
 	return part, nil

@@ -57,7 +57,10 @@ func (s *TestSetService) Register(server grpc.ServiceRegistrar, mux transport.Ro
 	assayv1.RegisterTestSetServiceServer(server, s)
 	mux.HandleFunc("GET /v1/testsets/{name}/items/{id}/image", s.handleImage)
 	s.Viewer.registerRoutes(mux, "GET /v1/testsets/{name}/items/{id}", s.itemSource)
-	mux.Handle("POST /v1/testsets/{name}/files", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleAddFiles)))
+	mux.Handle(
+		"POST /v1/testsets/{name}/files",
+		httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleAddFiles)),
+	)
 }
 
 // ListTestSets implements assayv1.TestSetServiceServer.
@@ -74,7 +77,10 @@ func (s *TestSetService) ListTestSets(
 }
 
 // GetTestSet implements assayv1.TestSetServiceServer.
-func (s *TestSetService) GetTestSet(ctx context.Context, r *assayv1.GetTestSetRequest) (*assayv1.GetTestSetResponse, error) {
+func (s *TestSetService) GetTestSet(
+	ctx context.Context,
+	r *assayv1.GetTestSetRequest,
+) (*assayv1.GetTestSetResponse, error) {
 	size, skip, err := parsePage(r)
 	kind := inspection.TestKind(r.GetKind())
 	if kind != "" && !slices.Contains(inspection.TestKinds(), kind) {

@@ -39,10 +39,8 @@ func (s *ModelService) push(
 	}
 	header := first.GetHeader()
 	if header == nil {
-		return nil, fmt.Errorf(
-			"%w: the first message must be the header, which names the version",
-			inspection.ErrInvalid,
-		)
+		return nil, fmt.Errorf("%w: the first message must be the header, which names the version",
+			inspection.ErrInvalid)
 	}
 	by, err := versionChange(stream.Context(), header)
 	if err != nil {
@@ -159,17 +157,14 @@ func (s *ModelService) RollbackModel(
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, changed, err := s.Versions.Rollback(
-		ctx,
-		inspection.Activation{
-			Model:    r.GetName(),
-			By:       by,
-			Peer:     transport.PeerAddress(ctx),
-			Reason:   r.GetReason(),
-			Base:     int(r.GetBase()),
-			Override: r.GetOverride(),
-		},
-	)
+	a, changed, err := s.Versions.Rollback(ctx, inspection.Activation{
+		Model:    r.GetName(),
+		By:       by,
+		Peer:     transport.PeerAddress(ctx),
+		Reason:   r.GetReason(),
+		Base:     int(r.GetBase()),
+		Override: r.GetOverride(),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}

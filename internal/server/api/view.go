@@ -96,13 +96,8 @@ func parseBoxCrop(r *http.Request) (cropFunc, error) {
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
 		inside := box.Intersect(image.Rectangle{Max: full})
 		if inside.Empty() {
-			return inside, image.Point{}, fmt.Errorf(
-				"%w: box %q is outside an image of %d x %d px",
-				inspection.ErrInvalid,
-				text,
-				full.X,
-				full.Y,
-			)
+			return inside, image.Point{}, fmt.Errorf("%w: box %q is outside an image of %d x %d px",
+				inspection.ErrInvalid, text, full.X, full.Y)
 		}
 		return inside, fitWithin(inside.Size(), width), nil
 	}, nil
@@ -142,12 +137,8 @@ func parseTileCrop(r *http.Request) (cropFunc, error) {
 	column, errX := strconv.Atoi(x)
 	row, errY := strconv.Atoi(y)
 	if errors.Join(err, errX, errY) != nil || min(level, column, row) < 0 || max(level, column, row) > 1<<16 {
-		return nil, fmt.Errorf(
-			"%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0",
-			inspection.ErrInvalid,
-			r.PathValue("level"),
-			r.PathValue("place"),
-		)
+		return nil, fmt.Errorf("%w: tile %s/%s: ask for tiles/LEVEL/COLUMN_ROW, counted from 0",
+			inspection.ErrInvalid, r.PathValue("level"), r.PathValue("place"))
 	}
 	return func(full image.Point) (image.Rectangle, image.Point, error) {
 		shift := bits.Len(uint(max(full.X, full.Y)-1)) - level // halvings
@@ -160,15 +151,8 @@ func parseTileCrop(r *http.Request) (cropFunc, error) {
 				return box, image.Pt((box.Dx()+roundUp)>>shift, (box.Dy()+roundUp)>>shift), nil
 			}
 		}
-		return image.Rectangle{}, image.Point{}, fmt.Errorf(
-			"%w: an image of %d x %d px has no tile %d/%d_%d",
-			inspection.ErrNotFound,
-			full.X,
-			full.Y,
-			level,
-			column,
-			row,
-		)
+		return image.Rectangle{}, image.Point{}, fmt.Errorf("%w: an image of %d x %d px has no tile %d/%d_%d",
+			inspection.ErrNotFound, full.X, full.Y, level, column, row)
 	}, nil
 }
 

@@ -93,16 +93,11 @@ func (e *eventStream) run(ctx context.Context) error {
 		changed := e.svc.Queue.Changed() // before reading, so that no commit falls in between
 		// A result that no longer has the verdict asked for is in no event.
 		e.countsMayBeStale = len(e.query.Verdicts) > 0
-		next, more, err := e.svc.Queue.Changes(
-			ctx,
-			e.cursor,
-			e.query,
-			func(r inspection.Result, cursor string) error {
-				e.cursor = cursor
-				e.countsFresh = false
-				return e.sendMessage("result", fromResult(e.svc.Node, r))
-			},
-		)
+		next, more, err := e.svc.Queue.Changes(ctx, e.cursor, e.query, func(r inspection.Result, cursor string) error {
+			e.cursor = cursor
+			e.countsFresh = false
+			return e.sendMessage("result", fromResult(e.svc.Node, r))
+		})
 		if err != nil {
 			return err
 		}

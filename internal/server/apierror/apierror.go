@@ -37,7 +37,11 @@ type Response struct {
 	Message    string
 }
 
-var shuttingDown = Response{codes.Unavailable, http.StatusServiceUnavailable, "the node is shutting down: use another one"}
+var shuttingDown = Response{
+	codes.Unavailable,
+	http.StatusServiceUnavailable,
+	"the node is shutting down: use another one",
+}
 
 // mappings is searched in order, so specific errors precede general ones. An empty Message means that the error's own
 // is meant for clients.

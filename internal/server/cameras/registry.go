@@ -186,10 +186,8 @@ func (c *Conn) EstimateCapture(f *inspection.Frame, sent *inspection.SendTime, r
 	}
 	switch {
 	case !f.CapturedAt.IsZero() && f.CapturedAt.UnixMicro() != 0:
-		c.camera.lastDelay = c.camera.clock.estimateDelay(
-			clockSample{received.Add(-at.Age - at.Doubt), f.CapturedAt},
-			senderNow.Add(-at.Age),
-		)
+		c.camera.lastDelay = c.camera.clock.estimateDelay(clockSample{received.Add(-at.Age - at.Doubt), f.CapturedAt},
+			senderNow.Add(-at.Age))
 		at.Doubt = min(at.Doubt+c.camera.lastDelay, inspection.MaxAge)
 	case f.Age <= 0 && f.Attempt > 1: // sent again by a client that does not say how long it kept the frame
 		at.Doubt = inspection.MaxAge
@@ -270,11 +268,8 @@ func (r *Registry) findConflict(v *view, own sender, session string) (conflict i
 			senders = append(senders, own.String(), other.sender.String())
 		default:
 			conflict = inspection.ConflictSession
-			senders = append(
-				senders,
-				fmt.Sprintf("%s (session %s)", own, session),
-				fmt.Sprintf("%s (session %s)", own, other.key.Session),
-			)
+			senders = append(senders, fmt.Sprintf("%s (session %s)", own, session),
+				fmt.Sprintf("%s (session %s)", own, other.key.Session))
 		}
 	}
 	if conflict == inspection.NoConflict && !v.conflictAt.IsZero() && time.Since(v.conflictAt) <= conflictTTL {

@@ -59,11 +59,8 @@ func TestCaptureTimeUncertainty(t *testing.T) {
 				<-time.After(im.pause)
 				sent := time.Now().Add(-im.transit)
 				f := inspection.Frame{CapturedAt: sent.Add(im.camera - im.late)}
-				got := c.EstimateCapture(
-					&f,
-					&inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)},
-					time.Now(),
-				)
+				got := c.EstimateCapture(&f,
+					&inspection.SendTime{Monotonic: sent.Sub(began), Wall: sent.Add(im.sender)}, time.Now())
 				if got.Doubt.Round(s/10) != im.want {
 					t.Errorf("%s, image %d: got an uncertainty of %v, want %v", name, i+1, got.Doubt, im.want)
 				}

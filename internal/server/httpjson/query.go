@@ -136,7 +136,13 @@ var wellKnownParsers = map[protoreflect.FullName]parser{
 	},
 	"google.protobuf.Duration": func(text string) (protoreflect.Value, error) {
 		d, err := time.ParseDuration(text)
-		return protoreflect.ValueOfMessage(durationpb.New(d).ProtoReflect()), explain(err, text, "a duration such as 30s")
+		return protoreflect.ValueOfMessage(
+				durationpb.New(d).ProtoReflect(),
+			), explain(
+				err,
+				text,
+				"a duration such as 30s",
+			)
 	},
 }
 

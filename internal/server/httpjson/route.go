@@ -90,7 +90,10 @@ func (route Route) readRequest(w http.ResponseWriter, r *http.Request, request p
 		delete(params, name)
 	}
 	if route.hasBody {
-		maps.DeleteFunc(params, func(name string, _ Parameter) bool { return !slices.Contains(route.queryFields, name) })
+		maps.DeleteFunc(
+			params,
+			func(name string, _ Parameter) bool { return !slices.Contains(route.queryFields, name) },
+		)
 		if err := ReadBody(w, r, request); err != nil {
 			return err
 		}
@@ -102,7 +105,11 @@ func (route Route) readRequest(w http.ResponseWriter, r *http.Request, request p
 	m := request.ProtoReflect()
 	for field, value := range fromURL.Range {
 		if m.Has(field) && !m.Get(field).Equal(value) {
-			return fmt.Errorf("%w: the URL has another %s: leave it out of the body", inspection.ErrInvalid, field.Name())
+			return fmt.Errorf(
+				"%w: the URL has another %s: leave it out of the body",
+				inspection.ErrInvalid,
+				field.Name(),
+			)
 		}
 		m.Set(field, value)
 	}

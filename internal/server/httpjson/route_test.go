@@ -45,7 +45,10 @@ func TestRouteReadsPathQueryAndBody(t *testing.T) {
 		got := dynamicpb.NewMessage(method.Input())
 		err = errors.New("no route matches")
 		mux := http.NewServeMux()
-		mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { err = route.readRequest(w, r, got) })
+		mux.HandleFunc(
+			route.Pattern,
+			func(w http.ResponseWriter, r *http.Request) { err = route.readRequest(w, r, got) },
+		)
 		verb, _, _ := strings.Cut(route.Pattern, " ")
 		request := httptest.NewRequestWithContext(t.Context(), verb, tc.url, strings.NewReader(tc.body))
 		mux.ServeHTTP(httptest.NewRecorder(), request)

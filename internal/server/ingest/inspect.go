@@ -96,10 +96,8 @@ func (st *stream) receiveLoop() error {
 			st.camera.SetFault(sanitizeText(m.State.GetFault()))
 			continue // it holds no bytes, and state reports must arrive while others exhaust the budget
 		case *assayv1.InspectRequest_Hello:
-			err = status.Error(
-				codes.InvalidArgument,
-				"hello was sent a second time: open a new stream for another camera or session",
-			)
+			err = status.Error(codes.InvalidArgument,
+				"hello was sent a second time: open a new stream for another camera or session")
 		default:
 			err = status.Error(codes.InvalidArgument,
 				"an InspectRequest holds no message that this node knows: send frame, announced, dropped or state")

@@ -68,13 +68,9 @@ func (s *PeerService) Register(server grpc.ServiceRegistrar, _ transport.Router)
 // Judge reports problems with the frame or this node in the answer. Only protocol errors return a status.
 func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectRequest, assayv1.JudgeResponse]) error {
 	if peerProtocol := proto.ProtocolOf(rpc.Context()); peerProtocol != inspection.Protocol {
-		return status.Errorf(
-			codes.FailedPrecondition,
+		return status.Errorf(codes.FailedPrecondition,
 			"the caller has protocol %d and node %s has %d: upgrade the older one",
-			peerProtocol,
-			s.node,
-			inspection.Protocol,
-		)
+			peerProtocol, s.node, inspection.Protocol)
 	}
 	var up proto.Upstream
 	if err := rpc.RecvMsg(&up); err != nil {
@@ -85,10 +81,8 @@ func (s *PeerService) Judge(rpc grpc.ClientStreamingServer[assayv1.InspectReques
 	defer image.Release()
 	frame := up.Msg.GetFrame()
 	if frame.GetJob() == nil {
-		return status.Error(
-			codes.InvalidArgument,
-			"the message is not a frame with a job: cameras call InspectionService.Inspect",
-		)
+		return status.Error(codes.InvalidArgument,
+			"the message is not a frame with a job: cameras call InspectionService.Inspect")
 	}
 	job := proto.ToJob(frame, image, received)
 	answer := &assayv1.JudgeResponse{}

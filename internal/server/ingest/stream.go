@@ -89,11 +89,8 @@ func (st *stream) sendLoop(ended <-chan error) error {
 			return cmp.Or(<-ended, st.ctx.Err())
 		case <-hello.C:
 			if !st.helloReceived.Load() {
-				return status.Errorf(
-					codes.InvalidArgument,
-					"no hello within %v: send it as the first message",
-					st.svc.cfg.HelloTimeout,
-				)
+				return status.Errorf(codes.InvalidArgument, "no hello within %v: send it as the first message",
+					st.svc.cfg.HelloTimeout)
 			}
 		}
 	}
@@ -238,12 +235,8 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 	s := st.svc
 	if n := st.unanswered.Add(1); n > int64(s.cfg.Credits) {
 		image.Release()
-		return status.Errorf(
-			codes.FailedPrecondition,
-			"frame %d was sent without a credit: at most %d frames may be without an answer",
-			h.GetSeq(),
-			s.cfg.Credits,
-		)
+		return status.Errorf(codes.FailedPrecondition,
+			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
 	size := image.Len()
 	held := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
@@ -300,12 +293,9 @@ func (st *stream) receiveAnnounced(m *assayv1.Announced) error {
 	case key.Seq == 0:
 		return status.Error(codes.InvalidArgument, "announced.seq is 0: name the frame")
 	case !a.Verdict.FallbackVerdict():
-		return status.Errorf(
-			codes.InvalidArgument,
+		return status.Errorf(codes.InvalidArgument,
 			"announced.verdict of frame %d is %v: a camera's own verdict is FAIL, REVIEW or UNDETERMINED",
-			key.Seq,
-			a.Verdict,
-		)
+			key.Seq, a.Verdict)
 	}
 	simulated := m.GetSimulated() || st.setupOf(m, key.Seq) != 0
 	return st.recordReport("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {

@@ -32,10 +32,8 @@ func (s *Service) registerRoutes(mux transport.Router) {
 			s.Errors.WriteHTTP(
 				w,
 				r,
-				fmt.Errorf(
-					"%w: this call is not supported: use health, metadata, config or infer",
-					inspection.ErrNotFound,
-				),
+				fmt.Errorf("%w: this call is not supported: use health, metadata, config or infer",
+					inspection.ErrNotFound),
 			)
 		})
 	}

@@ -100,10 +100,7 @@ func FromGRPC(m *inferencepb.ModelInferRequest, s inspection.Signature) (Request
 func dataError(t inspection.Tensor) error {
 	return invalid(
 		"the data of input %q is not %s %v: send one value of that type for each element, %d bytes if binary",
-		t.Name,
-		t.Type,
-		t.Shape,
-		t.Size(),
+		t.Name, t.Type, t.Shape, t.Size(),
 	)
 }
 
@@ -133,11 +130,8 @@ func (r Request) Response(model, version string, outputs []inspection.Tensor) (*
 	for _, want := range r.outputs {
 		out, ok := inspection.FindTensor(outputs, want.name)
 		if !ok {
-			return nil, invalid(
-				"version %s, which has just become active, has no output %q: see its metadata",
-				version,
-				want.name,
-			)
+			return nil, invalid("version %s, which has just become active, has no output %q: see its metadata",
+				version, want.name)
 		}
 		m.Outputs = append(m.Outputs, tensorMetadata(out)...)
 		m.RawOutputContents = append(m.RawOutputContents, out.Data)

@@ -70,12 +70,8 @@ func FromREST(body []byte, headerLength string, s inspection.Signature) (Request
 	if headerLength != "" {
 		n, err := strconv.Atoi(headerLength)
 		if err != nil || n < 1 || n > len(body) {
-			return Request{}, invalid(
-				"%s is %.20q: give the length of the JSON, 1 to %d",
-				HeaderLength,
-				headerLength,
-				len(body),
-			)
+			return Request{}, invalid("%s is %.20q: give the length of the JSON, 1 to %d",
+				HeaderLength, headerLength, len(body))
 		}
 		body, rest = body[:n], body[n:]
 	}

@@ -54,11 +54,8 @@ const maxCalls = 64
 func (s *Service) Admit(ctx context.Context) error {
 	if s.calls.Add(1) > maxCalls {
 		s.calls.Add(-1)
-		return fmt.Errorf(
-			"%w: %d inference requests are in flight: lower the concurrency",
-			inspection.ErrOverloaded,
-			maxCalls,
-		)
+		return fmt.Errorf("%w: %d inference requests are in flight: lower the concurrency",
+			inspection.ErrOverloaded, maxCalls)
 	}
 	context.AfterFunc(ctx, func() { s.calls.Add(-1) })
 	return nil

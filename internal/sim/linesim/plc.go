@@ -98,12 +98,8 @@ func (p *PLC) await(ctx context.Context, what string, done func(in []uint16) boo
 			return in, err
 		}
 		if !syncutil.Sleep(ctx, scanPause) {
-			return nil, fmt.Errorf(
-				"wait for %s, with the input registers %v: %w",
-				what,
-				in[:firstSlotRegister],
-				ctx.Err(),
-			)
+			return nil, fmt.Errorf("wait for %s, with the input registers %v: %w",
+				what, in[:firstSlotRegister], ctx.Err())
 		}
 	}
 }

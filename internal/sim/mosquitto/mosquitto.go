@@ -156,10 +156,8 @@ func Subscribe(
 		},
 		OnConnectionUp: func(m *autopaho.ConnectionManager, _ *paho.Connack) {
 			subscribing.Go(func() {
-				_, err := m.Subscribe(
-					ctx,
-					&paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}},
-				)
+				_, err := m.Subscribe(ctx,
+					&paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: filter, QoS: 1}}})
 				select {
 				case subscribed <- err:
 				default:

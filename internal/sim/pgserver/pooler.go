@@ -49,10 +49,9 @@ func (s *Server) StartPooler(ctx context.Context, mode string) (*Pooler, error) 
 	if os.Geteuid() == 0 { // it refuses to stay root
 		config += "user = nobody\n"
 	}
-	if err := errors.Join(
-		os.WriteFile(base+".ini", []byte(config), 0o600),
-		os.WriteFile(base+".users", fmt.Appendf(nil, "\"assay\" %q\n", s.password), 0o600),
-	); err != nil {
+	err = errors.Join(os.WriteFile(base+".ini", []byte(config), 0o600),
+		os.WriteFile(base+".users", fmt.Appendf(nil, "\"assay\" %q\n", s.password), 0o600))
+	if err != nil {
 		return nil, err
 	}
 	installed, _ := exec.LookPath("pgbouncer")

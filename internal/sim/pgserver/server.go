@@ -123,24 +123,12 @@ func (s *Server) create(ctx context.Context, primary *Server) (err error) {
 	cmd := s.Command(ctx, "initdb", "-D", s.DataDir(), "-U", "assay", "--pwfile", s.PasswordFile(),
 		"--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync")
 	if primary != nil {
-		cmd = primary.Command(
-			ctx,
-			"pg_basebackup",
-			"-D",
-			s.DataDir(),
-			"--write-recovery-conf",
-			"--checkpoint=fast",
-			"--no-sync",
-		)
+		cmd = primary.Command(ctx, "pg_basebackup", "-D", s.DataDir(), "--write-recovery-conf", "--checkpoint=fast",
+			"--no-sync")
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf(
-			"%s: %w: check that all users may enter %s\n%s",
-			filepath.Base(cmd.Path),
-			err,
-			os.TempDir(),
-			out,
-		)
+		return fmt.Errorf("%s: %w: check that all users may enter %s\n%s",
+			filepath.Base(cmd.Path), err, os.TempDir(), out)
 	}
 	return nil
 }

@@ -50,13 +50,8 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 
 	epmd, err1 := freePort()
 	dist, err2 := freePort()
-	err = errors.Join(
-		err1,
-		err2,
-		os.MkdirAll(dir, 0o700),
-		os.WriteFile(dir+"/rabbitmq.conf", []byte(text), 0o600),
-		os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600),
-	)
+	err = errors.Join(err1, err2, os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/rabbitmq.conf", []byte(text), 0o600),
+		os.WriteFile(dir+"/definitions.json", []byte(definitions), 0o600))
 	if err != nil {
 		return nil, err
 	}
@@ -66,19 +61,10 @@ func Start(dir, definitions string, conf ...string) (*Broker, error) {
 	cmd.Stdout = &b.output
 	cmd.Stderr = &b.output
 	cmd.WaitDelay = 5 * time.Second
-	cmd.Env = append(
-		os.Environ(),
-		"PATH="+bin+":"+os.Getenv("PATH"),
-		"HOME="+dir,
-		"ERL_EPMD_ADDRESS=127.0.0.1",
-		"ERL_EPMD_PORT="+epmd,
-		"RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf",
-		"RABBITMQ_MNESIA_BASE="+dir,
-		"RABBITMQ_LOG_BASE="+dir,
-		"RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins",
-		"RABBITMQ_NODENAME=assay@localhost",
-		"RABBITMQ_DIST_PORT="+dist,
-	)
+	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HOME="+dir, "ERL_EPMD_ADDRESS=127.0.0.1",
+		"ERL_EPMD_PORT="+epmd, "RABBITMQ_CONFIG_FILE="+dir+"/rabbitmq.conf", "RABBITMQ_MNESIA_BASE="+dir,
+		"RABBITMQ_LOG_BASE="+dir, "RABBITMQ_ENABLED_PLUGINS_FILE="+dir+"/plugins", "RABBITMQ_NODENAME=assay@localhost",
+		"RABBITMQ_DIST_PORT="+dist)
 	if b.input, err = cmd.StdinPipe(); err == nil {
 		err = cmd.Start()
 	}

@@ -76,10 +76,8 @@ func Open(c Config) (*Bucket, error) {
 	}
 	keys := strings.Fields(string(inspection.PlainText(file)))
 	if len(keys) != 2 {
-		return nil, fmt.Errorf(
-			"%s does not hold two keys: write the access key and the secret key, one a line",
-			c.CredentialsFile,
-		)
+		return nil, fmt.Errorf("%s does not hold two keys: write the access key and the secret key, one a line",
+			c.CredentialsFile)
 	}
 	transport, err := minio.DefaultTransport(u.Scheme == "https")
 	if err != nil {

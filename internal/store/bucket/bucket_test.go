@@ -15,9 +15,8 @@ func TestValidate(t *testing.T) {
 		"https://s3.plant":                                "names no bucket",
 		"https://key:hush@s3.plant/images":                "contains credentials",
 	} {
-		if got := fmt.Sprint(
-			Config{URL: url}.Validate(),
-		); !strings.Contains(got, want) ||
+		got := fmt.Sprint(Config{URL: url}.Validate())
+		if !strings.Contains(got, want) ||
 			strings.Contains(got, "hush") {
 			t.Errorf("%s: got %q, want %q and no secret", url, got, want)
 		}

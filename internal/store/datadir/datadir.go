@@ -55,8 +55,7 @@ func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(filepath.Join(dir, ImagesDir), 0o750); err != nil {
 		return nil, fmt.Errorf(
 			"make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir",
-			dir,
-			err,
+			dir, err,
 		)
 	}
 	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o640)
@@ -67,8 +66,7 @@ func Lock(dir string) (io.Closer, error) {
 		_ = lock.Close()
 		return nil, fmt.Errorf(
 			"data directory %s is in use by another node (%w): stop that node, or give this one its own node.data_dir",
-			dir,
-			err,
+			dir, err,
 		)
 	}
 	if err := checkFormat(dir); err != nil {

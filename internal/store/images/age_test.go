@@ -43,11 +43,8 @@ func newAgingPC(t *testing.T, wall time.Time) *agingPC {
 			e.Received = wall
 			e.Frame.Simulated = seq == 3
 		}))
-		storetest.WaitUntil(
-			t,
-			"the image is kept",
-			func() bool { return storetest.ImageState(t, pc.s, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "the image is kept",
+			func() bool { return storetest.ImageState(t, pc.s, seq) == inspection.ImageKept })
 	}
 	pc.run(time.Hour)
 	return pc

@@ -48,10 +48,8 @@ func (im *Store) syncBucket(ctx context.Context) error {
 		im.bucketFault.Store(nil)
 		return failed
 	}
-	warning := fmt.Sprintf(
-		"images.bucket is behind, and is tried again: %v: check the bucket and its credentials",
-		failed,
-	)
+	warning := fmt.Sprintf("images.bucket is behind, and is tried again: %v: check the bucket and its credentials",
+		failed)
 	if im.bucketFault.Swap(&warning) == nil {
 		im.log.Warn("images.bucket is behind, and is tried again", "error", failed)
 	}
@@ -127,11 +125,8 @@ func (im *Store) openObject(
 	notLocal error,
 ) (io.ReadSeekCloser, error) {
 	if info.Node == BucketNode {
-		notLocal = fmt.Errorf(
-			"%w: the image of result %s is only in the bucket: check images.bucket",
-			inspection.ErrNotReady,
-			id,
-		)
+		notLocal = fmt.Errorf("%w: the image of result %s is only in the bucket: check images.bucket",
+			inspection.ErrNotReady, id)
 	}
 	if im.bucket == nil {
 		return nil, notLocal

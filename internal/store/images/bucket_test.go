@@ -91,11 +91,8 @@ func (n *agingNode) keep(seq uint64, serial string, v inspection.Verdict, views 
 		e.Frame.Serial = serial
 		e.Part.Views = views
 	}))
-	storetest.WaitUntil(
-		n.t,
-		"the image is kept",
-		func() bool { return storetest.ImageState(n.t, n.s, seq) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(n.t, "the image is kept",
+		func() bool { return storetest.ImageState(n.t, n.s, seq) == inspection.ImageKept })
 }
 
 func (n *agingNode) serves(seq uint64, want bool) {
@@ -141,11 +138,8 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 	noError(t, a.im.Close())
 	s3.down.Store(false)
 	a.im = storetest.OpenImages(t, a.s, a.cfg)
-	_, err := b.s.Dispose(
-		ctx,
-		storetest.Key(4).ID(),
-		inspection.Disposition{ID: "d", Kind: inspection.JudgedBad, Operator: "ann"},
-	)
+	_, err := b.s.Dispose(ctx, storetest.Key(4).ID(),
+		inspection.Disposition{ID: "d", Kind: inspection.JudgedBad, Operator: "ann"})
 	noError(t, err)
 	storetest.WaitUntil(t, "all is uploaded", func() bool {
 		return a.queryNumber("count(*) FROM bucket_images WHERE uploaded = 1") == 4
@@ -158,10 +152,8 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 	client, err := bucket.Open(s3.cfg)
 	noError(t, err)
 	defer client.Close()
-	noError(
-		t,
-		client.Put(ctx, b.ref(2), storetest.ImageBytes(1, 1000), storetest.SHA256(storetest.ImageBytes(1, 1000))),
-	)
+	noError(t,
+		client.Put(ctx, b.ref(2), storetest.ImageBytes(1, 1000), storetest.SHA256(storetest.ImageBytes(1, 1000))))
 	b.serves(2, false)
 
 	b.run(time.Hour)
@@ -177,12 +169,8 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 func TestBucketOutlivesTheFile(t *testing.T) {
 	s3 := newS3Server(t)
 	s3.down.Store(true)
-	n := newAgingNode(
-		t,
-		postgres.Config{},
-		"a",
-		images.Config{Bucket: s3.cfg, Retention: images.Retention{Days: 90}.Fixed},
-	)
+	n := newAgingNode(t, postgres.Config{}, "a",
+		images.Config{Bucket: s3.cfg, Retention: images.Retention{Days: 90}.Fixed})
 	n.keep(1, "A", inspection.Fail)
 	n.keep(2, "B", inspection.Fail)
 	noError(t, n.im.Close())

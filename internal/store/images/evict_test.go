@@ -36,23 +36,15 @@ func newEvictionFixture(t *testing.T) *evictionFixture {
 	f.store = storetest.Open(t, f.dir)
 	cfg := images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour}
 	var err error
-	f.images, err = images.New(
-		t.Context(),
-		cfg,
-		f.store.ImageIndex(),
-		slog.New(slog.NewTextHandler(&f.log, nil)),
-		f.metrics,
-	)
+	f.images, err = images.New(t.Context(), cfg, f.store.ImageIndex(), slog.New(slog.NewTextHandler(&f.log, nil)),
+		f.metrics)
 	noError(t, err)
 	t.Cleanup(func() { _ = f.images.Close() })
 
 	for seq := uint64(1); seq <= 2; seq++ {
 		f.images.Keep(storetest.CommitWithImage(t, f.store, seq, inspection.Pass, 8, nil))
-		storetest.WaitUntil(
-			t,
-			"image to be kept",
-			func() bool { return storetest.ImageState(t, f.store, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "image to be kept",
+			func() bool { return storetest.ImageState(t, f.store, seq) == inspection.ImageKept })
 	}
 	f.files, err = f.store.ImageIndex().EvictableFiles(t.Context(), 2)
 	noError(t, err)

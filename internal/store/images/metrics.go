@@ -24,25 +24,13 @@ func newMetrics(reg prometheus.Registerer, im *Store) *metrics {
 		reg.MustRegister(&imageCollector{
 			im:     im,
 			images: prometheus.NewDesc("assay_images", "Images by state.", []string{"state"}, nil),
-			bytes: prometheus.NewDesc(
-				"assay_images_bytes",
-				"Bytes of images by state; only kept ones are on disk.",
-				[]string{"state"},
-				nil,
-			),
-			queue: prometheus.NewDesc(
-				"assay_images_queue_bytes",
-				"Bytes of images that wait to be written.",
-				nil,
-				nil,
-			),
-			free: prometheus.NewDesc("assay_disk_free_bytes", "Free bytes of the data disk.", nil, nil),
-			left: prometheus.NewDesc(
-				"assay_disk_days_left",
+			bytes: prometheus.NewDesc("assay_images_bytes", "Bytes of images by state; only kept ones are on disk.",
+				[]string{"state"}, nil),
+			queue: prometheus.NewDesc("assay_images_queue_bytes", "Bytes of images that wait to be written.", nil, nil),
+			free:  prometheus.NewDesc("assay_disk_free_bytes", "Free bytes of the data disk.", nil, nil),
+			left: prometheus.NewDesc("assay_disk_days_left",
 				"Days until the image budget is used or the disk is down to its reserve; absent while unknown.",
-				nil,
-				nil,
-			),
+				nil, nil),
 		})
 	}
 	return &metrics{

@@ -23,11 +23,8 @@ func TestImagesReconcileAtStart(t *testing.T) {
 		p := storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil)
 		im.Keep(p)
 		queued = append(queued, p)
-		storetest.WaitUntil(
-			t,
-			"image to be kept",
-			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept })
 	}
 	for seq := uint64(4); seq <= 6; seq++ { // pending: 4 has its file, 5 a damaged one, 6 none
 		queued = append(queued, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
@@ -61,10 +58,8 @@ func TestImagesReconcileAtStart(t *testing.T) {
 			t.Errorf("pending image %d: got %s, want %s at once", seq, got, want)
 		}
 	}
-	if r, err := s.Get(
-		t.Context(),
-		queued[3].ID,
-	); err != nil ||
+	r, err := s.Get(t.Context(), queued[3].ID)
+	if err != nil ||
 		r.Image.SHA256 != storetest.SHA256(storetest.ImageBytes(4, 1000)) {
 		t.Errorf("the pending image that is kept now has SHA-256 %q, %v; want its file's", r.Image.SHA256, err)
 	}
@@ -104,21 +99,12 @@ func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 		if err := s.Commit(t.Context(), []inspection.Entry{early}); err != nil {
 			t.Fatal(err)
 		}
-		return storetest.CommitWithImage(
-			t,
-			s,
-			seq,
-			inspection.Fail,
-			1000,
-			func(e *inspection.Entry) { e.Received = midnight.Add(time.Second) },
-		)
+		return storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000,
+			func(e *inspection.Entry) { e.Received = midnight.Add(time.Second) })
 	}
 	im.Keep(announced(1))
-	storetest.WaitUntil(
-		t,
-		"image to be kept",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(t, "image to be kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
 	}

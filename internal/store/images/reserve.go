@@ -63,8 +63,7 @@ func (im *Store) changeStates(ctx context.Context, changes []StateChange) error 
 	if errors.Is(err, inspection.ErrDiskFull) && im.reserveFile.release() {
 		im.log.Warn(
 			"the data disk is full: the reserve file was removed so that images can be evicted; free disk space",
-			"bytes",
-			im.reserveFile.size,
+			"bytes", im.reserveFile.size,
 		)
 		im.triggerRetention()
 		err = im.index.ChangeStates(ctx, changes)

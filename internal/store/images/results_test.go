@@ -43,13 +43,8 @@ func (n *agingNode) age(days time.Duration, results int64) {
 func (n *agingNode) left(results int64) {
 	n.t.Helper()
 	noError(n.t, n.im.ExpireResultsForTest(n.t.Context()))
-	n.wantNumber(
-		results,
-		"count(*) FROM results",
-		"count(*) FROM frame_keys",
-		"count(DISTINCT result) FROM judgements",
-		"CAST(sum(results) AS BIGINT) FROM result_counts",
-	)
+	n.wantNumber(results, "count(*) FROM results", "count(*) FROM frame_keys",
+		"count(DISTINCT result) FROM judgements", "CAST(sum(results) AS BIGINT) FROM result_counts")
 }
 
 func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
@@ -64,22 +59,10 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	b.keep(3, "OLD", fail)
 	b.syncBucket()
 	file := filepath.Join(b.dir, "images", b.ref(3))
-	record(
-		t,
-		a.s,
-		storetest.RunEntry(4, "OLD-GOOD", "1", pass),
-		storetest.RunEntry(5, "SPLIT", "1", pass),
-		storetest.RunEntry(6, "SPLIT", "1", fail),
-		storetest.RunEntry(
-			7,
-			"",
-			"unread",
-			pass,
-		),
-		storetest.RunEntry(8, "", "unread", fail),
-		storetest.RunEntry(9, "LATE", "1", fail),
-		storetest.RunEntry(10, "REPAIRED", "1", fail),
-	)
+	record(t, a.s, storetest.RunEntry(4, "OLD-GOOD", "1", pass), storetest.RunEntry(5, "SPLIT", "1", pass),
+		storetest.RunEntry(6, "SPLIT", "1", fail), storetest.RunEntry(7, "", "unread", pass),
+		storetest.RunEntry(8, "", "unread", fail), storetest.RunEntry(9, "LATE", "1", fail),
+		storetest.RunEntry(10, "REPAIRED", "1", fail))
 	record(t, a.s, storetest.RunEntry(17, "UNREPAIRED", "1", fail))
 	record(t, a.s, storetest.TakenNow(storetest.RunEntry(18, "UNREPAIRED", "2", pass), a.s))
 	storetest.Repair(t, a.s, "REPAIRED")
@@ -88,30 +71,18 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	late.Part.Views = []string{"top", "bottom"} // incomplete, so that the old FAIL is not written again
 	late.Frame.View = "bottom"
 	late.Frame.Capture.Doubt = aDay
-	record(
-		t,
-		a.s,
-		late,
-		storetest.RunEntry(11, "SPLIT", "1", pass),
-		storetest.RunEntry(12, "", "unread", pass),
+	record(t, a.s, late, storetest.RunEntry(11, "SPLIT", "1", pass), storetest.RunEntry(12, "", "unread", pass),
 		storetest.TakenNow(storetest.RunEntry(13, "REPAIRED", "2", pass), a.s),
 		storetest.RunEntry(14, "NEW", "1", pass),
-		storetest.TakenNow(storetest.RunEntry(19, "UNREPAIRED", "3", pass), a.s),
-	)
+		storetest.TakenNow(storetest.RunEntry(19, "UNREPAIRED", "3", pass), a.s))
 	a.age(79, 16)
 	a.advance(400*aDay, 2*aDay) // the clock is in doubt
 	a.left(16)
 	a.age(0, 14)
 	a.wantNumber(5, "count(*) FROM called_defects")
 	a.wantNumber(0, "count(*) FROM parts WHERE serial LIKE 'OLD%'", "count(to_regclass('results_1'))")
-	record(
-		t,
-		a.s,
-		storetest.RunEntry(15, "LATE", "0", pass),
-		tooLate,
-		storetest.RunEntry(16, "OLD-GOOD", "1", pass),
-		storetest.RunEntry(21, "UNREPAIRED", "4", pass),
-	)
+	record(t, a.s, storetest.RunEntry(15, "LATE", "0", pass), tooLate, storetest.RunEntry(16, "OLD-GOOD", "1", pass),
+		storetest.RunEntry(21, "UNREPAIRED", "4", pass))
 	storetest.WantPassage(t, a.s, false, "SPLIT", "LATE", "OLD", "UNREPAIRED")
 	storetest.WantPassage(t, a.s, true, "REPAIRED", "NEW", "OLD-GOOD")
 

@@ -150,9 +150,7 @@ func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
 	if left > 0 {
 		return fmt.Errorf(
 			"%d files of images that were evicted for %s are left until the next start, check the images folder: %w",
-			left,
-			cause,
-			first,
+			left, cause, first,
 		)
 	}
 	return nil

@@ -27,11 +27,8 @@ func TestBudgetEvictsByRank(t *testing.T) {
 			e.Received = e.Received.Add(time.Duration(seq) * time.Hour)
 			e.Frame.Simulated = seq == 7
 		}))
-		storetest.WaitUntil(
-			t,
-			"image to be kept",
-			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept })
 	}
 	for seq, d := range map[uint64]inspection.Disposition{
 		2: {Kind: inspection.JudgedBad, Bulk: "b"},
@@ -49,13 +46,8 @@ func TestBudgetEvictsByRank(t *testing.T) {
 	}
 	for step, order := range []uint64{5, 6, 7, 2, 1, 3, 4} {
 		reg := prometheus.NewRegistry()
-		im, err := images.New(
-			t.Context(),
-			images.Config{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
-			s.ImageIndex(),
-			slog.New(slog.DiscardHandler),
-			reg,
-		)
+		im, err := images.New(t.Context(), images.Config{Budget: int64(6500 - 1000*step), RetainEvery: time.Hour},
+			s.ImageIndex(), slog.New(slog.DiscardHandler), reg)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,11 +97,8 @@ func TestImagesBudgetHoldsBetweenRetentionRuns(t *testing.T) {
 	for round := range uint64(2) {
 		for seq := 20*round + 1; seq <= 20*round+20; seq++ {
 			im.Keep(storetest.CommitWithImage(t, s, seq, inspection.Fail, size, nil))
-			storetest.WaitUntil(
-				t,
-				"image to be settled",
-				func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending },
-			)
+			storetest.WaitUntil(t, "image to be settled",
+				func() bool { return storetest.ImageState(t, s, seq) != inspection.ImagePending })
 		}
 		storetest.WaitUntil(t, "images to be within their budget", func() bool { return kept() <= budget })
 	}
@@ -141,20 +130,11 @@ func TestStats(t *testing.T) {
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
 	for seq := uint64(1); seq <= 3; seq++ {
 		im.Keep(
-			storetest.CommitWithImage(
-				t,
-				s,
-				seq,
-				inspection.Fail,
-				100,
-				func(e *inspection.Entry) { e.Frame.Simulated = seq == 3 },
-			),
+			storetest.CommitWithImage(t, s, seq, inspection.Fail, 100,
+				func(e *inspection.Entry) { e.Frame.Simulated = seq == 3 }),
 		)
-		storetest.WaitUntil(
-			t,
-			"image to be kept",
-			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept },
-		)
+		storetest.WaitUntil(t, "image to be kept",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageKept })
 	}
 	storetest.CommitWithImage(t, s, 4, inspection.Pass, 50, nil) // never handed over
 	// A simulated frame's image that nobody meant to keep is not among the line's.
@@ -162,10 +142,9 @@ func TestStats(t *testing.T) {
 		e.Frame.Simulated = true
 		e.Image.State = inspection.ImageShed
 	})
-	if err := s.Commit(
-		t.Context(),
-		[]inspection.Entry{{Drop: &inspection.Drop{Key: storetest.Key(0), First: 10, Last: 14}}},
-	); err != nil {
+	err := s.Commit(t.Context(),
+		[]inspection.Entry{{Drop: &inspection.Drop{Key: storetest.Key(0), First: 10, Last: 14}}})
+	if err != nil {
 		t.Fatal(err)
 	}
 	st, err := im.Stats(t.Context())

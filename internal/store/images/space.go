@@ -99,17 +99,8 @@ func (g *writeGroup) refuse(p Pending, cause string, refusing bool) {
 	g.discard(p, inspection.ImageShed, cause)
 	if im.space.recordRefused(p.Info.Size, refusing) {
 		free, _ := datadir.FreeBytes(im.dir)
-		im.log.Warn(
-			"no images are kept",
-			"cause",
-			cause,
-			"remedy",
-			im.remedy(free, p.Info.Size),
-			"free",
-			free,
-			"min_free",
-			im.cfg.MinFree,
-		)
+		im.log.Warn("no images are kept",
+			"cause", cause, "remedy", im.remedy(free, p.Info.Size), "free", free, "min_free", im.cfg.MinFree)
 	}
 	im.triggerRetention()
 }

@@ -86,12 +86,8 @@ func (c Config) Validate() error {
 		"retention interval": int64(c.RetainEvery),
 	} {
 		if v < 0 {
-			return fmt.Errorf(
-				"%w: images: %s is %d: use 0 for the default or a positive number",
-				inspection.ErrInvalid,
-				name,
-				v,
-			)
+			return fmt.Errorf("%w: images: %s is %d: use 0 for the default or a positive number",
+				inspection.ErrInvalid, name, v)
 		}
 	}
 	return nil
@@ -288,17 +284,10 @@ func (im *Store) openKept(
 		if info, err = im.readLocalInfo(ctx, id); err != nil {
 			return nil, info, err
 		}
-		im.log.Error(
-			"an image that was kept is gone: somebody removed it from the data directory",
-			"result",
-			id,
-			"file",
-			info.Ref,
-		)
-		if err := im.changeStates(
-			ctx,
-			[]StateChange{{ID: id, From: inspection.ImageKept, To: inspection.ImageLost}},
-		); err != nil {
+		im.log.Error("an image that was kept is gone: somebody removed it from the data directory",
+			"result", id, "file", info.Ref)
+		err := im.changeStates(ctx, []StateChange{{ID: id, From: inspection.ImageKept, To: inspection.ImageLost}})
+		if err != nil {
 			im.log.Warn("an image could not be marked lost", "result", id, "error", err)
 		}
 		if now, err := im.readLocalInfo(ctx, id); now.Node == BucketNode {

@@ -32,11 +32,8 @@ func TestImagesKeepsBytesAsTheyCame(t *testing.T) {
 	im.Keep(p)
 	im.Keep(p) // the same again does no harm
 	p.Data.Release()
-	storetest.WaitUntil(
-		t,
-		"image to be kept",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(t, "image to be kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
 	<-freed
 	f, info, err := im.Open(t.Context(), p.ID)
 	if err != nil {
@@ -50,12 +47,8 @@ func TestImagesKeepsBytesAsTheyCame(t *testing.T) {
 		t.Errorf("got %+v, want ref %s and 600_001 bytes", info, want)
 	}
 	if info.SHA256 != storetest.SHA256(got) || info.XXH128 != storetest.XXH128(got) {
-		t.Errorf(
-			"the row says %+v, want the file's checksums %s and %s",
-			info,
-			storetest.SHA256(got),
-			storetest.XXH128(got),
-		)
+		t.Errorf("the row says %+v, want the file's checksums %s and %s",
+			info, storetest.SHA256(got), storetest.XXH128(got))
 	}
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
@@ -75,15 +68,10 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 		im.Keep(p)
 	}
 	for seq := uint64(1); seq <= 2; seq++ {
-		storetest.WaitUntil(
-			t,
-			"image to be lost",
-			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageLost },
-		)
-		if _, info, err := im.Open(
-			t.Context(),
-			storetest.Key(seq).ID(),
-		); !errors.Is(err, inspection.ErrNotFound) ||
+		storetest.WaitUntil(t, "image to be lost",
+			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageLost })
+		_, info, err := im.Open(t.Context(), storetest.Key(seq).ID())
+		if !errors.Is(err, inspection.ErrNotFound) ||
 			info.State != inspection.ImageLost {
 			t.Errorf("open a lost image: got %v, state %s; want ErrNotFound, lost", err, info.State)
 		}
@@ -141,11 +129,8 @@ func TestImagesShedOnesAreMarked(t *testing.T) {
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond, MinFree: 1 << 60})
 	p := storetest.CommitWithImage(t, s, 1, inspection.Fail, 1000, nil)
 	im.Keep(p)
-	storetest.WaitUntil(
-		t,
-		"image to be shed",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed },
-	)
+	storetest.WaitUntil(t, "image to be shed",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageShed })
 }
 
 // A kept image whose file somebody removed is lost from the first look on, and the row says so; one evicted is no
@@ -156,19 +141,10 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
 	kept := storetest.CommitWithImage(t, s, 1, inspection.Fail, 1000, nil)
 	im.Keep(kept)
-	storetest.WaitUntil(
-		t,
-		"image to be kept",
-		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept },
-	)
-	shed := storetest.CommitWithImage(
-		t,
-		s,
-		2,
-		inspection.Pass,
-		1000,
-		func(e *inspection.Entry) { e.Image.State = inspection.ImageShed },
-	)
+	storetest.WaitUntil(t, "image to be kept",
+		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
+	shed := storetest.CommitWithImage(t, s, 2, inspection.Pass, 1000,
+		func(e *inspection.Entry) { e.Image.State = inspection.ImageShed })
 	pending := storetest.CommitWithImage(t, s, 3, inspection.Fail, 1000, nil) // never handed over
 	for _, name := range storetest.ImageFiles(t, dir) {
 		if err := os.Remove(filepath.Join(dir, "images", name)); err != nil {
@@ -186,11 +162,8 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 				t.Errorf("open: got %s, %v; want ErrNotFound and %s", info.State, err, want)
 			}
 			if was := id == kept.ID; was != (info.SHA256 != "") {
-				t.Errorf(
-					"the %s image has SHA-256 %q: want what it was where it was kept, else none",
-					info.State,
-					info.SHA256,
-				)
+				t.Errorf("the %s image has SHA-256 %q: want what it was where it was kept, else none",
+					info.State, info.SHA256)
 			}
 		}
 	}
@@ -225,29 +198,21 @@ func TestIntegrationSharedImagesBelongToTheirNode(t *testing.T) {
 	}
 	a, imagesA := start(db, "a", dir, images.Config{})
 	imagesA.Keep(storetest.CommitWithImage(t, a, 1, inspection.Pass, 5000, nil))
-	storetest.WaitUntil(
-		t,
-		"a keeps its image",
-		func() bool { return storetest.ImageState(t, a, 1) == inspection.ImageKept },
-	)
+	storetest.WaitUntil(t, "a keeps its image",
+		func() bool { return storetest.ImageState(t, a, 1) == inspection.ImageKept })
 	storetest.CommitWithImage(t, a, 2, inspection.Fail, 100, nil) // a never writes these two
 	storetest.CommitWithImage(t, a, 3, inspection.Fail, 100, nil)
 
 	b, imagesB := start(db, "b", t.TempDir(), images.Config{Budget: 1000})
-	if _, info, err := imagesB.Open(
-		ctx,
-		storetest.Key(1).ID(),
-	); !errors.Is(err, inspection.ErrNotFound) ||
+	_, info, err := imagesB.Open(ctx, storetest.Key(1).ID())
+	if !errors.Is(err, inspection.ErrNotFound) ||
 		info.Node != "a" {
 		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
 	}
 	imagesB.Keep(storetest.CommitWithImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key
 	imagesB.Keep(storetest.CommitWithImage(t, b, 3, inspection.Fail, 100, nil))
-	storetest.WaitUntil(
-		t,
-		"b takes over the frame that was sent again",
-		func() bool { return storetest.ImageState(t, b, 3) != inspection.ImagePending },
-	)
+	storetest.WaitUntil(t, "b takes over the frame that was sent again",
+		func() bool { return storetest.ImageState(t, b, 3) != inspection.ImagePending })
 	if got := storetest.ImageState(t, b, 2); got != inspection.ImagePending {
 		t.Errorf("a's pending image: got %v, want it untouched", got)
 	}

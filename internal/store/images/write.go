@@ -126,15 +126,8 @@ func (g *writeGroup) put(p Pending) {
 	w, err := im.writeFile(p)
 	switch {
 	case errors.Is(err, errDigest):
-		im.log.Error(
-			"an image does not match its recorded size or checksum",
-			"result",
-			p.ID,
-			"frame",
-			p.Key.String(),
-			"error",
-			err,
-		)
+		im.log.Error("an image does not match its recorded size or checksum",
+			"result", p.ID, "frame", p.Key.String(), "error", err)
 		g.discard(p, inspection.ImageLost, causeDigest)
 	case err != nil:
 		g.handleError(p, err)
@@ -179,14 +172,8 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 		_, _ = hashes.Write(part) // never fails
 	}
 	if got := hashes.xxh128(); w.size != p.Info.Size || got != p.Info.XXH128 {
-		return w, fmt.Errorf(
-			"%w: %d bytes with %s, the result says %d with %s",
-			errDigest,
-			w.size,
-			got,
-			p.Info.Size,
-			p.Info.XXH128,
-		)
+		return w, fmt.Errorf("%w: %d bytes with %s, the result says %d with %s",
+			errDigest, w.size, got, p.Info.Size, p.Info.XXH128)
 	}
 	w.sha256 = hashes.sha256()
 	return w, nil
@@ -235,11 +222,8 @@ func (g *writeGroup) finish() {
 	}
 	g.files = g.files[:0]
 	if space := maxPendingChanges - len(g.changes); len(g.newChanges) > space {
-		g.im.log.Error(
-			"image state changes are dropped: the rows stay pending until the next start",
-			"images",
-			len(g.newChanges)-space,
-		)
+		g.im.log.Error("image state changes are dropped: the rows stay pending until the next start",
+			"images", len(g.newChanges)-space)
 		g.newChanges = g.newChanges[:space]
 	}
 	g.changes = append(g.changes, g.newChanges...)

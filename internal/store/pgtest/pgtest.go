@@ -18,11 +18,9 @@ const noTimeouts = "&idle_in_transaction_session_timeout=0&lock_timeout=0&tcp_us
 
 var (
 	settings = []string{"fsync=off", "max_connections=300", "autovacuum=off"}
-	shared   = sync.OnceValues(
-		func() (*pgserver.Server, error) {
-			return pgserver.Start(context.Background(), settings...)
-		},
-	)
+	shared   = sync.OnceValues(func() (*pgserver.Server, error) {
+		return pgserver.Start(context.Background(), settings...)
+	})
 	schemas atomic.Int64
 )
 

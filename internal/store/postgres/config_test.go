@@ -36,9 +36,8 @@ func TestValidate(t *testing.T) {
 		"postgres://u@localhost/d?password=s3cret":        "password_file",
 		"host=db1 password=s3cret":                        "not a PostgreSQL URL",
 	} {
-		if got := fmt.Sprint(
-			postgres.Config{URL: url}.Validate(),
-		); !strings.Contains(got, want) ||
+		got := fmt.Sprint(postgres.Config{URL: url}.Validate())
+		if !strings.Contains(got, want) ||
 			strings.Contains(got, "s3cret") {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}

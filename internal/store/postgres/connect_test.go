@@ -29,11 +29,8 @@ func TestIntegrationAPromotedReplicaIsFoundBehindASilentHost(t *testing.T) {
 	must(err)
 	defer replica.Close()
 	url := strings.Replace(primary.URL("postgres"), primary.Addr(), primary.Addr()+","+replica.Addr(), 1)
-	db := postgres.Open(
-		postgres.Config{URL: url + "&connect_timeout=3600", PasswordFile: primary.PasswordFile()},
-		1,
-		time.Minute,
-	)
+	db := postgres.Open(postgres.Config{URL: url + "&connect_timeout=3600", PasswordFile: primary.PasswordFile()}, 1,
+		time.Minute)
 	defer db.Close()
 	ask := func() error { return db.QueryRowContext(t.Context(), "SELECT 1").Scan(new(int)) }
 

@@ -55,9 +55,8 @@ func Migrate(ctx context.Context, cfg Config, fn func(*sql.DB) error) error {
 		return classify(err, true)
 	}
 	err = fn(db)
-	if pe, ok := errors.AsType[*pgconn.PgError](
-		err,
-	); ok &&
+	pe, ok := errors.AsType[*pgconn.PgError](err)
+	if ok &&
 		(pe.Code == lockNotAvailable || pe.Code == deadlockDetected) {
 		return fmt.Errorf("%w: %w", ErrLocked, pe)
 	}

@@ -130,22 +130,19 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 			Operator:  "op-1",
 		}
 	}
-	if r, err := s.Dispose(
+	r, err := s.Dispose(
 		t.Context(),
 		Key(1).ID(),
 		disposition("a", 0),
-	); err != nil ||
+	)
+	if err != nil ||
 		r.Effective.Verdict != inspection.Fail {
 		t.Errorf("false in one of two judgements: got %s, %v; want FAIL", r.Effective.Verdict, err)
 	}
 	first, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1))
 	if err != nil || first.Effective.Verdict != inspection.Pass || len(first.Dispositions) != 2 {
-		t.Errorf(
-			"false in both: got %s with %d dispositions, %v; want PASS with 2",
-			first.Effective.Verdict,
-			len(first.Dispositions),
-			err,
-		)
+		t.Errorf("false in both: got %s with %d dispositions, %v; want PASS with 2",
+			first.Effective.Verdict, len(first.Dispositions), err)
 	}
 	again, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1), disposition("b", 1))
 	if err != nil || again.Revision != first.Revision || !slices.Equal(again.Dispositions, first.Dispositions) {
@@ -167,24 +164,15 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 		t.Fatal(err)
 	}
 	if r, err := s.Dispose(t.Context(), Key(1).ID(), good); err != nil || r.Effective.Verdict != inspection.Pass {
-		t.Errorf(
-			"the last disposition was dated by a clock that was set back: got %s, %v; want PASS",
-			r.Effective.Verdict,
-			err,
-		)
+		t.Errorf("the last disposition was dated by a clock that was set back: got %s, %v; want PASS",
+			r.Effective.Verdict, err)
 	}
 }
 
 // openResults: a reviewed result leaves the review queue, and returns when the disposition is withdrawn.
 func openResults(t *testing.T, s Store) {
-	commit(
-		t,
-		s,
-		Entry(1, inspection.Pass),
-		Entry(2, inspection.Fail),
-		Entry(3, inspection.Review),
-		Entry(4, inspection.Undetermined),
-	)
+	commit(t, s, Entry(1, inspection.Pass), Entry(2, inspection.Fail), Entry(3, inspection.Review),
+		Entry(4, inspection.Undetermined))
 	left := func(step string, want ...uint64) {
 		t.Helper()
 		page, err := s.List(t.Context(), inspection.Query{Open: true, Ascending: true, Limit: 2})

@@ -241,9 +241,7 @@ func paging(t *testing.T, s Store) {
 		if !slices.Equal(got, want) {
 			t.Errorf(
 				"limit %d: got %d results in another order than that of receipt, then of recording, or not all of %d",
-				limit,
-				len(got),
-				len(want),
+				limit, len(got), len(want),
 			)
 		}
 	}
@@ -300,12 +298,8 @@ func pagingWhileRecording(t *testing.T, s Store) {
 		}
 		slices.Sort(got)
 		if len(got) != 100 || len(slices.Compact(slices.Clone(got))) != 100 {
-			t.Errorf(
-				"ascending %v: saw %d of the 100 results that were there, want each once: %v",
-				ascending,
-				len(got),
-				got,
-			)
+			t.Errorf("ascending %v: saw %d of the 100 results that were there, want each once: %v",
+				ascending, len(got), got)
 		}
 	}
 }

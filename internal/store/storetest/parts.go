@@ -174,13 +174,8 @@ func framesWithoutPart(t *testing.T, s Store) {
 	for _, e := range []inspection.Entry{one, other} {
 		p, err := s.Part(t.Context(), e.Key.ID())
 		if err != nil || p.ID != e.Key.ID() || p.Verdict != e.Judgement.Verdict || p.Frames() != 1 {
-			t.Errorf(
-				"without a serial: got part %s with %s of %d frames, %v; want a part of its own",
-				p.ID,
-				p.Verdict,
-				p.Frames(),
-				err,
-			)
+			t.Errorf("without a serial: got part %s with %s of %d frames, %v; want a part of its own",
+				p.ID, p.Verdict, p.Frames(), err)
 		}
 	}
 }
@@ -269,15 +264,11 @@ func partsOfEvidence(t *testing.T, s Store) {
 // announcedParts: a camera's announcement arrives before the frame, and does not create a part by itself.
 func announcedParts(t *testing.T, s Store) {
 	e := inPart(shot{station: "S1", serial: "A", verdict: inspection.Pass})
-	commit(
-		t,
-		s,
-		inspection.Entry{
-			Key:          e.Key,
-			Received:     e.Received,
-			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
-		},
-	)
+	commit(t, s, inspection.Entry{
+		Key:          e.Key,
+		Received:     e.Received,
+		Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
+	})
 	if _, err := s.Part(t.Context(), e.Key.ID()); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("an announcement alone: got %v, want ErrNotFound", err)
 	}
@@ -317,12 +308,8 @@ func closedParts(t *testing.T, s Store) {
 	if n, err := s.CloseParts(t.Context()); err != nil || n != 0 {
 		t.Fatalf("closed %d again, %v", n, err)
 	}
-	if p := latest(
-		t,
-		s,
-		"S1",
-		"A",
-	); !p.Closed || p.Verdict != inspection.Undetermined ||
+	p := latest(t, s, "S1", "A")
+	if !p.Closed || p.Verdict != inspection.Undetermined ||
 		!slices.Equal(p.Missing(), []string{"bottom"}) {
 		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
 	}
@@ -361,13 +348,8 @@ func allParts(t *rapid.T, s Store, q inspection.PartQuery) (out []inspection.Par
 // next.
 func partChanges(t *testing.T, s Store) {
 	a := inPart(shot{station: "S1", serial: "A", verdict: inspection.Pass})
-	commit(
-		t,
-		s,
-		a,
-		inPart(shot{station: "S1", serial: "B", verdict: inspection.Fail}),
-		inPart(shot{station: "S1", serial: "C", verdict: inspection.Pass}),
-	)
+	commit(t, s, a, inPart(shot{station: "S1", serial: "B", verdict: inspection.Fail}),
+		inPart(shot{station: "S1", serial: "C", verdict: inspection.Pass}))
 	next := "0"
 	take := func(limit int, want ...string) {
 		t.Helper()
@@ -408,14 +390,12 @@ func partChanges(t *testing.T, s Store) {
 	if err := <-came; err != nil {
 		t.Error(err)
 	}
-	if _, err := s.PartsAfter(
+	_, err := s.PartsAfter(
 		t.Context(),
 		inspection.PartChanges{After: "999999"},
 		inspection.PartQuery{},
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	)
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a cursor that was not given out: got %v, want ErrInvalid", err)
 	}
 }

@@ -25,10 +25,8 @@ func partsWithFrames(t *testing.T, s Store) {
 		inspection.PartQuery{Recipe: "board"},
 		func(p inspection.Part, frames []inspection.Result) bool {
 			left--
-			if want := fmt.Sprint(
-				"S",
-				left,
-			); p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||
+			want := fmt.Sprint("S", left)
+			if p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||
 				len(frames[0].Primary().Defects) != 2 {
 				t.Fatalf("got %s with %+v, want %s with two frames", p.Serial, frames, want)
 			}

@@ -85,11 +85,8 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 		}
 		if unread && rapid.IntRange(0, 3).Draw(rt, "read later") > 0 {
 			key := rapid.SampledFrom(keys).Draw(rt, "of")
-			if p, err := s.SetSerial(
-				ctx,
-				key.ID(),
-				serial,
-			); err == nil && p.Serial != serial ||
+			p, err := s.SetSerial(ctx, key.ID(), serial)
+			if err == nil && p.Serial != serial ||
 				err != nil && !errors.Is(err, inspection.ErrExists) {
 				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, p, err)
 			}
@@ -115,8 +112,8 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 	if !p.Complete {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
-	if want := inspection.Strictest(
-		verdicts...); p.OwnVerdict() != want ||
+	want := inspection.Strictest(verdicts...)
+	if p.OwnVerdict() != want ||
 		p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
 		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
 	}
@@ -154,15 +151,8 @@ func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) 
 		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial ||
 			q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
 	})
-	if got := allParts(
-		rt,
-		s,
-		q,
-	); !slices.EqualFunc(
-		got,
-		want,
-		func(a, b inspection.Part) bool { return a.ID == b.ID },
-	) {
+	got := allParts(rt, s, q)
+	if !slices.EqualFunc(got, want, func(a, b inspection.Part) bool { return a.ID == b.ID }) {
 		rt.Fatalf("%+v: got %d parts, want %d", q, len(got), len(want))
 	}
 }

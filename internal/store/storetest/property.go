@@ -215,12 +215,8 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 					rt.Fatalf("frame %s lost evidence", r.Frame.Key)
 				}
 				if counted(was) && len(r.Dispositions) == 0 && was.Effective.Verdict.StricterThan(r.Effective.Verdict) {
-					rt.Fatalf(
-						"frame %s went from %s to the milder %s",
-						r.Frame.Key,
-						was.Effective.Verdict,
-						r.Effective.Verdict,
-					)
+					rt.Fatalf("frame %s went from %s to the milder %s",
+						r.Frame.Key, was.Effective.Verdict, r.Effective.Verdict)
 				}
 				if r.Revision < was.Revision {
 					rt.Fatalf("frame %s went back from revision %d to %d", r.Frame.Key, was.Revision, r.Revision)

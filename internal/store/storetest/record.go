@@ -201,11 +201,8 @@ func repeats(t *testing.T, s Store) {
 	commit(t, s, first)        // the very same again
 	commit(t, s, first, first) // and twice in a group
 	if got := get(t, s, first.Key); len(got.Judgements) != 1 || got.Revision != 1 {
-		t.Errorf(
-			"the same entry again: got %d judgements at revision %d, want 1 at 1",
-			len(got.Judgements),
-			got.Revision,
-		)
+		t.Errorf("the same entry again: got %d judgements at revision %d, want 1 at 1",
+			len(got.Judgements), got.Revision)
 	}
 	other := Entry(1, inspection.Fail)
 	other.Judgement.Node = "node-b"
@@ -257,12 +254,8 @@ func conflictingImage(t *testing.T, s Store) {
 	commit(t, s, without(2), Entry(2, inspection.Pass), Entry(3, inspection.Pass), without(3))
 	for seq := uint64(2); seq <= 3; seq++ {
 		if got := get(t, s, Key(seq)); got.Effective.Verdict != inspection.Pass || len(got.Judgements) != 2 {
-			t.Errorf(
-				"frame %d, whose images are not known to differ: got %+v of %d judgements, want PASS of 2",
-				seq,
-				got.Effective,
-				len(got.Judgements),
-			)
+			t.Errorf("frame %d, whose images are not known to differ: got %+v of %d judgements, want PASS of 2",
+				seq, got.Effective, len(got.Judgements))
 		}
 	}
 }
@@ -283,11 +276,8 @@ func appendEvidence(t *testing.T, s Store) {
 		t.Fatalf("append: %v", err)
 	}
 	if got := get(t, s, Key(1)); got.Effective.Verdict != inspection.Review || len(got.Judgements) != 3 {
-		t.Errorf(
-			"after a rejudgement's FAIL: got %s of %d judgements, want REVIEW of 3",
-			got.Effective.Verdict,
-			len(got.Judgements),
-		)
+		t.Errorf("after a rejudgement's FAIL: got %s of %d judgements, want REVIEW of 3",
+			got.Effective.Verdict, len(got.Judgements))
 	}
 	if err := s.Append(t.Context(), Key(2), late); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("append to an unknown key: got %v, want ErrNotFound", err)
@@ -310,11 +300,8 @@ func announcementFirst(t *testing.T, s Store) {
 	commit(t, s, e)
 	r, err := s.Lookup(t.Context(), Key(1))
 	if !errors.Is(err, inspection.ErrNotFound) || len(r.Announced) != 1 {
-		t.Fatalf(
-			"look a frame up that was only announced: got %+v, %v; want its one announcement beside ErrNotFound",
-			r,
-			err,
-		)
+		t.Fatalf("look a frame up that was only announced: got %+v, %v; want its one announcement beside ErrNotFound",
+			r, err)
 	}
 	frame := Entry(1, inspection.Pass)
 	commit(t, s, frame)
@@ -326,9 +313,7 @@ func announcementFirst(t *testing.T, s Store) {
 		got.Image.State != inspection.ImagePending {
 		t.Errorf(
 			"got %s, serial %q, image %s; want the announced REVIEW with the frame filled in and its image pending",
-			got.Effective.Verdict,
-			got.Frame.Serial,
-			got.Image.State,
+			got.Effective.Verdict, got.Frame.Serial, got.Image.State,
 		)
 	}
 	if len(got.Judgements) != 1 || got.Judgements[0].Role != inspection.RolePrimary {
@@ -413,13 +398,8 @@ func checkGapAroundAFrame(t *testing.T, s Store) {
 			want = inspection.Effect{Verdict: inspection.Pass, Source: inspection.SourceModel} // it did arrive
 		}
 		if r.Effective != want || len(r.Judgements) != 1 {
-			t.Errorf(
-				"frame %d: got %+v of %d judgements, want %+v of 1",
-				r.Frame.Key.Seq,
-				r.Effective,
-				len(r.Judgements),
-				want,
-			)
+			t.Errorf("frame %d: got %+v of %d judgements, want %+v of 1",
+				r.Frame.Key.Seq, r.Effective, len(r.Judgements), want)
 		}
 	}
 	if _, err := s.Lookup(t.Context(), Key(4)); !errors.Is(err, inspection.ErrNotFound) {
@@ -427,20 +407,11 @@ func checkGapAroundAFrame(t *testing.T, s Store) {
 	}
 	commit(t, s, Entry(4, inspection.Pass), Entry(5, inspection.Fail))
 	for seq, want := range map[uint64]inspection.Verdict{4: inspection.Undetermined, 5: inspection.Fail} {
-		if r := get(
-			t,
-			s,
-			Key(seq),
-		); r.Effective.Verdict != want || len(r.Judgements) != 2 ||
+		r := get(t, s, Key(seq))
+		if r.Effective.Verdict != want || len(r.Judgements) != 2 ||
 			r.Frame.Recipe != "board" {
-			t.Errorf(
-				"frame %d came after all: got %s of %d judgements, recipe %q; want %s of 2, filled in",
-				seq,
-				r.Effective.Verdict,
-				len(r.Judgements),
-				r.Frame.Recipe,
-				want,
-			)
+			t.Errorf("frame %d came after all: got %s of %d judgements, recipe %q; want %s of 2, filled in",
+				seq, r.Effective.Verdict, len(r.Judgements), r.Frame.Recipe, want)
 		}
 	}
 }

@@ -72,12 +72,8 @@ func repairs(t *testing.T, s Store) {
 			t.Fatalf("got %+v, %v; want one repair, with the last run at S1", parts, err)
 		}
 	}
-	if p := latest(
-		t,
-		s,
-		"S1",
-		"A",
-	); p.Verdict != inspection.Fail || p.Event <= before.Event ||
+	p := latest(t, s, "S1", "A")
+	if p.Verdict != inspection.Fail || p.Event <= before.Event ||
 		p.Repairs[0].At.IsZero() {
 		t.Errorf("after the repair: got %+v, want a FAIL with a dated repair and a new event", p)
 	}

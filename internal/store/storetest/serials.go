@@ -97,16 +97,8 @@ func laterRuns(t *testing.T, s Store) {
 		setSerial(t, s, later, name)
 		p := latest(t, s, "S1", name)
 		if p.Frames() != c.frames || p.Run != c.run || p.Verdict != c.verdict || p.Replaced {
-			t.Errorf(
-				"%s: got run %d with %s of %d frames, want run %d with %s of %d",
-				name,
-				p.Run,
-				p.Verdict,
-				p.Frames(),
-				c.run,
-				c.verdict,
-				c.frames,
-			)
+			t.Errorf("%s: got run %d with %s of %d frames, want run %d with %s of %d",
+				name, p.Run, p.Verdict, p.Frames(), c.run, c.verdict, c.frames)
 		}
 		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: name})
 		if err != nil || len(page.Parts) != 3-c.frames || len(page.Parts) == 2 && !page.Parts[1].Replaced {
@@ -114,13 +106,8 @@ func laterRuns(t *testing.T, s Store) {
 		}
 		for _, e := range []inspection.Entry{known, later} {
 			of, err := s.Part(t.Context(), e.Key.ID())
-			if err != nil ||
-				!slices.ContainsFunc(
-					of.Views,
-					func(v inspection.ViewTally) bool {
-						return slices.Contains(v.Results, e.Key.ID())
-					},
-				) {
+			hasFrame := func(v inspection.ViewTally) bool { return slices.Contains(v.Results, e.Key.ID()) }
+			if err != nil || !slices.ContainsFunc(of.Views, hasFrame) {
 				t.Errorf("%s: frame %s finds part %+v, %v; want one that has it", name, e.Key, of, err)
 			}
 		}
@@ -179,16 +166,10 @@ func partDispositions(t *testing.T, s Store) {
 	dispose := func(d inspection.Disposition) (inspection.Part, error) {
 		return s.DisposePart(t.Context(), top.Key.ID(), d)
 	}
-	if p, err := dispose(
-		good,
-	); err != nil || p.Verdict != inspection.Undetermined ||
+	if p, err := dispose(good); err != nil || p.Verdict != inspection.Undetermined ||
 		!slices.Equal(p.Missing(), []string{"bottom"}) {
-		t.Errorf(
-			"half a part: got %s, missing %v, %v; want it UNDETERMINED without its bottom",
-			p.Verdict,
-			p.Missing(),
-			err,
-		)
+		t.Errorf("half a part: got %s, missing %v, %v; want it UNDETERMINED without its bottom",
+			p.Verdict, p.Missing(), err)
 	}
 	commit(t, s, inPart(shot{
 		station: "S1",
@@ -218,15 +199,13 @@ func partDispositions(t *testing.T, s Store) {
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
 	}
-	if p, err := dispose(
-		inspection.Disposition{
-			ID:       "2",
-			Kind:     inspection.Withdrawn,
-			Of:       "both",
-			Operator: "op",
-		},
-	); err != nil ||
-		p.Verdict != inspection.Fail {
+	withdrawal := inspection.Disposition{
+		ID:       "2",
+		Kind:     inspection.Withdrawn,
+		Of:       "both",
+		Operator: "op",
+	}
+	if p, err := dispose(withdrawal); err != nil || p.Verdict != inspection.Fail {
 		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
 	}
 	checkInvalidPartDispositions(t, s, top.Key.ID())

@@ -34,13 +34,8 @@ func staleDispositions(t *testing.T, s Store) {
 		for _, good.Revision = range []uint64{seen, current + 100} { // the second: seen before a restore
 			_, err := s.Dispose(t.Context(), key.ID(), good)
 			if !errors.Is(err, inspection.ErrStale) || !strings.Contains(err.Error(), "judged_bad by engineer") {
-				t.Errorf(
-					"%s on revision %d of %d: got %v, want ErrStale that names the engineer",
-					author,
-					good.Revision,
-					current,
-					err,
-				)
+				t.Errorf("%s on revision %d of %d: got %v, want ErrStale that names the engineer",
+					author, good.Revision, current, err)
 			}
 		}
 		good.Revision = current
@@ -117,15 +112,12 @@ func stalePartDispositions(t *testing.T, s Store) {
 		return p.Revision
 	}
 	seen := revision()
-	if _, err := s.Dispose(
-		t.Context(),
-		id,
-		inspection.Disposition{
-			ID:       "bad",
-			Kind:     inspection.JudgedBad,
-			Operator: "engineer",
-		},
-	); err != nil {
+	_, err := s.Dispose(t.Context(), id, inspection.Disposition{
+		ID:       "bad",
+		Kind:     inspection.JudgedBad,
+		Operator: "engineer",
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	good := inspection.Disposition{

@@ -135,15 +135,8 @@ func watchResumes(t *testing.T, s Store) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := s.Watch(
-		ctx,
-		"0",
-		inspection.Query{},
-		func(inspection.Result, string) error { return nil },
-	); !errors.Is(
-		err,
-		context.Canceled,
-	) {
+	err = s.Watch(ctx, "0", inspection.Query{}, func(inspection.Result, string) error { return nil })
+	if !errors.Is(err, context.Canceled) {
 		t.Errorf("an ended context: got %v, want context.Canceled", err)
 	}
 }

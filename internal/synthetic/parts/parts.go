@@ -76,16 +76,12 @@ func Draw(number int, d Defect) (*image.NRGBA, error) {
 		for x := range Side {
 			v := c.colorAt(float64(x), float64(y))
 			noise := 6 * (r.Float64() + r.Float64() - 1)
-			out.SetNRGBA(
-				x,
-				y,
-				color.NRGBA{
-					R: level(v.r, c.light, noise),
-					G: level(v.g, c.light, noise),
-					B: level(v.b, c.light, noise),
-					A: 255,
-				},
-			)
+			out.SetNRGBA(x, y, color.NRGBA{
+				R: level(v.r, c.light, noise),
+				G: level(v.g, c.light, noise),
+				B: level(v.b, c.light, noise),
+				A: 255,
+			})
 		}
 	}
 	return out, nil

@@ -49,10 +49,8 @@ type AnomalyReport struct {
 // heatmap of every one.
 func EvaluateAnomaly(set Set, found []ImageScore, onProgress func()) (AnomalyReport, error) {
 	if len(found) == 0 {
-		return AnomalyReport{}, fmt.Errorf(
-			"none of %d images was judged by the model: there is nothing to measure",
-			len(set.Images),
-		)
+		return AnomalyReport{}, fmt.Errorf("none of %d images was judged by the model: there is nothing to measure",
+			len(set.Images))
 	}
 	r := AnomalyReport{
 		Unjudged: len(set.Images) - len(found),

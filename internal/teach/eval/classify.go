@@ -19,11 +19,8 @@ type Confusion struct {
 // error.
 func NewConfusion(classes, truths, predictions []string) (Confusion, error) {
 	if len(truths) != len(predictions) {
-		return Confusion{}, fmt.Errorf(
-			"%d truths and %d predictions: give one for each image",
-			len(truths),
-			len(predictions),
-		)
+		return Confusion{}, fmt.Errorf("%d truths and %d predictions: give one for each image",
+			len(truths), len(predictions))
 	}
 	used := map[string]bool{}
 	for i := range truths {

@@ -185,12 +185,8 @@ func (file cocoFile) addTruths(set *Set, categories map[cocoID]string, images ma
 	if len(empty) > 0 {
 		set.Notes = append(
 			set.Notes,
-			fmt.Sprintf(
-				"%d of %d annotations have no box with an area and are left out: %s",
-				len(empty),
-				len(file.Annotations),
-				listFirst(empty),
-			),
+			fmt.Sprintf("%d of %d annotations have no box with an area and are left out: %s",
+				len(empty), len(file.Annotations), listFirst(empty)),
 		)
 	}
 	return nil
@@ -255,36 +251,24 @@ func (s *Set) resolveImages(file string) error {
 		name := im.File
 		found, ok := s.find(name, folders)
 		if !ok && !filepath.IsLocal(name) {
-			return fmt.Errorf(
-				"images[%d]: file_name %q: no such image below the set's own folder: put it there",
-				i,
-				name,
-			)
+			return fmt.Errorf("images[%d]: file_name %q: no such image below the set's own folder: put it there",
+				i, name)
 		}
 		if ok && found != name {
 			moved = append(moved, fmt.Sprintf("%s is %s", name, found))
 			im.File = found
 		}
 		if before, duplicate := written[im.File]; duplicate && before != name {
-			return fmt.Errorf(
-				"images[%d]: file_name %q and %q would both be %s: put the images where the file says",
-				i,
-				name,
-				before,
-				im.File,
-			)
+			return fmt.Errorf("images[%d]: file_name %q and %q would both be %s: put the images where the file says",
+				i, name, before, im.File)
 		}
 		written[im.File] = name
 	}
 	if len(moved) > 0 {
 		s.Notes = append(
 			s.Notes,
-			fmt.Sprintf(
-				"%d of %d images were found under a different path: %s",
-				len(moved),
-				len(s.Images),
-				listFirst(moved),
-			),
+			fmt.Sprintf("%d of %d images were found under a different path: %s",
+				len(moved), len(s.Images), listFirst(moved)),
 		)
 	}
 	return nil

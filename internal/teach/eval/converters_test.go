@@ -15,8 +15,7 @@ func convert(t *testing.T, program, data string, args ...string) string {
 	t.Helper()
 
 	out := filepath.Join(t.TempDir(), "out")
-	cmd := exec.Command(
-		"python3",
+	cmd := exec.Command("python3",
 		append([]string{filepath.Join("../../../models/training", program), "--data", data, "--out", out}, args...)...)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", program, err, output)

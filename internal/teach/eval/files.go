@@ -34,15 +34,8 @@ func (s Set) checkMask(im Image) error {
 		return nil //nolint:nilerr // the node reports unreadable images
 	}
 	if mask != size {
-		return fmt.Errorf(
-			"mask %s is %d x %d px and %s %d x %d: give a mask of the image's size",
-			im.Mask,
-			mask.X,
-			mask.Y,
-			im.File,
-			size.X,
-			size.Y,
-		)
+		return fmt.Errorf("mask %s is %d x %d px and %s %d x %d: give a mask of the image's size",
+			im.Mask, mask.X, mask.Y, im.File, size.X, size.Y)
 	}
 	_, err = ReadMask(s.Path(im.Mask), size.X, size.Y)
 	return err

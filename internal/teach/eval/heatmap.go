@@ -29,12 +29,8 @@ func DecodeHeatmap(h inspection.Heatmap) (*Heatmap, error) {
 		return nil, fmt.Errorf("heatmap: its PNG is %T, want 8-bit grey", img)
 	}
 	if !(h.Area.W() > 0) || !(h.Area.H() > 0) || !(h.High >= h.Low) || math.IsInf(h.High-h.Low, 0) {
-		return nil, fmt.Errorf(
-			"heatmap: area %v, low %v, high %v: want an area and a finite range",
-			h.Area,
-			h.Low,
-			h.High,
-		)
+		return nil, fmt.Errorf("heatmap: area %v, low %v, high %v: want an area and a finite range",
+			h.Area, h.Low, h.High)
 	}
 	m := &Heatmap{
 		width:  grey.Rect.Dx(),

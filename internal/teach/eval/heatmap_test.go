@@ -192,13 +192,8 @@ func TestEvaluateAnomalyExplainsMissingPixelMetrics(t *testing.T) {
 	}
 	r, err = EvaluateAnomaly(set, found[1:], none)
 	if err != nil || r.Unjudged != 1 || r.All.Images+r.Normal.Images != 3 {
-		t.Errorf(
-			"three of four judged: %v, %d left out, %d + %d counted; want 1 and 3",
-			err,
-			r.Unjudged,
-			r.All.Images,
-			r.Normal.Images,
-		)
+		t.Errorf("three of four judged: %v, %d left out, %d + %d counted; want 1 and 3",
+			err, r.Unjudged, r.All.Images, r.Normal.Images)
 	}
 	found[1].Heatmap = &inspection.Heatmap{}
 	if r, err = EvaluateAnomaly(set, found, none); err != nil || r.NoPixelsReason != "3 of 4 results have no heatmap" {

@@ -21,23 +21,14 @@ func ReadMask(file string, width, height int) ([]bool, error) {
 		return nil, fmt.Errorf("mask %s: %w", file, err)
 	}
 	if b := p.Bounds(); b.Dx() != width || b.Dy() != height {
-		return nil, fmt.Errorf(
-			"mask %s is %dx%d px, its image %dx%d: they must be of one size",
-			file,
-			b.Dx(),
-			b.Dy(),
-			width,
-			height,
-		)
+		return nil, fmt.Errorf("mask %s is %dx%d px, its image %dx%d: they must be of one size",
+			file, b.Dx(), b.Dy(), width, height)
 	}
 	values, coloured := maxChannelValues(p)
 	mask, why := binarize(values, coloured, lossy)
 	if why != "" {
-		return nil, fmt.Errorf(
-			"mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not",
-			file,
-			why,
-		)
+		return nil, fmt.Errorf("mask %s %s: write a PNG with 0 where the part is sound and 255 where it is not",
+			file, why)
 	}
 	return mask, nil
 }

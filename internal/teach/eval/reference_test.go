@@ -84,13 +84,8 @@ func TestConfusionAgreesWithScikitLearn(t *testing.T) {
 		near(t, fmt.Sprintf("case %d: accuracy", i), got.Accuracy(), c.Accuracy, 1e-12)
 		near(t, fmt.Sprintf("case %d: macro F1", i), got.MacroF1(), c.MacroF1, 1e-12)
 		for j, class := range c.Present {
-			near(
-				t,
-				fmt.Sprintf("case %d: F1 of %s", i, class),
-				got.ClassCounts(slices.Index(got.Classes, class)).F1(),
-				c.F1[j],
-				1e-12,
-			)
+			near(t, fmt.Sprintf("case %d: F1 of %s", i, class), got.ClassCounts(slices.Index(got.Classes, class)).F1(),
+				c.F1[j], 1e-12)
 		}
 	}
 }
@@ -121,16 +116,12 @@ func TestAPAgreesWithPycocotools(t *testing.T) {
 			return inspection.Box{X1: b[0], Y1: b[1], X2: b[0] + b[2], Y2: b[1] + b[3]}
 		}
 		for _, o := range c.Truths {
-			truths = append(
-				truths,
-				Truth{Image: o.Image, Class: fmt.Sprint(o.Category), Box: box(o.Box), Crowd: o.Crowd != 0},
-			)
+			truths = append(truths,
+				Truth{Image: o.Image, Class: fmt.Sprint(o.Category), Box: box(o.Box), Crowd: o.Crowd != 0})
 		}
 		for _, o := range c.Found {
-			found = append(
-				found,
-				Detection{Image: o.Image, Class: fmt.Sprint(o.Category), Score: o.Score, Box: box(o.Box)},
-			)
+			found = append(found,
+				Detection{Image: o.Image, Class: fmt.Sprint(o.Category), Score: o.Score, Box: box(o.Box)})
 		}
 		got, err := Evaluate([]string{"1", "2"}, truths, found, c.IoU)
 		if err != nil {
@@ -154,14 +145,12 @@ func TestPixelMetricsAgreeWithScikitLearnAndScipy(t *testing.T) {
 		}
 		h := NewHistogram(low, high)
 		for j, p := range c.Images {
-			m, err := DecodeHeatmap(
-				inspection.Heatmap{
-					PNG:  p.PNG,
-					Area: inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)},
-					Low:  p.Low,
-					High: p.High,
-				},
-			)
+			m, err := DecodeHeatmap(inspection.Heatmap{
+				PNG:  p.PNG,
+				Area: inspection.Box{X2: float64(p.Width), Y2: float64(p.Height)},
+				Low:  p.Low,
+				High: p.High,
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -42,10 +42,8 @@ func NewROC(normal, anomalous []float64) ROC {
 			j--
 		}
 		area += float64(before-i) * float64(positivesAbove+len(a)-j) / 2
-		r.Points = append(
-			r.Points,
-			ROCPoint{score, float64(len(n)-i) / float64(len(n)), float64(len(a)-j) / float64(len(a))},
-		)
+		r.Points = append(r.Points,
+			ROCPoint{score, float64(len(n)-i) / float64(len(n)), float64(len(a)-j) / float64(len(a))})
 	}
 	r.AUC = area / float64(len(n)) / float64(len(a))
 	return r

@@ -65,11 +65,8 @@ func Read(name string, task Task, normal string) (Set, error) {
 	}
 	if !info.IsDir() {
 		if task != "" && task != Detect {
-			return Set{}, fmt.Errorf(
-				"the set %s is a file, which is read as COCO: for the task %s name a folder",
-				name,
-				task,
-			)
+			return Set{}, fmt.Errorf("the set %s is a file, which is read as COCO: for the task %s name a folder",
+				name, task)
 		}
 		return ReadCOCO(name)
 	}
@@ -118,11 +115,8 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 	for _, k := range kinds {
 		if task == Anomaly && isNormal(k) {
 			if set.Normal != "" {
-				return Set{}, fmt.Errorf(
-					"the folders %s and %s may both be the normal kind: say which",
-					set.Normal,
-					k.name,
-				)
+				return Set{}, fmt.Errorf("the folders %s and %s may both be the normal kind: say which",
+					set.Normal, k.name)
 			}
 			set.Normal = k.name
 			k.masks = nil
@@ -158,10 +152,8 @@ func (s Set) validateFolders(kinds []imageFolder, normal string) error {
 	}
 	for _, im := range s.Images {
 		if s.HasMasks() && im.Class != s.Normal && im.Mask == "" {
-			return fmt.Errorf(
-				"%s has no mask, and others have: add it, or take all masks away to measure images alone",
-				im.File,
-			)
+			return fmt.Errorf("%s has no mask, and others have: add it, or take all masks away to measure images alone",
+				im.File)
 		}
 	}
 	return nil
@@ -225,10 +217,8 @@ func readMaskFolder(dir fs.FS, folder string, images []string) (map[string]strin
 			p, ok = byStem[of]
 		}
 		if !ok {
-			return nil, fmt.Errorf(
-				"the mask %s has no image of its name: add it, or take the mask away",
-				path.Join(folder, e.Name()),
-			)
+			return nil, fmt.Errorf("the mask %s has no image of its name: add it, or take the mask away",
+				path.Join(folder, e.Name()))
 		}
 		masks[p] = path.Join(folder, e.Name())
 	}

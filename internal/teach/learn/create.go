@@ -79,12 +79,8 @@ func validate(req inspection.NewProduct) error {
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",
 			inspection.ErrInvalid, req.Name, maxNameLength)
 	case n < 3 || n > maxNewImages:
-		return fmt.Errorf(
-			"%w: %d images: give 3 to %d, and 20 or more if you can",
-			inspection.ErrInvalid,
-			n,
-			maxNewImages,
-		)
+		return fmt.Errorf("%w: %d images: give 3 to %d, and 20 or more if you can",
+			inspection.ErrInvalid, n, maxNewImages)
 	case len(req.Ignore) > maxRegions:
 		return fmt.Errorf("%w: %d regions: give at most %d", inspection.ErrInvalid, len(req.Ignore), maxRegions)
 	}

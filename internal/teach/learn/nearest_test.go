@@ -64,13 +64,8 @@ func TestTheNearestTaughtImageIsFoundAndAligned(t *testing.T) {
 		for _, p := range []inspection.Point{{X: 75, Y: 100}, {X: 225, Y: 100}} {
 			a, b := got.ToFrame(p), want.ToFrame(p)
 			if off := math.Hypot(a.X-b.X, a.Y-b.Y); off > 1 {
-				t.Errorf(
-					"variant %d: the part's edge is off by %.1f px: got pose %+v, want %+v",
-					variant,
-					off,
-					got,
-					want,
-				)
+				t.Errorf("variant %d: the part's edge is off by %.1f px: got pose %+v, want %+v",
+					variant, off, got, want)
 			}
 		}
 	}

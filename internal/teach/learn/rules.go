@@ -118,10 +118,8 @@ func (s *Service) staleThresholds() (warnings []string) {
 		last := slices.MaxFunc(history, func(a, b inspection.Activation) int { return a.Revision - b.Revision })
 		changes := p.ruleChanges(inspection.NeverReject, false)
 		for _, r := range statuses {
-			tuned := slices.ContainsFunc(
-				changes,
-				func(c inspection.RuleChange) bool { return c.Recipe == r.Recipe.Name },
-			)
+			tuned := slices.ContainsFunc(changes,
+				func(c inspection.RuleChange) bool { return c.Recipe == r.Recipe.Name })
 			if tuned && last.From != "" && r.Revision.Number > 0 && r.Revision.At.Before(last.At) {
 				warnings = append(warnings, fmt.Sprintf(
 					"the thresholds of recipe %[1]s were set before %[2]s@%[3]s became active, whose own is 0.5: "+

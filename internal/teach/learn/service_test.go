@@ -127,10 +127,8 @@ func (p *serviceFixture) DecidedResults(
 	v inspection.Verdict,
 	_ int,
 ) ([]inspection.Result, error) {
-	return slices.DeleteFunc(
-		slices.Clone(p.results),
-		func(r inspection.Result) bool { return r.Effective.Verdict != v },
-	), nil
+	return slices.DeleteFunc(slices.Clone(p.results),
+		func(r inspection.Result) bool { return r.Effective.Verdict != v }), nil
 }
 
 func (*serviceFixture) CountReviews(

@@ -23,7 +23,11 @@ func (s SQLStore) SaveLearningReport(ctx context.Context, m inspection.ModelRef,
 					return err
 				}
 			}
-			return t.Upsert("learning_reports", []store.Column{{"digest", m.Digest}}, []store.Column{{"report", string(body)}})
+			return t.Upsert(
+				"learning_reports",
+				[]store.Column{{"digest", m.Digest}},
+				[]store.Column{{"report", string(body)}},
+			)
 		})
 	}
 	if err != nil {

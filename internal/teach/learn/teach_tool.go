@@ -94,10 +94,8 @@ func (s *Service) toolTask(r *inspection.Recipe, req inspection.NewProduct) (t w
 	if t.Backbone, err = s.backbone(t.Grade); err != nil {
 		return t, err
 	}
-	if active, err := s.deps.Models.Get(
-		req.Name,
-		"",
-	); err == nil &&
+	active, err := s.deps.Models.Get(req.Name, "")
+	if err == nil &&
 		t.Grade == "" { // as accurate and as fast as before
 		files, err := active.Contents()
 		if err != nil {

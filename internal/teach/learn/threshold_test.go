@@ -47,10 +47,8 @@ func scene(scores map[string]float64, contradicted string) (*comparison, worker.
 			f.label = defective
 			c.known = append(c.known, f)
 			d.Scores[name] = score(name, 0.8)
-			v.Scores = append(
-				v.Scores,
-				teach.HeldOutScore{Name: name, Defective: true, Score: score(name+"'", score(name, 0.8))},
-			)
+			v.Scores = append(v.Scores,
+				teach.HeldOutScore{Name: name, Defective: true, Score: score(name+"'", score(name, 0.8))})
 		}
 		c.plan.heldOut = append(c.plan.heldOut, f)
 	}

@@ -111,15 +111,9 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	if err != nil {
 		return a, err
 	}
-	reason := fmt.Sprintf(
-		"learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
-		r.Active.FalseCalls,
-		r.Candidate.FalseCalls,
-		r.HeldOut.Good,
-		r.Active.Missed,
-		r.Candidate.Missed,
-		r.HeldOut.Defective,
-	)
+	reason := fmt.Sprintf("learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
+		r.Active.FalseCalls, r.Candidate.FalseCalls, r.HeldOut.Good, r.Active.Missed, r.Candidate.Missed,
+		r.HeldOut.Defective)
 	if a.Reason != "" {
 		reason += ": " + a.Reason
 	} else if a.Override {

@@ -80,13 +80,8 @@ func NewDINO(weights map[string]onnx.Weight) (*DINO, error) {
 	sum := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(shapes)) {
 		if got := weights[name].Shape; !slices.Equal(got, shapes[name]) {
-			return nil, fmt.Errorf(
-				"%w: weight %s has the shape %v, want %v",
-				inspection.ErrInvalid,
-				name,
-				got,
-				shapes[name],
-			)
+			return nil, fmt.Errorf("%w: weight %s has the shape %v, want %v",
+				inspection.ErrInvalid, name, got, shapes[name])
 		}
 		if err := binary.Write(sum, binary.LittleEndian, weights[name].Floats); err != nil {
 			return nil, err
@@ -185,12 +180,8 @@ func (b dinoBuilder) embed(image string) string {
 	grid := b.reshape(b.transpose(b.slice(all, 1, 1, 1+b.grid*b.grid), 0, 2, 1), 1, b.width, b.grid, b.grid)
 	// The defaults of ONNX's cubic mode are PyTorch's bicubic without align_corners.
 	grid = b.opWith("Resize", attrs{"mode": "cubic"}, grid, "", "", b.ints(1, b.width, b.rows, b.columns))
-	fixed := b.opWith(
-		"Concat",
-		attrs{"axis": 1},
-		b.op("Add", b.weight(classToken), b.slice(all, 1, 0, 1)),
-		flatten(grid),
-	)
+	fixed := b.opWith("Concat", attrs{"axis": 1}, b.op("Add", b.weight(classToken), b.slice(all, 1, 0, 1)),
+		flatten(grid))
 
 	x := b.opWith("Conv", attrs{"strides": []int{dinoStride, dinoStride}},
 		image, b.weight(projection+".weight"), b.weight(projection+".bias"))
@@ -201,8 +192,7 @@ func (b dinoBuilder) embed(image string) string {
 func (b dinoBuilder) attention(x, prefix string) string {
 	headWidth := b.width / dinoHeads
 	heads := func(name, gain string, perm ...int) string {
-		return b.transpose(
-			b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, headWidth),
+		return b.transpose(b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, headWidth),
 			perm...)
 	}
 	query := heads("query", b.scalar(1/math.Sqrt(float64(headWidth))), 0, 2, 1, 3)

@@ -195,12 +195,8 @@ func (s Scorer) check(widths []int) error {
 	}
 	for i, bank := range s.Banks {
 		if n := len(bank.Patches); n == 0 || n%widths[i] != 0 {
-			return fmt.Errorf(
-				"%w: a memory bank of %d numbers: want a multiple of %d",
-				inspection.ErrInvalid,
-				n,
-				widths[i],
-			)
+			return fmt.Errorf("%w: a memory bank of %d numbers: want a multiple of %d",
+				inspection.ErrInvalid, n, widths[i])
 		}
 	}
 	if !(s.Threshold > minThreshold*s.Banks[0].Weight) {
@@ -291,13 +287,8 @@ func (e Extractor) extract(b *builder, small bool) []string {
 // finish appends the builder's nodes to the small backbone's graph, or to an empty one.
 func (e Extractor) finish(b *builder, small bool) ([]byte, error) {
 	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
-		return nil, fmt.Errorf(
-			"%w: an input of %d x %d px: want multiples of %d",
-			inspection.ErrInvalid,
-			s.Width,
-			s.Height,
-			Stride,
-		)
+		return nil, fmt.Errorf("%w: an input of %d x %d px: want multiples of %d",
+			inspection.ErrInvalid, s.Width, s.Height, Stride)
 	}
 	if !small {
 		return onnx.Extend(onnx.Empty("taught"), b.Extension)

@@ -32,11 +32,12 @@ func SizeFor(ratio float64, side int) Size {
 	minError := math.Inf(1)
 	for w := Stride; w <= 4*side; w += Stride {
 		h := max(int(float64(w)/ratio/Stride+0.5), 1) * Stride
-		if fitError := math.Abs(
+		fitError := math.Abs(
 			float64(w*h)/float64(side*side)-1,
 		) + math.Abs(
 			float64(w)/float64(h)/ratio-1,
-		); fitError < minError {
+		)
+		if fitError < minError {
 			best = Size{w, h}
 			minError = fitError
 		}

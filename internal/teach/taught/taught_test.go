@@ -22,11 +22,12 @@ func TestSizeForKeepsAspectRatio(t *testing.T) {
 	} {
 		s := SizeFor(c.ratio, 256)
 		const area = 256 * 256
-		if got := float64(
+		got := float64(
 			s.Width,
 		) / float64(
 			s.Height,
-		); got < c.least || got > c.most || s.Width%Stride != 0 ||
+		)
+		if got < c.least || got > c.most || s.Width%Stride != 0 ||
 			s.Height%Stride != 0 {
 			t.Errorf("images of %.3g to 1 are seen at %d x %d px, which is %.3g", c.ratio, s.Width, s.Height, got)
 		}

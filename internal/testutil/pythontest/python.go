@@ -35,8 +35,7 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 			ctx,
 			t,
 			program,
-			append(
-				[]string{"-m", "pip", "install", "--no-compile", "--target", fresh},
+			append([]string{"-m", "pip", "install", "--no-compile", "--target", fresh},
 				strings.Fields(requirement)...)...)
 		if err != nil && strings.Contains(said, "connection broken by") {
 			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)

@@ -30,7 +30,8 @@ type routeCall struct {
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
 var onlyReads = regexp.MustCompile(
-	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$|/FindTaughtImage$`)
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$|/FindTaughtImage$`,
+)
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +

@@ -173,17 +173,9 @@ func (w *routeWalker) call(c routeCall) error {
 		return w.callGRPC(c)
 	}
 	method, path, _ := strings.Cut(c.route, " ")
-	path = strings.NewReplacer(
-		"{id}", cmp.Or(c.id, seededID(1)),
-		"{name}", cmp.Or(c.id, testutil.Boards),
-		"{recipe}", testutil.Boards,
-		"{table}", c.id,
-		"{revision}", "1",
-		"{version}", "1",
-		"{key}", "k",
-		"{level}", "0",
-		"{place}", "0_0",
-	).Replace(path)
+	path = strings.NewReplacer("{id}", cmp.Or(c.id, seededID(1)), "{name}", cmp.Or(c.id, testutil.Boards), "{recipe}",
+		testutil.Boards, "{table}", c.id, "{revision}", "1", "{version}", "1", "{key}", "k", "{level}", "0", "{place}",
+		"0_0").Replace(path)
 	url := "http://" + w.HTTPAddr() + path + c.query
 	req, err := http.NewRequestWithContext(w.Context(), method, url, strings.NewReader(c.body))
 	if err != nil {

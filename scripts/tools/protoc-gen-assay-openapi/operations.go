@@ -143,7 +143,11 @@ func queryBesideBody(plugin *protogen.Plugin, method *protogen.Method) (names []
 	known := &protoregistry.Types{}
 	options := &descriptorpb.MethodOptions{}
 	wire, err := proto.Marshal(method.Desc.Options())
-	err = errors.Join(err, known.RegisterExtension(call), proto.UnmarshalOptions{Resolver: known}.Unmarshal(wire, options))
+	err = errors.Join(
+		err,
+		known.RegisterExtension(call),
+		proto.UnmarshalOptions{Resolver: known}.Unmarshal(wire, options),
+	)
 	if err != nil {
 		plugin.Error(err)
 	}

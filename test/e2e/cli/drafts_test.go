@@ -47,15 +47,8 @@ func TestChangesPassTheGate(t *testing.T) {
 		return testutil.WriteFile(t, path, strings.Replace(string(testutil.ReadFile(t, path)), from, to, 1))
 	}
 
-	out := run(
-		"ann",
-		1,
-		"recipes",
-		"apply",
-		edit("review_at: 0.3, reject_at: 0.49", "ignore: true}\n  open: {review_at: 1"),
-		"--reason",
-		"fewer calls",
-	)
+	out := run("ann", 1, "recipes", "apply",
+		edit("review_at: 0.3, reject_at: 0.49", "ignore: true}\n  open: {review_at: 1"), "--reason", "fewer calls")
 	testutil.WantText(t, out, "would pass 1 confirmed defect (BAD-1)", "--override")
 	loose := draftIn(out)
 	testutil.WantText(t, run("bob", 0, "drafts", "show", loose), "by ann", `-  "*": {review_at: 0.3`)

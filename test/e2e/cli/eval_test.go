@@ -73,13 +73,8 @@ func TestEvalReportsEveryTask(t *testing.T) {
 		testutil.WantText(
 			t,
 			out,
-			append(
-				c.wants,
-				"pcb-pair@1",
-				"recipe rendered-"+c.task+" revision 1",
-				"frames/s",
-				"24 judged by the model",
-			)...)
+			append(c.wants, "pcb-pair@1", "recipe rendered-"+c.task+" revision 1",
+				"frames/s", "24 judged by the model")...)
 		testutil.WantText(t, out, "frames/s; ONNX Runtime alone was measured at")
 		checkEvalReport(t, c.task, report)
 		f, err := os.Open(plot)

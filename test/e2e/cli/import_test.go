@@ -106,8 +106,7 @@ func TestImportOverwritesNothing(t *testing.T) {
 	importIt := func(name string, more ...string) (errs string, status int) {
 		_, errs, status = testutil.Assay(
 			t,
-			append(
-				[]string{"models", "import", onnxFixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"},
+			append([]string{"models", "import", onnxFixture(t, name), "--out", dir, "--name", "m", "--labels", "a,b,c"},
 				more...)...)
 		return errs, status
 	}

@@ -33,10 +33,8 @@ func TestREADMEWorksFromTopToBottom(t *testing.T) {
 
 	// The node takes free ports. The command line must not fall back to the default one, where another node may listen.
 	dir := t.TempDir()
-	assay := fmt.Sprintf(
-		"#!/bin/sh\nexec '%s' --addr unix:assay-data/control.sock \"$@\"\n",
-		testutil.Program(t, "assay"),
-	)
+	assay := fmt.Sprintf("#!/bin/sh\nexec '%s' --addr unix:assay-data/control.sock \"$@\"\n",
+		testutil.Program(t, "assay"))
 	testutil.NoError(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	testutil.NoError(t,
 		os.WriteFile(filepath.Join(dir, "bin/assay"), []byte(assay), 0o700),
@@ -71,14 +69,8 @@ func TestREADMEWorksFromTopToBottom(t *testing.T) {
 
 func TestStatusStopsWaitingForANodeThatNeverStarts(t *testing.T) {
 	t.Parallel()
-	_, errs, status := testutil.Assay(
-		t,
-		"--addr",
-		"unix:"+filepath.Join(t.TempDir(), "none"),
-		"status",
-		"--wait",
-		"1ms",
-	)
+	_, errs, status := testutil.Assay(t, "--addr", "unix:"+filepath.Join(t.TempDir(), "none"), "status", "--wait",
+		"1ms")
 	if status != 1 {
 		t.Errorf("exit status %d, want 1", status)
 	}

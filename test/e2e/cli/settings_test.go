@@ -44,11 +44,8 @@ func TestSettingsAreKeptInFiles(t *testing.T) {
 	retention := filepath.Join(dir, "retention.yaml")
 	replaceInFile(t, retention, " image_days: 90", " image_days: 9")
 	testutil.WantText(t, settingsCommand(n, 1, applyAll...), "image_days goes from 90 to 9", "--delete-history")
-	testutil.WantText(
-		t,
-		settingsCommand(n, 0, append(applyAll, "--delete-history")...),
-		"retention: revision 2 is active",
-	)
+	testutil.WantText(t, settingsCommand(n, 0, append(applyAll, "--delete-history")...),
+		"retention: revision 2 is active")
 	testutil.WantText(t, string(testutil.ReadFile(t, retention)), "# based on revision 2\n")
 	testutil.WantText(t, settingsCommand(n, 0, "rollback", "retention", "--reason", "a typo"), "revision 3 is active")
 	testutil.WantText(t, settingsCommand(n, 1, applyAll...), "based on revision 2", "a typo")
@@ -95,14 +92,10 @@ func TestSettingsReachAnotherNodeWhileItRuns(t *testing.T) {
 
 	folder := t.TempDir()
 	secret := filepath.Join(t.TempDir(), "secret")
-	a.Set(
-		"stats.time_zone=Asia/Kolkata",
-		"arming.stations=l/armed",
-		"alarms.rules={kind: consumer_failing, for: 1ms}",
+	a.Set("stats.time_zone=Asia/Kolkata", "arming.stations=l/armed", "alarms.rules={kind: consumer_failing, for: 1ms}",
 		fmt.Sprintf("delivery.files={name: drop, folder: %q, alarms: true}", folder),
 		fmt.Sprintf("delivery.webhooks={name: mes, url: 'http://127.0.0.1:1', secret_file: %q}", secret),
-		"log.level=debug",
-	)
+		"log.level=debug")
 	a.ConfigFile()
 	warns(a, "log.level", "restart")
 	warns(b, "consumer mes", "does not serve it", secret)

@@ -103,13 +103,8 @@ func (l *line) wait(tickets []*camera.Ticket) []inspection.Judgement {
 				p.frame.Recipe, p.good, o.Verdict, o.Source, j.Device, o.Reason, j.Detail)
 		}
 		if told := o.Answer.Judgement; told.Device != j.Device || o.Verdict != j.Verdict {
-			l.T.Errorf(
-				"the camera was told %v on %q, the record has %v on %q",
-				o.Verdict,
-				told.Device,
-				j.Verdict,
-				j.Device,
-			)
+			l.T.Errorf("the camera was told %v on %q, the record has %v on %q",
+				o.Verdict, told.Device, j.Verdict, j.Device)
 		}
 		judgements = append(judgements, j)
 	}

@@ -48,12 +48,8 @@ func TestAnyNodeShowsACameraAlsoAfterItsNodeHasLeft(t *testing.T) {
 			if protojson.Unmarshal([]byte(body), &list) != nil || len(list.Agents) != 1 || list.Agents[0].Node != via {
 				return fmt.Errorf("the list is %s", body)
 			}
-			if _, body = b.Get(
-				"/v1/agents/" + list.Agents[0].Id + "/cameras/top/preview",
-			); !strings.Contains(
-				body,
-				"/9j/",
-			) {
+			_, body = b.Get("/v1/agents/" + list.Agents[0].Id + "/cameras/top/preview")
+			if !strings.Contains(body, "/9j/") {
 				return fmt.Errorf("the preview holds no JPEG: %s", body)
 			}
 			return nil

@@ -79,10 +79,8 @@ func TestAPLCRunsMastersAndSuspectsAfterAFailedCheck(t *testing.T) {
 	frame := markedFrames(t)
 	client := assayv1.NewHandshakeServiceClient(n.Conn())
 	await := func(is func(*assayv1.HandshakeState) bool) *assayv1.HandshakeState {
-		states, err := client.WatchHandshake(
-			n.Context(),
-			&assayv1.WatchHandshakeRequest{Line: "line-1", Station: "aoi"},
-		)
+		states, err := client.WatchHandshake(n.Context(),
+			&assayv1.WatchHandshakeRequest{Line: "line-1", Station: "aoi"})
 		testutil.NoError(t, err)
 		var last *assayv1.HandshakeState
 		for last == nil || !is(last) {

@@ -178,10 +178,8 @@ func TestAPeerReadsAndComparesCodes(t *testing.T) {
 	testutil.Eventually(t, "b judges frames with and without a serial", func() error {
 		var tickets []*camera.Ticket
 		for _, announced := range []string{"", "PC2", "PC2", "", "", "PC2", "PC2", ""} {
-			tickets = append(
-				tickets,
-				a.Send(cam, inspection.Frame{Recipe: "read", Serial: announced, Image: codetest.Raw(im)}),
-			)
+			tickets = append(tickets,
+				a.Send(cam, inspection.Frame{Recipe: "read", Serial: announced, Image: codetest.Raw(im)}))
 		}
 		for _, ticket := range tickets {
 			if r := a.Result(a.WaitAnswer(ticket).Answer.ID); r.Primary().Node == "b" {

@@ -90,10 +90,8 @@ func TestCodeFaultProvesNoSurfaceDefectAtTheGate(t *testing.T) {
 	l.add("cups", "defect/worn-spot.png", l.part("", image.White))
 	worn := l.part("", image.Black)
 	l.add("cups", "defect/code_unread/worn.png", worn)
-	id := l.Judge(
-		l.NewCamera("cam"),
-		inspection.Frame{Recipe: "cups", Serial: "PC3", Image: codetest.Raw(worn)},
-	).Answer.ID
+	id := l.Judge(l.NewCamera("cam"),
+		inspection.Frame{Recipe: "cups", Serial: "PC3", Image: codetest.Raw(worn)}).Answer.ID
 	l.WaitImageKept(id)
 	l.MustCall("POST", "/v1/results/"+string(id)+"/dispositions",
 		`{"operator": "Li", "dispositions": [{"id": "1", "kind": "DISPOSITION_KIND_JUDGED_BAD"}]}`, nil)

@@ -100,11 +100,8 @@ func TestModelVersionOutlivesItsNodeInTheBucket(t *testing.T) {
 		n := testutil.NewNode(t, withoutModelsDir, func(c *config.Config) {
 			c.Node.Name = name
 			c.Images.Bucket = s3.URL + "/plant"
-			c.Images.BucketCredentialsFile = testutil.WriteFile(
-				t,
-				filepath.Join(t.TempDir(), "keys"),
-				"access\nsecret\n",
-			)
+			c.Images.BucketCredentialsFile = testutil.WriteFile(t, filepath.Join(t.TempDir(), "keys"),
+				"access\nsecret\n")
 		})
 		n.UseDatabase(db)
 		return n

@@ -287,12 +287,8 @@ func startWithExampleModel(t *testing.T, model string, ref reference) *testutil.
 	// A minute instead of half a second: this is about what is found, not about how fast a shared machine is.
 	n.WriteRecipe(
 		model+".yaml",
-		strings.Replace(
-			string(testutil.ReadFile(t, filepath.Join(example, "recipe.yaml"))),
-			"budget: 500ms",
-			"budget: 60s",
-			1,
-		),
+		strings.Replace(string(testutil.ReadFile(t, filepath.Join(example, "recipe.yaml"))), "budget: 500ms",
+			"budget: 60s", 1),
 	)
 	n.Start().WaitReady()
 	return n

@@ -147,14 +147,8 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	for _, a := range activations(n) {
 		history = append(
 			history,
-			fmt.Sprintf(
-				"%s %s>%s %s %s",
-				proto.EnumName(a.GetAction()),
-				a.GetFrom(),
-				a.GetTo(),
-				a.GetBy(),
-				a.GetReason(),
-			),
+			fmt.Sprintf("%s %s>%s %s %s",
+				proto.EnumName(a.GetAction()), a.GetFrom(), a.GetTo(), a.GetBy(), a.GetReason()),
 		)
 	}
 	want := []string{

@@ -125,12 +125,8 @@ func TestReplayOfTheActiveRevisionChangesNoVerdict(t *testing.T) {
 	if status, _ := b.Get(images[0].GetImagePath()); status != http.StatusOK {
 		t.Errorf("GET %s: got %d", images[0].GetImagePath(), status)
 	}
-	if o := a.Judge(
-		camera,
-		a.BadBoard(inspection.FormatPNG),
-	); a.Result(
-		o.Frame.Key.ID(),
-	).Effective.Verdict == inspection.Pass {
+	o := a.Judge(camera, a.BadBoard(inspection.FormatPNG))
+	if a.Result(o.Frame.Key.ID()).Effective.Verdict == inspection.Pass {
 		t.Error("the line passes a defective board after the draft was replayed")
 	}
 }

@@ -67,12 +67,8 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 	beforeSetup := time.Now()
 	n.Judge(cam, board("BEFORE"))
 	passes("BEFORE")
-	if code := console.Call(
-		"POST",
-		"/v1/stations",
-		`{"line": "line-1", "station": "aoi", "by": "Li"}`,
-		nil,
-	); code != 409 {
+	code := console.Call("POST", "/v1/stations", `{"line": "line-1", "station": "aoi", "by": "Li"}`, nil)
+	if code != 409 {
 		t.Errorf("creating a station that runs: got status %d, want 409", code)
 	}
 

@@ -70,11 +70,8 @@ func TestStartedProbe(t *testing.T) {
 	// Only this node has the model, and only in its memory.
 	able := joinCluster(testutil.NewNode(t), "able", db, early).UseTinyModel(testutil.Boards).Start().WaitReady()
 	testutil.NoError(t, os.RemoveAll(able.DataPath("models")), os.RemoveAll(able.Config.Models.Dir))
-	testutil.WaitFor(
-		t,
-		"the recipe is a revision",
-		func() bool { return able.Recipe(testutil.Boards).GetRevision().GetNumber() > 0 },
-	)
+	testutil.WaitFor(t, "the recipe is a revision",
+		func() bool { return able.Recipe(testutil.Boards).GetRevision().GetNumber() > 0 })
 
 	late := joinCluster(testutil.NewNode(t), "late", db, able).Start()
 	for n, want := range map[*testutil.Node]int{early: http.StatusOK, late: http.StatusServiceUnavailable} {

@@ -242,10 +242,8 @@ func (c *cell) expectRestore() {
 	for _, f := range c.findings {
 		f.isLost = f.isLost || f.kind != called && f.at.After(c.plant.backedUp)
 	}
-	losesRuns := slices.ContainsFunc(
-		c.runs,
-		func(r *run) bool { return r.isShipped && r.taken.After(c.plant.backedUp) },
-	)
+	losesRuns := slices.ContainsFunc(c.runs,
+		func(r *run) bool { return r.isShipped && r.taken.After(c.plant.backedUp) })
 	for _, s := range c.stations {
 		for _, due := range s.due {
 			*due = dueCheck{isOverdue: due.isOverdue}

@@ -140,12 +140,8 @@ type operation struct {
 }
 
 func (op operation) String() string {
-	text := strings.NewReplacer(
-		"{node}", "node "+nodeName(op.node),
-		"{station}", stationNames[op.station],
-		"{part}", fmt.Sprint("part ", op.part),
-		"{look}", op.look.String(),
-	).Replace(op.text)
+	text := strings.NewReplacer("{node}", "node "+nodeName(op.node), "{station}", stationNames[op.station], "{part}",
+		fmt.Sprint("part ", op.part), "{look}", op.look.String()).Replace(op.text)
 	if op.fault != nil {
 		return strings.ToUpper(text)
 	}

@@ -124,12 +124,8 @@ func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
 	judge(n.BadBoard(inspection.FormatJPEG), "BAD-1", 0)
 	judge(n.BadBoard(inspection.FormatJPEG), "BAD-2", time.Microsecond) // the same image, and late
 	setLot("LOT-7")
-	waitAlarms(
-		n,
-		slices.DeleteFunc(
-			ruleKinds(),
-			func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace },
-		)...)
+	waitAlarms(n,
+		slices.DeleteFunc(ruleKinds(), func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace })...)
 	n.Kill()
 	disk.Fill()
 	n.Start().WaitReady()

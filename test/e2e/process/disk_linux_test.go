@@ -72,9 +72,7 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 		!status.GetStorage().GetFull() {
 		t.Errorf(
 			"on a full disk the node's status is ready=%t, full=%t, reasons %q; want not ready, for the disk is full",
-			status.GetReady(),
-			status.GetStorage().GetFull(),
-			status.GetReasons(),
+			status.GetReady(), status.GetStorage().GetFull(), status.GetReasons(),
 		)
 	}
 	if code, body := n.Get("/readyz"); code != 503 || !strings.Contains(body, "disk is full") {

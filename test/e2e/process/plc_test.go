@@ -171,13 +171,8 @@ func TestPLCWithPymodbus(t *testing.T) {
 	const pass, fail, undetermined = inspection.Pass, inspection.Fail, inspection.Undetermined
 	n := testutil.NewChildNode(t)
 	address := testutil.PrivateAddr(t) // the Modbus server refuses port 0
-	n.Set(
-		"plc.allow=127.0.0.1",
-		"plc.modbus.listen="+address,
-		"plc.modbus.stations=[{unit: 7, line: line-1, station: aoi}]",
-		"arming.timeout=1h",
-		"arming.settle=50ms",
-	)
+	n.Set("plc.allow=127.0.0.1", "plc.modbus.listen="+address,
+		"plc.modbus.stations=[{unit: 7, line: line-1, station: aoi}]", "arming.timeout=1h", "arming.settle=50ms")
 	n.Start().WaitReady()
 	l := newArmedLine(n)
 	l.startPLC(address)

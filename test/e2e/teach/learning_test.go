@@ -99,10 +99,8 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	l.withdraw(learned, "not not first")
 	l.waitForWarning("cover@3 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
 	l.learn("corrected")
-	if slices.ContainsFunc(
-		l.training("4").Images,
-		func(im models.TrainingImage) bool { return string(im.Result) == learned },
-	) {
+	isLearned := func(im models.TrainingImage) bool { return string(im.Result) == learned }
+	if slices.ContainsFunc(l.training("4").Images, isLearned) {
 		t.Error("version 4 still has the image whose decision was withdrawn")
 	}
 	check(l.activate("4"))
@@ -301,14 +299,10 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 		l.WaitImageKept(a.ID)
 		ids = append(ids, a.ID)
 	}
-	l.dispose(
-		string(ids[0]),
-		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
-	)
-	l.dispose(
-		string(ids[1]),
-		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD},
-	)
+	l.dispose(string(ids[0]),
+		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD})
+	l.dispose(string(ids[1]),
+		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD})
 	if open := l.ListResults(inspection.Query{Open: true}); len(open) != 1 || open[0].ID != ids[2] {
 		t.Errorf("got %+v in the queue, want the third spot check", open)
 	}

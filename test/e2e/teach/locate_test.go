@@ -41,9 +41,8 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	if good.Facts.Pose == nil || j.Verdict != inspection.Review || worst(j) < worst(good)+0.1 {
 		t.Fatalf("got %+v for a good part and %+v without its seal", good, j)
 	}
-	if turn := j.Facts.Pose.Angle - good.Facts.Pose.Angle; math.Abs(
-		math.Remainder(turn-bad.Angle+first.Angle, 360),
-	) > 0.3 {
+	turn := j.Facts.Pose.Angle - good.Facts.Pose.Angle
+	if math.Abs(math.Remainder(turn-bad.Angle+first.Angle, 360)) > 0.3 {
 		t.Errorf("the poses are %.2f degrees apart, want %.2f", turn, bad.Angle-first.Angle)
 	}
 	bad.Scale = 0.5

@@ -69,11 +69,8 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	}
 	// Neither of these says that a screw is bad.
 	decide(21, assembly.Scratch, &assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD})
-	decide(
-		22,
-		assembly.WrongCode,
-		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1},
-	)
+	decide(22, assembly.WrongCode,
+		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1})
 
 	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
 	if added := r.GetAdded(); added.GetGood() != 4 || added.GetDefective() != 1 {

@@ -81,18 +81,12 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		files = append(files, part(i, assembly.Good))
 	}
 	foreign := &assayv1.EditedRecipe{Yaml: strings.Replace(housingRecipe, "model: cover", "model: pcb-pair", 1)}
-	err := l.postForm(
-		"/v1/recipes/teach",
-		&assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"},
-		nil,
+	err := l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"}, nil,
 		files...)
 	wantError(t, err, "was not made by teaching")
 	taught := &assayv1.TeachToolResponse{}
 	check(
-		l.postForm(
-			"/v1/recipes/teach",
-			&assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"},
-			taught,
+		l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"}, taught,
 			files...),
 	)
 	if crops := taught.GetCrops(); len(crops) != 14 || crops[0].Learned ||
@@ -112,10 +106,8 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	for _, g := range j.GetRegions() {
 		verdicts = append(verdicts, g.GetVerdict().String())
 	}
-	if got := strings.Join(
-		verdicts,
-		" ",
-	); got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" ||
+	got := strings.Join(verdicts, " ")
+	if got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" ||
 		j.GetCodes()[0].Text == "" {
 		t.Errorf("got %s and %v, want only screw-2 to fail, and the code", got, j.GetCodes())
 	}

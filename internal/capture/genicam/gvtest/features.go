@@ -127,12 +127,8 @@ func describe(cfg Config) string {
 	line := ""
 	if cfg.LineChunks {
 		line = "ChunkScanLineSelector"
-		fmt.Fprintf(
-			&nodes,
-			"<Integer Name=%q><Value>0</Value><Min>0</Min><Max>%d</Max></Integer>\n",
-			line,
-			cfg.Height-1,
-		)
+		fmt.Fprintf(&nodes, "<Integer Name=%q><Value>0</Value><Min>0</Min><Max>%d</Max></Integer>\n",
+			line, cfg.Height-1)
 	}
 	chunk(chunkTimestamp, "IntReg", "ChunkTimestamp", "")
 	chunk(chunkExposure, "FloatReg", "ChunkExposureTime", "")

@@ -75,11 +75,9 @@ func listenUDP(address *net.UDPAddr) (*net.UDPConn, error) {
 		return net.ListenUDP("udp4", address)
 	}
 	shared := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) (err error) {
-		failed := raw.Control(
-			func(fd uintptr) {
-				err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
-			},
-		)
+		failed := raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
+		})
 		return errors.Join(failed, err)
 	}}
 	conn, err := shared.ListenPacket(context.Background(), "udp4", address.String())

@@ -20,13 +20,8 @@ func NoShadowedFlags(t *testing.T, cmd *cobra.Command) {
 			inherited := parent.PersistentFlags()
 			for _, f := range []*pflag.Flag{inherited.Lookup(own.Name), inherited.ShorthandLookup(own.Shorthand)} {
 				if f != nil && f != own {
-					t.Errorf(
-						"--%s of %q hides --%s of %q: rename it",
-						own.Name,
-						cmd.CommandPath(),
-						f.Name,
-						parent.CommandPath(),
-					)
+					t.Errorf("--%s of %q hides --%s of %q: rename it",
+						own.Name, cmd.CommandPath(), f.Name, parent.CommandPath())
 				}
 			}
 		})

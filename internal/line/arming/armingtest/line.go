@@ -144,15 +144,12 @@ func (l *Line) Trigger(v inspection.Verdict) inspection.ResultID {
 // Decide records an operator's decision on a frame's part.
 func (l *Line) Decide(id inspection.ResultID, kind inspection.DispositionKind) {
 	l.t.Helper()
-	if _, err := l.DisposePart(
-		l.t.Context(),
-		id,
-		inspection.Disposition{
-			ID:       rand.Text(),
-			Kind:     kind,
-			Operator: "Li",
-		},
-	); err != nil {
+	_, err := l.DisposePart(l.t.Context(), id, inspection.Disposition{
+		ID:       rand.Text(),
+		Kind:     kind,
+		Operator: "Li",
+	})
+	if err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -85,11 +85,8 @@ func (c Config) allowed() ([]netip.Prefix, error) {
 			p, err = addr.Unmap().Prefix(addr.Unmap().BitLen())
 		}
 		if err != nil {
-			return nil, fmt.Errorf(
-				"%w: allow has %q: give an IP address, or a range such as 10.0.0.0/24",
-				inspection.ErrInvalid,
-				text,
-			)
+			return nil, fmt.Errorf("%w: allow has %q: give an IP address, or a range such as 10.0.0.0/24",
+				inspection.ErrInvalid, text)
 		}
 		all = append(all, p)
 	}

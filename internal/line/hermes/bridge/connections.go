@@ -39,11 +39,8 @@ func (b *Bridge) accept(ctx context.Context) {
 		})
 		if !listed && time.Since(logged) > time.Second {
 			logged = time.Now()
-			b.log.Warn(
-				"refused an address that is not listed: if it is the downstream machine, add it to --allow",
-				"address",
-				addr,
-			)
+			b.log.Warn("refused an address that is not listed: if it is the downstream machine, add it to --allow",
+				"address", addr)
 		}
 		if !listed || !b.post(ctx, func() { b.enqueue(c) }) {
 			_ = c.Close()
@@ -130,15 +127,8 @@ func (b *Bridge) receive(side hermes.Side, c net.Conn, m hermes.Message, err err
 	default:
 		b.log.Debug("received", "from", side.String(), "message", m.String())
 		if m.Name == hermes.Notification {
-			b.log.Warn(
-				"notification",
-				"from",
-				side.String(),
-				"code",
-				m.Get("NotificationCode"),
-				"text",
-				m.Get("Description"),
-			)
+			b.log.Warn("notification", "from", side.String(), "code", m.Get("NotificationCode"),
+				"text", m.Get("Description"))
 		}
 		b.lane.Receive(side, m)
 	}
@@ -160,17 +150,8 @@ func (b *Bridge) perform(a hermes.Action) {
 	b.log.Debug("sent", "to", a.To.String(), "message", m.String())
 	switch m.Name {
 	case hermes.BoardAvailable:
-		b.log.Info(
-			"board offered",
-			"serial",
-			m.Serial(),
-			"board",
-			m.BoardID(),
-			"good",
-			m.Quality() == hermes.Good,
-			"why",
-			b.lane.Decision().Detail,
-		)
+		b.log.Info("board offered", "serial", m.Serial(), "board", m.BoardID(), "good", m.Quality() == hermes.Good,
+			"why", b.lane.Decision().Detail)
 	case hermes.RevokeBoardAvailable:
 		b.log.Info("offer revoked")
 	case hermes.TransportFinished:

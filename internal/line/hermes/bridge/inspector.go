@@ -78,13 +78,10 @@ func (in *inspector) run(ctx context.Context) {
 		case errors.Is(err, errArmingFault):
 			in.job.RunID = ""
 		default:
-			in.answer(
-				ctx,
-				hermes.Decision{
-					Reason: hermes.WaitNoAnswer,
-					Detail: "no answer from the node: " + status.Convert(err).Message(),
-				},
-			)
+			in.answer(ctx, hermes.Decision{
+				Reason: hermes.WaitNoAnswer,
+				Detail: "no answer from the node: " + status.Convert(err).Message(),
+			})
 			in.b.node.Load().ResetConnectBackoff() // gRPC would pause for up to two minutes
 		}
 		if !syncutil.Sleep(ctx, retryInterval) {
@@ -129,13 +126,10 @@ func (in *inspector) watch(ctx context.Context) error {
 			in.job.RunID = state.GetRunId()
 			timeout = nil
 		case <-timeout: // keep the request: withdrawing it would be a fault
-			in.answer(
-				ctx,
-				hermes.Decision{
-					Reason: hermes.WaitNoAnswer,
-					Detail: "the node does not answer: check it and the network",
-				},
-			)
+			in.answer(ctx, hermes.Decision{
+				Reason: hermes.WaitNoAnswer,
+				Detail: "the node does not answer: check it and the network",
+			})
 		case in.job.Confirm = <-in.confirms:
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
@@ -253,11 +247,8 @@ func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes
 	for _, u := range interlock.GetUnits() {
 		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
 			in.warned = true
-			in.b.log.Warn(
-				"a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535",
-				"unit",
-				u.GetUnit(),
-			)
+			in.b.log.Warn("a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535",
+				"unit", u.GetUnit())
 		}
 	}
 	return decisionOf(s, interlock), nil

@@ -223,11 +223,8 @@ func (s *Server) AddEventType(id ua.NodeID, name ua.Name, fields []ua.Field) err
 	})
 	for _, f := range fields {
 		field := childID(id, f.Name)
-		err = cmp.Or(
-			err,
-			addProperty(field, id, id.Namespace, f),
-			addReference(field, hasModellingRule, standard(mandatory)),
-		)
+		err = cmp.Or(err, addProperty(field, id, id.Namespace, f),
+			addReference(field, hasModellingRule, standard(mandatory)))
 	}
 	return err
 }

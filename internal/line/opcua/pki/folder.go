@@ -106,10 +106,8 @@ func (f Folder) find(which, prefix string) ([]Entry, error) {
 		return nil, fmt.Errorf("%q is too short: give at least %d digits of the thumbprint", prefix, minPrefix)
 	}
 	entries, err := f.List(which)
-	entries = slices.DeleteFunc(
-		entries,
-		func(e Entry) bool { return !strings.HasPrefix(Thumbprint(e.Certificate), prefix) },
-	)
+	entries = slices.DeleteFunc(entries,
+		func(e Entry) bool { return !strings.HasPrefix(Thumbprint(e.Certificate), prefix) })
 	switch {
 	case len(entries) == 0:
 		return nil, errors.Join(

@@ -39,11 +39,8 @@ func (s *system) startSingleJob(ctx context.Context, user access.Principal, in *
 		return nil, fmt.Errorf("the state is %s: wait for Ready (%w)", at.name, ua.BadInvalidState)
 	}
 	if recipe != "" && recipe != now.GetRecipe() && !hasNumber(recipe, now.GetRecipeNumber()) {
-		return nil, fmt.Errorf(
-			"the station has the recipe %q: call PrepareRecipe (%w)",
-			now.GetRecipe(),
-			ua.BadInvalidState,
-		)
+		return nil, fmt.Errorf("the station has the recipe %q: call PrepareRecipe (%w)",
+			now.GetRecipe(), ua.BadInvalidState)
 	}
 	slot, err := s.station.Request(ctx, user, serial, trigger)
 	if err != nil {

@@ -83,10 +83,8 @@ func (n *node) start() *node {
 		Room:     func() (int64, error) { return n.room, nil },
 	})
 	noError(t, err)
-	deps.Found, err = models.Open(
-		models.Root{Name: "dir", FS: n.modelsDir},
-		models.Root{Name: models.Shipped().Name, FS: n.bundled},
-	)
+	deps.Found, err = models.Open(models.Root{Name: "dir", FS: n.modelsDir},
+		models.Root{Name: models.Shipped().Name, FS: n.bundled})
 	noError(t, err)
 	n.Registry, err = New(t.Context(), deps)
 	noError(t, err)

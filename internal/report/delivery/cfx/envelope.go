@@ -53,12 +53,8 @@ type fault struct {
 // an alarm does not stop the station.
 func Fault(source string, a inspection.Alarm) Envelope {
 	if !a.Active() {
-		return envelope(
-			"CFX.ResourcePerformance.FaultCleared",
-			source,
-			a.EventID(),
-			map[string]string{"FaultOccurrenceId": a.ID},
-		)
+		return envelope("CFX.ResourcePerformance.FaultCleared", source, a.EventID(),
+			map[string]string{"FaultOccurrenceId": a.ID})
 	}
 	f := fault{
 		Cause:       "SoftwareFailure",

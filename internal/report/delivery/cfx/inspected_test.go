@@ -50,15 +50,8 @@ func TestDefectsCarryTheirDispositions(t *testing.T) {
 	}).DefectsFound {
 		got = append(got, d.Verification)
 	}
-	if want := []string{
-		"DefectRejected",
-		"DefectConfirmed",
-		"NotVerifiedYet",
-		"DefectConfirmed",
-	}; !slices.Equal(
-		got,
-		want,
-	) {
+	wantResults := []string{"DefectRejected", "DefectConfirmed", "NotVerifiedYet", "DefectConfirmed"}
+	if want := wantResults; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

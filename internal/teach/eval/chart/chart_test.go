@@ -84,11 +84,8 @@ func TestTextIsWritten(t *testing.T) {
 
 func TestMatrixShadesByShareOfTheRow(t *testing.T) {
 	var b bytes.Buffer
-	img := decode(
-		t,
-		&b,
-		Matrix(&b, "title", []string{"a", "b"}, []string{"a", "b", "none"}, [][]int{{10, 0, 0}, {1, 1, 2}}),
-	)
+	img := decode(t, &b,
+		Matrix(&b, "title", []string{"a", "b"}, []string{"a", "b", "none"}, [][]int{{10, 0, 0}, {1, 1, 2}}))
 	left := textWidth("predicted:") + 20
 	// a corner of a cell, where no digit stands
 	shade := func(row, column int) uint32 {

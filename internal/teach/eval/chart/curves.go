@@ -134,10 +134,8 @@ func (c *canvas) drawCell(r image.Rectangle, n, all int) {
 	}
 	mix := func(from, to float64) uint8 { return uint8(from + share*(to-from)) }
 	c.fill(r, gridColor)
-	c.fill(
-		image.Rect(r.Min.X+1, r.Min.Y+1, r.Max.X, r.Max.Y),
-		color.RGBA{mix(255, 0x0b), mix(255, 0x3d), mix(255, 0x91), 255},
-	)
+	c.fill(image.Rect(r.Min.X+1, r.Min.Y+1, r.Max.X, r.Max.Y),
+		color.RGBA{mix(255, 0x0b), mix(255, 0x3d), mix(255, 0x91), 255})
 	if n == 0 {
 		return
 	}

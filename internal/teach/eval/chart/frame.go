@@ -80,14 +80,8 @@ func (c *canvas) drawMask(f Annotation, width, height, scale int) error {
 		return fmt.Errorf("the mask of %s: %w", f.Text, err)
 	}
 	if f.Mask.Width != width || f.Mask.Height != height {
-		return fmt.Errorf(
-			"the mask of %s, %d x %d px, does not match a frame of %d x %d px",
-			f.Text,
-			f.Mask.Width,
-			f.Mask.Height,
-			width,
-			height,
-		)
+		return fmt.Errorf("the mask of %s, %d x %d px, does not match a frame of %d x %d px",
+			f.Text, f.Mask.Width, f.Mask.Height, width, height)
 	}
 	for y := range c.Rect.Dy() {
 		for x := range c.Rect.Dx() {

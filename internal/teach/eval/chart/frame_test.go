@@ -87,12 +87,8 @@ func TestFrameShowsABoxAlongItsEdge(t *testing.T) {
 	img := decode(
 		t,
 		&b,
-		Frame(
-			&b,
-			frame,
-			[]Annotation{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}},
-			nil,
-		),
+		Frame(&b, frame,
+			[]Annotation{{Box: inspection.Box{X2: 700, Y2: 500}, Text: "1 rust 0.98", Called: true, Fails: true}}, nil),
 	)
 	for _, p := range []image.Point{{0, 250}, {699, 250}, {350, 0}, {350, 499}} {
 		if got := color.RGBAModel.Convert(img.At(p.X, p.Y)); got != failColor {

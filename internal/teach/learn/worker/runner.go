@@ -60,10 +60,8 @@ func (r Runner) Train(ctx context.Context, t TrainTask, images Source, choose Ch
 	return out.Trained, err
 }
 
-var errChildExited = fmt.Errorf(
-	"%w: the training process ended early: check the node's free memory, and try again",
-	inspection.ErrNotReady,
-)
+var errChildExited = fmt.Errorf("%w: the training process ended early: check the node's free memory, and try again",
+	inspection.ErrNotReady)
 
 func run(ctx context.Context, req request, images Source, choose Chooser) (reply, error) {
 	temp, err := os.MkdirTemp("", "assay-learn-")

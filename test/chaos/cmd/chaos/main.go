@@ -74,12 +74,8 @@ func playAll(ctx context.Context, cfg chaos.Config, names []string, keep bool) (
 			return err
 		}
 	}
-	fmt.Printf(
-		"%d of %d scenarios passed in %v\n",
-		len(names)-len(failed),
-		len(names),
-		time.Since(began).Round(time.Second),
-	)
+	fmt.Printf("%d of %d scenarios passed in %v\n",
+		len(names)-len(failed), len(names), time.Since(began).Round(time.Second))
 	if len(failed) > 0 {
 		return fmt.Errorf("bars were missed: CHAOS=%s make chaos plays those again", strings.Join(failed, ","))
 	}
