@@ -229,6 +229,9 @@ linters:
       - path: ^internal/line/opcua/open62541/
         linters: [staticcheck]
         text: 'ST1003.* _+cgo'
+      # A transaction carries its context.
+      - path: ^internal/(quality|report)/.*/store\w*\.go
+        linters: [contextcheck]
       # A plant carries its context, as a test does.
       - path: ^test/chaos/
         linters: [contextcheck]

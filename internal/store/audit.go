@@ -165,6 +165,7 @@ func (t *Tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
 	return e
 }
 
+// StorableText returns a text that both databases store and return unchanged.
 func StorableText(s string) string {
 	return strings.ReplaceAll(strings.ToValidUTF8(s, "\ufffd"), "\x00", "\ufffd")
 }

@@ -53,6 +53,7 @@ type TextColumn struct {
 	Into interface{ UnmarshalText([]byte) error }
 }
 
+// Scan implements sql.Scanner.
 func (c TextColumn) Scan(v any) error {
 	switch v := v.(type) {
 	case string:
@@ -66,6 +67,7 @@ func (c TextColumn) Scan(v any) error {
 // JSONColumn scans JSON; NULL leaves the value as it is.
 type JSONColumn struct{ Into any }
 
+// Scan implements sql.Scanner.
 func (c JSONColumn) Scan(v any) error {
 	switch v := v.(type) {
 	case nil:
@@ -81,6 +83,7 @@ func (c JSONColumn) Scan(v any) error {
 // TimeColumn scans microseconds; NULL is the zero time.
 type TimeColumn struct{ Into *time.Time }
 
+// Scan implements sql.Scanner.
 func (c TimeColumn) Scan(v any) error {
 	var n sql.NullInt64
 	if err := n.Scan(v); err != nil {

@@ -29,6 +29,7 @@ type Query[T any] struct {
 	Scan func(*sql.Rows) (T, error)
 }
 
+// NewQuery is a query whose rows scan reads.
 func NewQuery[T any](scan func(*sql.Rows) (T, error), text string, args ...any) Query[T] {
 	return Query[T]{Statement{text, args}, scan}
 }

@@ -131,6 +131,7 @@ type Expression struct {
 	args   []any
 }
 
+// Compute returns an expression for the value of a Column.
 func Compute(format string, args ...any) Expression { return Expression{format, args} }
 
 // updateStatement sets columns of the rows that equal all of where.

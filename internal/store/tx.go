@@ -44,6 +44,7 @@ type Tx struct {
 	orders  []inspection.JobOrder // that were written
 }
 
+// Dialect implements Querier.
 func (t *Tx) Dialect() Dialect { return t.w.dialect }
 
 func (t *Tx) stmt(query string) (*sql.Stmt, error) {

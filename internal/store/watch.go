@@ -107,6 +107,7 @@ func lastRevisionSQL(d Dialect) string {
 	return "SELECT revision FROM revision_counter WHERE " + d.LiveRow("revision_counter", "one = 1")
 }
 
+// ReadRevision returns the last revision that was assigned.
 func ReadRevision(ctx context.Context, q Querier) (uint64, error) {
 	return SelectValues[uint64](lastRevisionSQL(q.Dialect())).One(ctx, q)
 }
