@@ -2652,6 +2652,14 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is not in arming.stations.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2686,6 +2694,14 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is not in arming.stations.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3776,6 +3792,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The node is in no cluster.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3804,6 +3826,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The node listens on loopback only and uses no certificates.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3835,6 +3863,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The node listens on loopback only and uses no certificates.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3869,6 +3903,14 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The node listens on loopback only and uses no certificates.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3903,6 +3945,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The node listens on loopback only and uses no certificates.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3911,7 +3959,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "507":
           $ref: '#/components/responses/DiskFull'
-      summary: Replace c a
+      summary: ReplaceCA
   /v1/audit:
     get:
       tags:
@@ -6809,6 +6857,14 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: That node runs, or this one is in no cluster.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":

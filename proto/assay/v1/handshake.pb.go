@@ -1365,12 +1365,12 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\x18SELECTION_STATUS_REFUSED\x10\f\x12 \n" +
 	"\x1cSELECTION_STATUS_UNAVAILABLE\x10\r\x12!\n" +
 	"\x1dSELECTION_STATUS_MODEL_FAILED\x10\x0e\x12\x1d\n" +
-	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xf0\x04\n" +
+	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xf2\x04\n" +
 	"\x10HandshakeService\x12\x80\x01\n" +
 	"\x11ListArmedStations\x12\".assay.v1.ListArmedStationsRequest\x1a#.assay.v1.ListArmedStationsResponse\"\"\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x14\x12\x12/v1/stations/armed\x12_\n" +
 	"\x0eWatchHandshake\x12\x1f.assay.v1.WatchHandshakeRequest\x1a .assay.v1.WatchHandshakeResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12~\n" +
-	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\")\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/handshake\x12x\n" +
-	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\"&\x8a\xb5\x18\x04\b\b\x10\x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/stations/select\x12~\n" +
+	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\")\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/handshake\x12z\n" +
+	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\"(\x8a\xb5\x18\x06\b\b\x10\x01 \x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/stations/select\x12~\n" +
 	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponse\")\x8a\xb5\x18\x04\b\a\x10\x02\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/evictionsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 )
 
-var capital = regexp.MustCompile(`\B[A-Z]`)
+var capital = regexp.MustCompile(`\B[A-Z][a-z]`)
 
 // tag is a section of the HTTP API.
 type tag struct {

@@ -464,6 +464,27 @@ operations:
   getSample:
     responses:
       "200": *jpeg
+  writeHandshake: &handshake
+    responses:
+      "404": *notFound
+      "409": { description: The station is not in arming.stations., content: *error }
+  selectProduct: *handshake
+  listCertificates: &certificates
+    responses:
+      "409": &noTLS { description: The node listens on loopback only and uses no certificates., content: *error }
+  issueCertificate: *certificates
+  replaceCA: *certificates
+  revokeCertificate:
+    responses:
+      "404": *notFound
+      "409": *noTLS
+  invite:
+    responses:
+      "409": { description: The node is in no cluster., content: *error }
+  forget:
+    responses:
+      "404": *notFound
+      "409": { description: "That node runs, or this one is in no cluster.", content: *error }
   getFirstAdmin:
     security: []
   createFirstAdmin:
