@@ -50,7 +50,8 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 		{"an alarm", TopicAlarms, func() error {
 			return writer.DB().Transact(ctx, func(t *Tx) error { return t.RecordAlarms([]inspection.Alarm{{ID: "x"}}) })
 		}},
-		{"a checkpoint", TopicAlarms, sql("INSERT INTO alarm_checkpoints VALUES ('lines', '', '', '', '')")},
+		{"an empty checkpoint", "", sql("INSERT INTO alarm_checkpoints VALUES ('lines', '', '', '', '')")},
+		{"a checkpoint", TopicAlarms, sql("UPDATE alarm_checkpoints SET token = 'x'")},
 		{"a clock offset", TopicClockOffsets, func() error {
 			return writer.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{{}: 1})
 		}},
