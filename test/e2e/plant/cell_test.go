@@ -239,6 +239,12 @@ func (c *cell) expectRestore() {
 			return isApplied && got.GetPending().GetFrames() == 0
 		})
 	}
+	// Nor what it had still to find: a frame from a journal is refused at once, but listed only at the next search.
+	c.dropFindings(func(f *finding) bool {
+		isHold := func(d *assayv1.Disposition) bool { return d.GetBulkId() == f.containment }
+		isNew := f.kind == contained && !f.isLost && f.at.After(c.plant.backedUp)
+		return isNew && !slices.ContainsFunc(c.result(f.run).GetDispositions(), isHold)
+	})
 	for _, f := range c.findings {
 		f.isLost = f.isLost || f.kind != called && f.at.After(c.plant.backedUp)
 	}
