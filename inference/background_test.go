@@ -129,21 +129,21 @@ func TestFramesUseOneThreadEachUnderLoad(t *testing.T) {
 		s := newParallelFake(20*ms, 18*ms)
 		start := time.Now()
 		var frames sync.WaitGroup
+		send := func() {
+			if err := b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}); err != nil {
+				t.Error(err)
+			}
+		}
+		// The first frame is alone. An even number follows, or the last could be alone too and get all threads.
+		frames.Go(send)
+		synctest.Wait()
 		for range 50 {
-			frames.Go(func() {
-				if err := b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 1}); err != nil {
-					t.Error(err)
-				}
-			})
+			frames.Go(send)
 		}
 		frames.Wait()
-		if got := time.Since(start); got > 518*ms || s.parallelRuns > 1 {
-			t.Errorf(
-				"50 frames of 20 ms on two threads took %v with %d parallel runs, want 518 ms and one at most: "+
-					"the first, if it came alone",
-				got,
-				s.parallelRuns,
-			)
+		if got := time.Since(start); got != 518*ms || s.parallelRuns != 1 {
+			t.Errorf("one frame of 18 ms, then 50 of 20 ms on two threads took %v with %d parallel runs, "+
+				"want 518 ms and one", got, s.parallelRuns)
 		}
 	})
 }
