@@ -185,8 +185,12 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 				t.Errorf("parallel %v: given up before: got %v, want the context's error", parallel, err)
 			}
 		}
-		if n := b.unanswered; n != 0 || b.allThreadsTaken {
-			t.Errorf("%d requests count as unanswered, all threads taken: %v; want none", n, b.allThreadsTaken)
+		b.mu.Lock()
+		unanswered := b.unanswered
+		taken := b.allThreadsTaken
+		b.mu.Unlock()
+		if unanswered != 0 || taken {
+			t.Errorf("%d requests count as unanswered, all threads taken: %v; want none", unanswered, taken)
 		}
 		held := make(chan struct{})
 		go func() {
