@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Runs a pinned Go program, building it into .tools first where it is missing. These are built apart from
-# scripts/tools/go.mod: their hundreds of modules would decide the versions of the generators' ones.
+# Runs a pinned Go program, putting it into .tools first where it is missing.
 #
 #     go-tool.sh PACKAGE VERSION ARGUMENTS...
+#
+# On x86-64 Linux it takes conda-forge's build, if go-tool.sha256 pins one. Otherwise it builds the program, apart from
+# scripts/tools/go.mod: its hundreds of modules would decide the versions of the generators' ones.
 set -euo pipefail
 callers_goflags=${GOFLAGS:-}
 . "$(dirname "${BASH_SOURCE[0]}")/env.sh"
@@ -10,11 +12,17 @@ package=$1 version=$2 name=${1##*/}
 
 dir=$ASSAY_ROOT/.tools/$name/$version
 if [ ! -x "$dir/$name" ]; then
-  echo "setup: building $name $version into .tools (once, 2 to 4 minutes)" >&2
   mkdir -p "$dir"
   work=$(mktemp -d "$dir/.part.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED GOBIN="$work" go install "$package@v$version"
-  mv -f "$work/$name" "$dir/$name"
+  pin=$(grep -F " $name-$version-" "$ASSAY_ROOT/scripts/go-tool.sha256") || true
+  if [ -n "$pin" ] && [ "$(uname -s)-$(uname -m)" = Linux-x86_64 ]; then
+    echo "setup: installing $name $version from conda-forge (once)" >&2
+    "$ASSAY_ROOT/scripts/conda-files.sh" "$work" "bin/$name" <<<"$pin"
+  else
+    echo "setup: building $name $version into .tools (once, 2 to 4 minutes)" >&2
+    GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED GOBIN="$work/bin" go install "$package@v$version"
+  fi
+  mv -f "$work/bin/$name" "$dir/$name"
 fi
 GOFLAGS=$callers_goflags "$dir/$name" "${@:3}"

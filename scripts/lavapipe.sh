@@ -4,13 +4,12 @@
 #     icd.json    the driver, for VK_DRIVER_FILES
 #     loader/     a Vulkan loader and nothing else, for LD_LIBRARY_PATH
 #
-# ONNX Runtime refuses Debian 12's lavapipe, so this one comes from conda-forge. A conda package is a zip file with a
-# tar file in it, so no conda is needed. lavapipe.sha256 pins the driver, the loader and the libraries that they link.
+# ONNX Runtime refuses Debian 12's lavapipe, so this one comes from conda-forge.
+# lavapipe.sha256 pins the driver, the loader and the libraries that they link.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 pins=$PWD/scripts/lavapipe.sha256
-channel=${CONDA_FORGE_MIRROR:-https://conda.anaconda.org/conda-forge}
 
 say() { printf 'setup: %s\n' "$*"; }
 die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
@@ -28,16 +27,8 @@ mkdir -p "$(dirname "$target")"
 work=$(mktemp -d "$target.part.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-mapfile -t packages < <(awk '{ print $2 }' "$pins")
-curl --fail --silent --show-error --location --retry 3 --remote-name-all "${packages[@]/#/$channel/linux-64/}" ||
-  die "lavapipe could not be fetched from $channel. Check the network, or set CONDA_FORGE_MIRROR, then run this again."
-sha256sum --check --quiet "$pins" ||
-  die "a package from $channel is missing or does not have the SHA-256 that is expected; nothing was installed."
-
 mkdir -p files/loader
-for package in "${packages[@]}"; do
-  unzip -p "$package" 'pkg-*.tar.zst' | tar --zstd --no-same-owner -x -C files --wildcards 'lib/*.so*'
-done
+"$ASSAY_ROOT/scripts/conda-files.sh" files 'lib/*.so*' <"$pins"
 # lib/ must stay off LD_LIBRARY_PATH: its libraries would replace the system's in the program under test.
 cp -L files/lib/libvulkan.so.1 files/loader/
 echo '{"file_format_version": "1.0.1", "ICD": {"api_version": "1.4.0", "library_path": "./lib/libvulkan_lvp.so"}}' \

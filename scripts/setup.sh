@@ -31,7 +31,7 @@ if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs
 if [[ "${1:-}" =~ ^(tests|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then debian_packages+=(libc-ares2 libevent-2.1-7); fi
 # What the unpacked mosquitto links.
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
-if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for lavapipe.sh
+if [[ "${1:-}" =~ ^(tests|lint|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for conda-files.sh
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
