@@ -35,10 +35,10 @@ type Draft struct {
 	Reason        string
 	At            time.Time
 
-	State    DraftState
-	Held     string // why the gate last refused it, with the remedy; empty: it has not
-	ClosedBy string // who released or discarded it
-	ClosedAt time.Time
+	State      DraftState
+	WhyRefused string // why the gate last refused it, with the remedy; empty: it has not
+	ClosedBy   string // who released or discarded it
+	ClosedAt   time.Time
 }
 
 // DraftRecipe is the revision that a draft proposes for one recipe.
@@ -103,23 +103,23 @@ type DraftRequest struct {
 	By, Reason string
 }
 
-// Setup is all that decides the judgement of a recipe's frames.
-type Setup struct {
+// ResolvedRecipe is a recipe with its model versions: all that decides the judgement of its frames.
+type ResolvedRecipe struct {
 	Recipe *Recipe  // that of a draft has Revision 0; its templates have data only once it is loaded
 	Model  ModelRef // the versions of Recipe.Models, joined
 }
 
-// Same reports whether two setups have the same content.
-func (s Setup) Same(other Setup) bool {
-	return s.Recipe.Ref().Digest == other.Recipe.Ref().Digest && s.Model.Digest == other.Model.Digest
+// Same reports whether both have the same content.
+func (r ResolvedRecipe) Same(other ResolvedRecipe) bool {
+	return r.Recipe.Ref().Digest == other.Recipe.Ref().Digest && r.Model.Digest == other.Model.Digest
 }
 
-// Trial is one recipe with and without a draft.
-type Trial struct {
-	Draft Setup
+// DraftEffect is one recipe with and without a draft.
+type DraftEffect struct {
+	Draft ResolvedRecipe
 	// Active is zero if the recipe is new or retired, or lacks a model. If it replaces a recipe that judges, it is then
 	// that one's.
-	Active Setup
+	Active ResolvedRecipe
 	Rule   *ReleaseRule // the one in force, never the draft's; nil: none
 	// Replaces names the recipes whose test sets it inherits, now or with the draft. Drops are those of them that it
 	// would no longer inherit from.
@@ -154,35 +154,13 @@ func (r *ReleaseRule) String() string {
 	return text + "}"
 }
 
-// Approval asks for the release of a draft.
-type Approval struct {
+// ReleaseRequest asks for the release of a draft.
+type ReleaseRequest struct {
 	By, Reason string
 	// Override releases it although the gate objects. Only an admin may override a ReleaseRule.
 	Override bool
 	// Unattended says that no person asks, as for a file edit. That never satisfies a ReleaseRule.
 	Unattended bool
-}
-
-// Consent is what the gate says of a release that it lets through.
-type Consent struct {
-	Reports    []string // the ids of the replays that it rests on
-	Overridden []string // the objections that were overridden
-	Unchecked  []string // names the confirmed defects whose images are gone, by recipe
-}
-
-// String describes the consent for the audit log. It is empty if the gate had nothing to check.
-func (c Consent) String() string {
-	var parts []string
-	if len(c.Reports) > 0 {
-		parts = append(parts, "report "+strings.Join(c.Reports, ", "))
-	}
-	for _, objection := range c.Overridden {
-		parts = append(parts, "overridden: "+objection)
-	}
-	for _, gap := range c.Unchecked {
-		parts = append(parts, "not checked: "+gap)
-	}
-	return strings.Join(parts, "; ")
 }
 
 // ObjectionCause says why the gate objects. See the enum of this name in proto/assay/v1/drafts.proto.
@@ -215,17 +193,32 @@ type Objection struct {
 	Report, TestSet string // the replay that shows it; empty: none does
 }
 
-// Assessment is the outcome of a dry run of the gate, which replays nothing.
-type Assessment struct {
-	Objections []Objection
-	Pending    []string // the test sets that a release would replay first
-	Reports    []string // see Consent
-	Unchecked  []string // see Consent
-	Remedy     string   // see HeldError; empty without objections
+// GateResult is what the gate says of a draft: in a dry run, or at a release that it lets through.
+type GateResult struct {
+	Objections []Objection // at a release, they were overridden
+	Reports    []string    // the ids of the replays that it rests on
+	Unchecked  []string    // names the confirmed defects whose images are gone, by recipe
+	Pending    []string    // of a dry run: the test sets that a release would replay first
+	Remedy     string      // the next command; empty without objections
 }
 
-// HeldError says that the gate has refused a change, which is kept as a draft. It wraps ErrRefused.
-type HeldError struct {
+// AuditDetail describes the result of a release for the audit log. It is empty if the gate had nothing to check.
+func (r GateResult) AuditDetail() string {
+	var parts []string
+	if len(r.Reports) > 0 {
+		parts = append(parts, "report "+strings.Join(r.Reports, ", "))
+	}
+	for _, objection := range r.Objections {
+		parts = append(parts, "overridden: "+objection.Text)
+	}
+	for _, gap := range r.Unchecked {
+		parts = append(parts, "not checked: "+gap)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// GateError says that the gate has refused a change, which is kept as a draft. It wraps ErrRefused.
+type GateError struct {
 	Draft      string   // its id
 	Objections []string // each names its recipe
 	Summaries  []string // the objections without serials
@@ -234,13 +227,13 @@ type HeldError struct {
 	Remedy     string   // the next command
 }
 
-func (e *HeldError) Error() string {
+func (e *GateError) Error() string {
 	objections := strings.Join(e.Objections, "; ")
 	return fmt.Sprintf("%v: the change is kept as draft %s: %s: %s", ErrRefused, e.Draft, objections, e.Remedy)
 }
 
 // Why returns the objections and the remedy. It names no part, because every line may read drafts and recipes.
-func (e *HeldError) Why() string { return strings.Join(e.Summaries, "; ") + ": " + e.Remedy }
+func (e *GateError) Why() string { return strings.Join(e.Summaries, "; ") + ": " + e.Remedy }
 
 // Unwrap returns ErrRefused.
-func (e *HeldError) Unwrap() error { return ErrRefused }
+func (e *GateError) Unwrap() error { return ErrRefused }

@@ -44,7 +44,7 @@ type Part struct {
 	Verdict  Verdict // the strictest of OwnVerdict and the standing findings of other runs
 	Complete bool    // all required views have arrived
 	Closed   bool    // it timed out while incomplete
-	Restored bool    // the run began before a restore and was not released; set for the interlock only
+	Restored bool    // the run began before a restore and was not freed; set for the interlock only
 	Replaced bool    // another run decides: a later one, or a worse one that may be later
 	// InDoubt says why the database may lack newer results, with the remedy. It is set for the interlock only.
 	InDoubt string

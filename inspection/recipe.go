@@ -78,7 +78,7 @@ type RecipeChange struct {
 	// without that the recipe must be new.
 	Base       int
 	By, Reason string
-	Override   bool // see Approval
+	Override   bool // see ReleaseRequest
 }
 
 // RecipeRequest asks for a rollback or a retirement.
@@ -86,7 +86,7 @@ type RecipeRequest struct {
 	Name       string
 	Base       int // the revision that the author saw as active
 	By, Reason string
-	Override   bool // see Approval
+	Override   bool // see ReleaseRequest
 }
 
 // ModelSelector is "model" (its active version) or "model@version".

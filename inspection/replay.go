@@ -40,7 +40,7 @@ type ReplayRequest struct {
 
 	TestSet string `json:"test_set,omitempty"`
 	Only    Truth  `json:"only,omitempty"` // limits TestSet to the items with this truth; empty: all
-	// Replaces names recipes whose sets count as part of TestSet, see Trial.
+	// Replaces names recipes whose sets count as part of TestSet, see DraftEffect.
 	Replaces []string `json:"-"`
 	// Filter selects recorded frames. The replay sets its Recipe and its paging, and ends it at its own start.
 	Filter *Query `json:"filter,omitempty"`

@@ -108,5 +108,5 @@ type ThresholdChange struct {
 	To          Thresholds
 	By, Reason  string
 	DryRun      bool // check that the recipe can be edited so, and make no revision
-	Override    bool // see Approval
+	Override    bool // see ReleaseRequest
 }

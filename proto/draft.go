@@ -20,7 +20,7 @@ func FromDraft(d inspection.Draft) *assayv1.Draft {
 		Reason:        d.Reason,
 		Time:          FromTime(d.At),
 		State:         draftStates[d.State],
-		Held:          d.Held,
+		Held:          d.WhyRefused,
 		ClosedBy:      d.ClosedBy,
 		CloseTime:     FromTime(d.ClosedAt),
 	}
@@ -33,14 +33,14 @@ func FromDraft(d inspection.Draft) *assayv1.Draft {
 	return m
 }
 
-// FromTrial returns the message for what a draft does to one recipe.
-func FromTrial(t inspection.Trial) *assayv1.DraftEffect {
-	m := &assayv1.DraftEffect{Recipe: t.Draft.Recipe.Name, DraftModel: FromModelRef(t.Draft.Model)}
-	if t.Active.Recipe != nil {
-		m.ActiveRecipe = FromRecipeRef(t.Active.Recipe.Ref())
-		m.ActiveModel = FromModelRef(t.Active.Model)
+// FromDraftEffect returns the message for what a draft does to one recipe.
+func FromDraftEffect(e inspection.DraftEffect) *assayv1.DraftEffect {
+	m := &assayv1.DraftEffect{Recipe: e.Draft.Recipe.Name, DraftModel: FromModelRef(e.Draft.Model)}
+	if e.Active.Recipe != nil {
+		m.ActiveRecipe = FromRecipeRef(e.Active.Recipe.Ref())
+		m.ActiveModel = FromModelRef(e.Active.Model)
 	}
-	if r := t.Rule; r != nil {
+	if r := e.Rule; r != nil {
 		m.Rule = &assayv1.ReleaseRule{
 			MaxEscapes:    int32(r.MaxEscapes),
 			MaxFalseCalls: r.MaxFalseCalls,
@@ -50,8 +50,8 @@ func FromTrial(t inspection.Trial) *assayv1.DraftEffect {
 	return m
 }
 
-// FromAssessment returns the message for a dry run of the gate.
-func FromAssessment(a inspection.Assessment) *assayv1.CheckDraftResponse {
+// FromGateResult returns the message for a dry run of the gate.
+func FromGateResult(a inspection.GateResult) *assayv1.CheckDraftResponse {
 	m := &assayv1.CheckDraftResponse{
 		PendingTestSets: a.Pending,
 		Reports:         a.Reports,

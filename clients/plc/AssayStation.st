@@ -1,7 +1,7 @@
 (* Assay's Modbus handshake (docs/reference/plc.md), for a station at which the part stops. It has not run on a PLC.
 
    The PLC's Modbus client cyclically writes Holding and reads Inputs. Store Number with the part when Done rises,
-   and apply it to GateNumber at the gate. Clear the numbers of parts on the conveyor when the PLC starts.
+   and apply it to EjectorNumber at the ejector. Clear the numbers of parts on the conveyor when the PLC starts.
 
    On a moving belt, leave the retry out. Go from phase 2 to 3 when the part reaches the camera, and withdraw the
    request if it is not armed by then. *)
@@ -11,14 +11,14 @@ VAR_INPUT
     Serial : ARRAY[0..31] OF UINT;
     LinkUp : BOOL;       (* the last write and the last read succeeded *)
     PartPresent : BOOL;  (* under the camera, with Serial valid *)
-    GateNumber : UINT;
+    EjectorNumber : UINT;
 END_VAR
 VAR_OUTPUT
     Holding : ARRAY[0..34] OF UINT;
     Trigger : BOOL;
-    Done : BOOL;         (* the part may move on to the gate *)
+    Done : BOOL;         (* the part may move on to the ejector *)
     Number : UINT;       (* 0: it was not inspected *)
-    Pass : BOOL;         (* FALSE: reject the part at the gate *)
+    Pass : BOOL;         (* FALSE: reject the part at the ejector *)
 END_VAR
 VAR
     Phase : INT;
@@ -61,8 +61,8 @@ END_CASE;
 Trigger := Phase = 3;
 Done := Phase = 4;
 
-Slot := 16 + 4 * (GateNumber MOD 8);
-Pass := Alive AND Phase > 0 AND GateNumber <> 0 AND Inputs[Slot] = GateNumber AND Inputs[Slot + 2] = 1;
+Slot := 16 + 4 * (EjectorNumber MOD 8);
+Pass := Alive AND Phase > 0 AND EjectorNumber <> 0 AND Inputs[Slot] = EjectorNumber AND Inputs[Slot + 2] = 1;
 END_FUNCTION_BLOCK
 
 (* Selects recipe and lot. The Modbus client cyclically writes Holding, from register 36 on.

@@ -93,7 +93,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		stations.Command(a),
 		challenges.Command(a),
 		containments.Command(a),
-		parts.ReleaseCommand(a),
+		parts.FreeCommand(a),
 		deliveries.Command(a),
 		cameras.Command(a),
 		hermescmd.Command(a),

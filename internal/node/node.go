@@ -317,7 +317,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.Certificates = n.certs
 	}
 	deps.NodesBehind = n.store.NodesBehind
-	deps.Releases = n.store
+	deps.RestoreWaivers = n.store
 	deps.Challenges = n.store
 	deps.Alarms = alarmView{n}
 	deps.Modes = n.store

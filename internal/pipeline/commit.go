@@ -266,7 +266,7 @@ func announcementEntries(key inspection.FrameKey, as []inspection.Announcement, 
 }
 
 // effectForLine returns the verdict that the line may act on. A disposition can make it stricter but not milder:
-// clearing an image later must not open the gate.
+// clearing an image later must not let the part pass.
 func effectForLine(rec inspection.Result) inspection.Effect {
 	effect := inspection.Effective(rec.Judgements, rec.Announced, rec.Dispositions)
 	evidence := inspection.Effective(rec.Judgements, rec.Announced, nil)

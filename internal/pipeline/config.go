@@ -12,7 +12,7 @@ import (
 type Config struct {
 	// Now dates results. nil means time.Now.
 	Now func() time.Time
-	// Recorded, if set, is called once for each frame that this node has recorded, after its reply was released. r has
+	// Recorded, if set, is called once for each frame that this node has recorded, after its reply was sent. r has
 	// the frame, its judgements and Received, but no ID. It must not block, or keep its arguments after it returns.
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
 	// Challenges knows master parts and stopped stations. nil: there are none.

@@ -127,8 +127,8 @@ func New(
 	return c, nil
 }
 
-// Announce durably records the fallback verdict that a camera itself sent to the gate. simulated classifies the result
-// if the announcement arrives before its frame.
+// Announce durably records the fallback verdict that a camera itself sent to the ejector. simulated classifies the
+// result if the announcement arrives before its frame.
 func (c *Coordinator) Announce(
 	ctx context.Context,
 	key inspection.FrameKey,

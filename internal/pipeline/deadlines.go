@@ -39,7 +39,7 @@ func (a pooledTimer) stop() {
 const recordWait = time.Second
 
 // replyTimer fires when the reply must be sent: at the deadline minus the reply margin. A frame that arrives after its
-// deadline gets a full budget. No gate waits for it, and the camera resends it until it is recorded.
+// deadline gets a full budget. No ejector waits for it, and the camera resends it until it is recorded.
 func (c *Coordinator) replyTimer(job inspection.Job) pooledTimer {
 	switch {
 	case job.Deadline.IsZero():

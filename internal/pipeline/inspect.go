@@ -59,7 +59,7 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 			read, late := c.identify(f, &judgement, late)
 			f.setVerdict(judgement.Verdict)
 
-			// 4. Commit, and only then release the verdict.
+			// 4. Commit, and only then send the verdict.
 			rec, err = c.commit(f, rec, judgement, read)
 			if err != nil {
 				c.abandon(f, err)

@@ -18,12 +18,12 @@ import (
 var _ pipeline.Store = (*store.Store)(nil)
 
 // engine says PASS of even frames and FAIL of odd ones; frames of the recipe "slow" it answers once let go.
-type engine struct{ gate chan struct{} }
+type engine struct{ proceed chan struct{} }
 
 func (e engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if job.Frame.Lot == "slow" {
 		select {
-		case <-e.gate:
+		case <-e.proceed:
 		case <-ctx.Done():
 			return inspection.Judgement{}, ctx.Err()
 		}
@@ -148,7 +148,7 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 
 // A fallback, the engine's late judgement, and a frame that was announced before it came, on the real store.
 func TestEvidenceWithRealStore(t *testing.T) {
-	e := engine{gate: make(chan struct{})}
+	e := engine{proceed: make(chan struct{})}
 	d, st := onStore(t, e)
 	late := job(1, "a", 200*time.Millisecond)
 	late.Frame.Lot = "slow"
@@ -159,7 +159,7 @@ func TestEvidenceWithRealStore(t *testing.T) {
 	if err != nil || a.Verdict != inspection.Review || !reason {
 		t.Errorf("slow frame: %+v, recorded %v, %v; want the fallback", a.Effect, a.Recorded, err)
 	}
-	close(e.gate)
+	close(e.proceed)
 	early := job(2, "a", time.Minute)
 	err = d.Announce(t.Context(), early.Frame.Key,
 		inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera, At: time.Now()}, false)

@@ -147,7 +147,8 @@ func TestDenialsReachTheAuditLog(t *testing.T) {
 		"certificate.revoke cam by root/admin stolen", "access.deny TLS handshake by /")
 }
 
-// auditedRoutes lists the routes that change something by the action that they record. A gRPC method has its short name.
+// auditedRoutes lists the routes that change something by the action that they record. A gRPC method has its short
+// name.
 var auditedRoutes = map[string][]string{
 	"recipe.change": {
 		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds", "POST /v1/products",
@@ -174,7 +175,7 @@ var auditedRoutes = map[string][]string{
 	},
 	"job.set":                {"SetJob", "SelectProduct", "ForwardSelect"},
 	"part.repair":            {"RecordRepair"},
-	"part.release":           {"ReleaseParts"},
+	"part.free":              {"FreeParts"},
 	"part.bind":              {"SetSerial"},
 	"consumer.redeliver":     {"Redeliver"},
 	"alarm.acknowledge":      {"AcknowledgeAlarms"},
@@ -228,7 +229,7 @@ var unauditedRoutes = map[string][]string{
 		"RecordBulkDecision", "WithdrawBulkDecision",
 	},
 	"it holds for minutes at most, and decides nothing": {
-		"ClaimResult", "ReleaseClaim", "ReportWaiting", "ReportEviction",
+		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"it changes nothing": {

@@ -91,16 +91,16 @@ type Deps struct {
 	Settings api.Settings // nil: the plant's settings are not served
 
 	// Records.
-	Results    api.Results
-	Images     api.Images
-	Parts      api.Parts
-	Details    api.PartDetails // nil: parts have no details
-	Deliveries api.Deliveries
-	Queue      api.Queue             // nil: no claims, bulk decisions or event stream
-	Releases   api.Releases          // nil: no part is ever held
-	Exporter   api.Exporter          // nil: nothing is exported
-	Statistics Statistics            // may be nil
-	Calendar   func() stats.Calendar // nil: UTC, with one shift a day
+	Results        api.Results
+	Images         api.Images
+	Parts          api.Parts
+	Details        api.PartDetails // nil: parts have no details
+	Deliveries     api.Deliveries
+	Queue          api.Queue             // nil: no claims, bulk decisions or event stream
+	RestoreWaivers api.RestoreWaivers    // nil: no part is ever held
+	Exporter       api.Exporter          // nil: nothing is exported
+	Statistics     Statistics            // may be nil
+	Calendar       func() stats.Calendar // nil: UTC, with one shift a day
 
 	Containments api.Containments // nil: they are not served
 	Challenges   api.Challenges   // nil: they are not served

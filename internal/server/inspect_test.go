@@ -389,9 +389,9 @@ func TestInspectHelloTimeout(t *testing.T) {
 // Answers leave in the order in which they are ready.
 func TestInspectAnswersOutOfOrder(t *testing.T) {
 	ts := startServer(t, nil)
-	gates := map[uint64]chan struct{}{1: make(chan struct{}), 2: make(chan struct{}), 3: make(chan struct{})}
+	proceed := map[uint64]chan struct{}{1: make(chan struct{}), 2: make(chan struct{}), 3: make(chan struct{})}
 	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
-		<-gates[job.Frame.Key.Seq]
+		<-proceed[job.Frame.Key.Seq]
 		return newAnswer(job, inspection.Pass, ""), nil
 	}
 	c := ts.dial(t, "cam")
@@ -399,7 +399,7 @@ func TestInspectAnswersOutOfOrder(t *testing.T) {
 		c.sendFrame(seq, []byte("x"))
 	}
 	for _, seq := range []uint64{3, 1, 2} {
-		close(gates[seq])
+		close(proceed[seq])
 		if got := c.recvAnswer().Seq; got != seq {
 			t.Errorf("got the answer to frame %d, want %d", got, seq)
 		}
@@ -408,10 +408,10 @@ func TestInspectAnswersOutOfOrder(t *testing.T) {
 
 func TestInspectCredits(t *testing.T) {
 	ts := startServer(t, func(c *server.Config) { c.Credits = 2 })
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts.pipeline.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
-		case <-gate:
+		case <-proceed:
 			return newAnswer(job, inspection.Pass, ""), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, ctx.Err()
@@ -422,7 +422,7 @@ func TestInspectCredits(t *testing.T) {
 	c.sendFrame(1, []byte("x"))
 	c.sendFrame(2, []byte("x"))
 	for seq := uint64(3); seq < 50; seq++ {
-		releaseOne(t, gate)
+		releaseOne(t, proceed)
 		c.recvAnswer()
 		c.sendFrame(seq, []byte("x"))
 	}
@@ -506,10 +506,10 @@ func TestInspectBytesInFlight(t *testing.T) {
 		c.InFlightBytes = 2 * size
 		c.Credits = 100
 	})
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts.pipeline.hook = func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		select {
-		case <-gate:
+		case <-proceed:
 			return newAnswer(job, inspection.Pass, ""), nil
 		case <-ctx.Done():
 			return inspection.Answer{}, ctx.Err()
@@ -528,18 +528,18 @@ func TestInspectBytesInFlight(t *testing.T) {
 		if got := metricValue(t, ts, "assay_server_image_bytes_in_flight"); got > 3*size {
 			t.Fatalf("%v bytes in flight, want at most the limit and one frame", got)
 		}
-		releaseOne(t, gate)
+		releaseOne(t, proceed)
 		c.recvAnswer()
 	}
 }
 
 // releaseOne lets one job go on.
-func releaseOne(t *testing.T, gate chan<- struct{}) {
+func releaseOne(t *testing.T, proceed chan<- struct{}) {
 	t.Helper()
 	select {
-	case gate <- struct{}{}:
+	case proceed <- struct{}{}:
 	case <-time.After(waitTimeout):
-		t.Fatal("timed out: no job waits at the gate")
+		t.Fatal("timed out: no job waits")
 	}
 }
 
@@ -576,9 +576,9 @@ func TestInspectBytesOfAbandonedStream(t *testing.T) {
 // Frames that were taken are answered after the camera has closed its side.
 func TestInspectHalfClose(t *testing.T) {
 	ts := startServer(t, nil)
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
-		<-gate
+		<-proceed
 		return newAnswer(job, inspection.Pass, ""), nil
 	}
 	c := ts.dial(t, "cam")
@@ -587,7 +587,7 @@ func TestInspectHalfClose(t *testing.T) {
 	if err := c.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
-	close(gate)
+	close(proceed)
 	if got := c.recvAnswer().Seq + c.recvAnswer().Seq; got != 3 {
 		t.Errorf("got answers whose seqs add up to %d, want frames 1 and 2", got)
 	}
@@ -598,10 +598,10 @@ func TestInspectHalfClose(t *testing.T) {
 
 // Heartbeats continue while a frame is being judged.
 func TestInspectSendsHeartbeats(t *testing.T) {
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts := startServer(t, nil)
 	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
-		<-gate
+		<-proceed
 		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	}
 	c := ts.dial(t, "cam")
@@ -614,7 +614,7 @@ func TestInspectSendsHeartbeats(t *testing.T) {
 			t.Errorf("got %v and %v, want a heartbeat", m, err)
 		}
 	}
-	close(gate)
+	close(proceed)
 	if a := c.recvAnswer(); a.Seq != 1 {
 		t.Errorf("got the answer to frame %d, want 1", a.Seq)
 	}
@@ -623,9 +623,9 @@ func TestInspectSendsHeartbeats(t *testing.T) {
 // Close answers what was taken, takes nothing more, and sends the camera elsewhere.
 func TestInspectShutdown(t *testing.T) {
 	ts := startServer(t, nil)
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts.pipeline.hook = func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
-		<-gate
+		<-proceed
 		return newAnswer(job, inspection.Pass, ""), nil
 	}
 	c := ts.dial(t, "cam")
@@ -644,7 +644,7 @@ func TestInspectShutdown(t *testing.T) {
 		t.Fatalf("Close returned %v while frames wait for their answers", err)
 	default:
 	}
-	close(gate)
+	close(proceed)
 	if got := c.recvAnswer().Seq + c.recvAnswer().Seq; got != 3 {
 		t.Errorf("got answers whose seqs add up to %d, want frames 1 and 2", got)
 	}

@@ -401,10 +401,10 @@ print(bool(assay_camera.Verdict("REVIEW", "node", 1)))
 
 // A frame whose verdict came too late waits for those whose parts still wait.
 func TestIntegrationPythonClientSendsLateFramesLast(t *testing.T) {
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	ts := startServer(t, func(c *server.Config) { c.Credits = 1 })
 	ts.pipeline.setHook(func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
-		<-gate
+		<-proceed
 		return newAnswer(job, inspection.Pass, inspection.ReasonNone), nil
 	})
 	const script = `
@@ -432,7 +432,7 @@ with assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe
 		t.Fatal(err)
 	}
 	ready := bufio.NewScanner(out).Scan()
-	close(gate)
+	close(proceed)
 	if err := cmd.Wait(); err != nil || !ready {
 		t.Fatalf("the client: %v", err)
 	}

@@ -21,7 +21,7 @@ func TestIntegrationRefusalsComeBackWithTheirNode(t *testing.T) {
 		_, err := a.store.SaveDraft(ctx, inspection.Draft{ID: id, Author: "eva"})
 		noError(t, err)
 	}
-	noError(t, a.store.HoldDraft(ctx, &inspection.HeldError{Draft: "refused"}))
+	noError(t, a.store.RefuseDraft(ctx, &inspection.GateError{Draft: "refused"}))
 	_, err := a.store.DiscardDraft(ctx, "discarded", "eva", "")
 	noError(t, err)
 	a.stop()

@@ -58,14 +58,14 @@ func (s *Store) Claim(
 	return holder, result, nil
 }
 
-// ReleaseClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
-func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
+// RemoveClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
+func (s *Store) RemoveClaim(ctx context.Context, c inspection.Claim) error {
 	if err := s.w.transact(ctx, func(t *Tx) error {
 		_, err := t.Exec("DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
 			c.Result, c.Operator, c.Client)
 		return err
 	}); err != nil {
-		return fmt.Errorf("store: release the claim on result %s: %w", c.Result, err)
+		return fmt.Errorf("store: remove the claim on result %s: %w", c.Result, err)
 	}
 	return nil
 }

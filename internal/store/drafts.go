@@ -22,7 +22,7 @@ func selectDrafts(terms string, args ...any) Query[inspection.Draft] {
 			{"reason", &d.Reason},
 			{"at", TimeColumn{&d.At}},
 			{"state", &d.State},
-			{"held", &d.Held},
+			{"held", &d.WhyRefused},
 			{"closed_by", &d.ClosedBy},
 			{"closed_at", TimeColumn{&d.ClosedAt}},
 		}
@@ -58,8 +58,8 @@ func (s *Store) Drafts(ctx context.Context, all bool, before uint64, limit int) 
 }
 
 // SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
-// and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its base
-// is gone for good, and a slower node with the same file may save it late.
+// and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its
+// base is gone for good, and a slower node with the same file may save it late.
 func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
 	var attachments []inspection.Attachment
 	for _, r := range d.Recipes {
@@ -132,18 +132,18 @@ func (t *Tx) insertDraft(d inspection.Draft) error {
 	})
 }
 
-// HoldDraft notes why the gate has refused an open draft.
-func (s *Store) HoldDraft(ctx context.Context, held *inspection.HeldError) error {
-	id := held.Draft
+// RefuseDraft notes why the gate has refused an open draft.
+func (s *Store) RefuseDraft(ctx context.Context, refused *inspection.GateError) error {
+	id := refused.Draft
 	return s.w.transact(ctx, func(t *Tx) error {
 		d, err := selectDraft(id).First(t.ctx, t)
 		if err != nil || d.State != inspection.DraftOpen {
 			return err
 		}
-		if err := t.Update("drafts", []Column{{"held", held.Why()}}, Column{"id", id}); err != nil {
+		if err := t.Update("drafts", []Column{{"held", refused.Why()}}, Column{"id", id}); err != nil {
 			return err
 		}
-		detail := strings.Join(held.Summaries, "; ")
+		detail := strings.Join(refused.Summaries, "; ")
 		return t.auditInJournal(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: detail})
 	})
 }

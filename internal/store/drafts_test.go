@@ -50,8 +50,8 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	noError(t, err)
 	d := save("r")
 	_, err = s.DiscardDraft(ctx, save("other").ID, "ann", "")
-	held := &inspection.HeldError{Draft: d.ID, Summaries: []string{"no report"}, Remedy: "replay"}
-	noError(t, errors.Join(err, s.HoldDraft(ctx, held)))
+	refused := &inspection.GateError{Draft: d.ID, Summaries: []string{"no report"}, Remedy: "replay"}
+	noError(t, errors.Join(err, s.RefuseDraft(ctx, refused)))
 
 	_, err = plant.SubmitIf(ctx, func() error {
 		_, err := s.AddRevisions(ctx, change("by another node", ""))
@@ -60,7 +60,7 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	if !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("a revision came between check and commit: got %v, want ErrStale", err)
 	}
-	if open, err := s.Drafts(ctx, false, 0, 10); err != nil || len(open) != 1 || open[0].Held != held.Why() {
+	if open, err := s.Drafts(ctx, false, 0, 10); err != nil || len(open) != 1 || open[0].WhyRefused != refused.Why() {
 		t.Errorf("got %+v, %v; want the one open draft, held", open, err)
 	}
 

@@ -44,7 +44,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 			(len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
-		check(s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "r"}))
+		check(s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))
 	}
 }
 

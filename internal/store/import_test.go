@@ -48,7 +48,7 @@ func fillEveryTable(t *testing.T) string {
 	dir := t.TempDir()
 	noError(t, datadir.Copy(ctx, lost, dir))
 	s = storetest.Open(t, dir)
-	noError(t, s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "checked"}))
+	noError(t, s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "checked"}))
 
 	fail := storetest.RunEntry(2, "odd\x00\xff", "1", bad)
 	showing("OTHER")(&fail)

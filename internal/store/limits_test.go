@@ -77,7 +77,7 @@ func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 		s := openOn(t, postgres.Config{})
 		throttle := &countingThrottle{}
 		ctx, cancel := context.WithCancel(inspection.WithThrottle(t.Context(), throttle))
-		noError(t, s.ReleaseClaim(ctx, inspection.Claim{}))
+		noError(t, s.RemoveClaim(ctx, inspection.Claim{}))
 		if writes, ended := throttle.writes.Load(), throttle.ended.Load(); writes != 1 || ended != 1 {
 			t.Errorf("a write took %d turns and ended %d, want 1 and 1", writes, ended)
 		}

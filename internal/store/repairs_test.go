@@ -342,7 +342,7 @@ func TestEachRunOfACarrierIsANewPart(t *testing.T) {
 		earlier, err := s.store.NamedRun(background, "L1", "S1", "6")
 		s.must(err)
 		if got := inspection.MayPass(&earlier, inspection.InterlockConditions{}); !got.Yes {
-			s.t.Errorf("the part before, on its way to the gate: %s", got.Why)
+			s.t.Errorf("the part before, on its way to the ejector: %s", got.Why)
 		}
 	})
 }

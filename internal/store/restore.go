@@ -16,7 +16,7 @@ const (
 	// restoreGap is how many revisions a restore skips. Receivers drop a part's state whose revision is not above the
 	// one they have, and they may have revisions that were lost.
 	restoreGap = 1_000_000_000
-	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to release all
+	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to free all
 	// parts.
 	restoreWarningFor = 7 * 24 * time.Hour
 )
@@ -40,24 +40,24 @@ func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, e
 	}
 }
 
-// unreleased selects the last restore, unless the serial $1 or all parts were released after it.
-const unreleased = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
-	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', $1))`
+// unwaived selects the last restore, unless the serial $1 or all parts were freed after it.
+const unwaived = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
+	AND NOT EXISTS (SELECT 1 FROM restore_waivers WHERE restore_revision = r.revision AND serial IN ('', $1))`
 
 // readRestoreHold is a read that sets whether a run was recorded, or may have been taken, before a restore and was not
-// released since.
+// freed since.
 func readRestoreHold(p *partRow) batchedRead {
-	const query = "SELECT 1 FROM " + unreleased + " AND (r.revision >= $2 OR r.instant > $3)"
+	const query = "SELECT 1 FROM " + unwaived + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := p.Order.StartTimes()
 	return SelectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
 		p.Restored = len(restores) > 0
 	})
 }
 
-// ReleaseParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated release
+// FreeParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated waiver
 // keeps the first one's author and reason. ErrInvalid without them, ErrRefused where the store was never restored,
-// ErrNotFound for a serial that has no run; nothing is released then.
-func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
+// ErrNotFound for a serial that has no run; nothing is freed then.
+func (s *Store) FreeParts(ctx context.Context, r inspection.RestoreWaiver) error {
 	if err := r.Validate(); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 			return err
 		}
 		if t.arrivedBefore(restored) {
-			return fmt.Errorf("%w: the database was restored again after the release was received: "+
+			return fmt.Errorf("%w: the database was restored again after the waiver was received: "+
 				"check the parts, and repeat it", inspection.ErrStale)
 		}
 		for _, serial := range serials {
@@ -94,7 +94,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				return fmt.Errorf("serial %q: %w: check its spelling, or measure the part again",
 					serial, inspection.ErrNotFound)
 			}
-			err = t.InsertIfNew("releases", []Column{
+			err = t.InsertIfNew("restore_waivers", []Column{
 				{"restore_revision", last[0]},
 				{"serial", serial},
 				{"author", r.By},
@@ -108,7 +108,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 		return t.Audit(r.AuditEntry())
 	})
 	if err != nil {
-		return fmt.Errorf("store: release parts: %w", err)
+		return fmt.Errorf("store: free parts: %w", err)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 	var at time.Time
 	var evidence string
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return ReadRow(ctx, q, []Column{{"r.at", TimeColumn{&at}}, {"r.evidence", &evidence}}, unreleased, "")
+		return ReadRow(ctx, q, []Column{{"r.at", TimeColumn{&at}}, {"r.evidence", &evidence}}, unwaived, "")
 	})
 	switch {
 	case errors.Is(err, sql.ErrNoRows),

@@ -115,13 +115,13 @@ func TestARestartARenameAndAChmodAreNoRestore(t *testing.T) {
 	noError(t, os.Rename(dir, dir+"2"))
 	s = storetest.Open(t, dir+"2")
 	wantRefusal(t, s, "A", "")
-	err := s.ReleaseParts(t.Context(), inspection.Release{All: true, By: "root", Reason: "in advance"})
+	err := s.FreeParts(t.Context(), inspection.RestoreWaiver{All: true, By: "root", Reason: "in advance"})
 	if w := s.RestoreWarnings(t.Context()); len(w) > 0 || !errors.Is(err, inspection.ErrRefused) {
-		t.Errorf("got warnings %q and a release's %v, want none and ErrRefused", w, err)
+		t.Errorf("got warnings %q and a waiver's %v, want none and ErrRefused", w, err)
 	}
 }
 
-func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
+func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	first := t.TempDir()
 	second := t.TempDir()
 	third := t.TempDir()
@@ -131,22 +131,22 @@ func TestAReleaseCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	measureRun(t, s, 3, "BAD", inspection.Fail)
 	noError(t, datadir.Copy(t.Context(), first, second))
 	s = storetest.Open(t, second)
-	for _, r := range []inspection.Release{
+	for _, r := range []inspection.RestoreWaiver{
 		{All: true, By: "root", Reason: " "},
 		{All: true, Reason: "r"},
 		{By: "root", Reason: "r"},
 		{Serials: []string{""}, By: "root", Reason: "r"},
 		{Serials: []string{"B", "typo"}, By: "root", Reason: "r"},
 	} {
-		if err := s.ReleaseParts(t.Context(), r); err == nil {
+		if err := s.FreeParts(t.Context(), r); err == nil {
 			t.Errorf("%+v is accepted", r)
 		}
 	}
-	noError(t, s.ReleaseParts(t.Context(), inspection.Release{Serials: []string{"A"}, By: "root", Reason: "r"}))
+	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{Serials: []string{"A"}, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "A", "")
 	wantRefusal(t, s, "B", inspection.RefusalRestored)
 	before := s.RestoreWarnings(t.Context())
-	noError(t, s.ReleaseParts(t.Context(), inspection.Release{All: true, By: "root", Reason: "r"}))
+	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "B", "")
 	wantRefusal(t, s, "BAD", inspection.RefusalVerdict)
 	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {

@@ -103,11 +103,11 @@ func testQueueGivesAPartToOnePerson(t *testing.T, a, b *store.Store) {
 		}
 	}
 	noError(t,
-		a.ReleaseClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}))
+		a.RemoveClaim(t.Context(), inspection.Claim{Result: winner.Result, Operator: "Li", Client: winner.Client}))
 	count(1, "L1")
 	count(0, "L2")
 	decideFrame(t, b, 1, inspection.JudgedBad, "") // a claim refuses nobody
-	noError(t, a.ReleaseClaim(t.Context(), winner))
+	noError(t, a.RemoveClaim(t.Context(), winner))
 	count(0)
 }
 

@@ -16,7 +16,7 @@ const (
 	beltStation = "belt"
 	beltCycle   = 600 * time.Millisecond
 	inView      = 400 * time.Millisecond // from its request, a part can be triggered for so long
-	toGate      = 3                      // cycles from a request to the gate
+	toEjector   = 3                      // cycles from a request to the ejector
 )
 
 // beltSettings are a node's settings for the belt.
@@ -52,8 +52,8 @@ func (p *plant) startBelt(ctx context.Context, l *line) {
 	l.sending.Go(func() {
 		var onBelt []*beltPart
 		for tick := time.Tick(beltCycle); ctx.Err() == nil; <-tick {
-			if len(onBelt) == toGate {
-				p.passGate(l, onBelt[0])
+			if len(onBelt) == toEjector {
+				p.passEjector(l, onBelt[0])
 				onBelt = onBelt[1:]
 			}
 			onBelt = append(onBelt, p.passCamera(ctx, l))
@@ -91,11 +91,11 @@ func (p *plant) passCamera(ctx context.Context, l *line) *beltPart {
 	return part
 }
 
-// passGate reads a part's slot. For a part that must not pass, it also asks an interlock.
-func (p *plant) passGate(l *line, part *beltPart) {
+// passEjector reads a part's slot. For a part that must not pass, it also asks an interlock.
+func (p *plant) passEjector(l *line, part *beltPart) {
 	ok := l.belt.plc.inputs().isOK(part.number)
-	p.log.Info("gate", "serial", part.serial, "defective", part.defective, "triggered", part.triggered, "ok", ok)
-	p.ledger.atGate(part, ok)
+	p.log.Info("ejector", "serial", part.serial, "defective", part.defective, "triggered", part.triggered, "ok", ok)
+	p.ledger.atEjector(part, ok)
 	if part.mayPass() {
 		return
 	}
@@ -110,13 +110,13 @@ func (p *plant) passGate(l *line, part *beltPart) {
 	}()
 }
 
-// awaitBelt waits until a part that was requested after a moment has passed the gate. It returns the time until then.
+// awaitBelt waits until a part that was requested after a moment has passed the ejector. It returns the wait.
 func (p *plant) awaitBelt(since time.Time) time.Duration {
 	var passed time.Time
-	p.await("a good part to pass the belt's gate", func() bool {
-		for _, part := range p.ledger.gated(since) {
+	p.await("a good part to pass the belt's ejector", func() bool {
+		for _, part := range p.ledger.sorted(since) {
 			if part.passed {
-				passed = part.gated
+				passed = part.sorted
 				return true
 			}
 		}

@@ -17,12 +17,12 @@ type beltPart struct {
 	defective bool
 	requested time.Time
 
-	triggered      bool
-	settled, gated time.Time
-	verdict        inspection.Verdict // that its camera got
-	passed         bool               // the gate
-	falseOK        bool               // its slot has said OK, and that is counted
-	excused        bool               // its frame was lost with the camera's power, or with a disk
+	triggered       bool
+	settled, sorted time.Time
+	verdict         inspection.Verdict // that its camera got
+	passed          bool               // the ejector
+	falseOK         bool               // its slot has said OK, and that is counted
+	excused         bool               // its frame was lost with the camera's power, or with a disk
 }
 
 func (p *beltPart) mayPass() bool { return p.triggered && !p.defective }
@@ -53,7 +53,7 @@ func (l *ledger) nextOnBelt() *beltPart {
 	return p
 }
 
-// checkSlots checks every slot of a read, and not only that of the part at the gate.
+// checkSlots checks every slot of a read, and not only that of the part at the ejector.
 func (l *ledger) checkSlots(in *inputs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -65,10 +65,10 @@ func (l *ledger) checkSlots(in *inputs) {
 	}
 }
 
-func (l *ledger) atGate(p *beltPart, passed bool) {
+func (l *ledger) atEjector(p *beltPart, passed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.gated = time.Now()
+	p.sorted = time.Now()
 	p.passed = passed
 	if !p.defective {
 		l.row.BeltGood++
@@ -78,12 +78,12 @@ func (l *ledger) atGate(p *beltPart, passed bool) {
 	}
 }
 
-// gated returns copies of the parts that were requested after a moment, and have reached the gate.
-func (l *ledger) gated(since time.Time) (parts []beltPart) {
+// sorted returns copies of the parts that were requested after a moment, and have reached the ejector.
+func (l *ledger) sorted(since time.Time) (parts []beltPart) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range l.belt {
-		if p.requested.After(since) && !p.gated.IsZero() {
+		if p.requested.After(since) && !p.sorted.IsZero() {
 			parts = append(parts, *p)
 		}
 	}

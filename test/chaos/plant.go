@@ -161,7 +161,7 @@ func (p *plant) expectOthers(seconds float64) {
 
 // finish stops the line, asks for every defective part once more, and gives journals and MES time to catch up.
 func (p *plant) finish() Row {
-	p.awaitBelt(time.Now().Add(-2 * toGate * beltCycle)) // no scenario may leave the belt stopped
+	p.awaitBelt(time.Now().Add(-2 * toEjector * beltCycle)) // no scenario may leave the belt stopped
 	p.stopLine(waitTimeout)
 	for _, q := range p.ledger.defective() {
 		p.await("an answer of node a", func() bool { return p.a.checkInterlock(q) })

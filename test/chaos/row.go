@@ -23,7 +23,7 @@ type Row struct {
 	Fallbacks, Remeasured, Repairs    int
 	Timed                             int // good parts whose yes was timed
 	RecipeChanges                     int // that a node confirmed
-	BeltGood, BeltPassed              int // good parts that reached the belt's gate, and those that passed it
+	BeltGood, BeltPassed              int // good parts that reached the belt's ejector, and those that passed it
 	SlowestYes, SlowestOther          time.Duration
 
 	Remark string   // what the scenario measured

@@ -39,7 +39,7 @@ func (p *plant) holderIsB() *assayv1.StationHolder {
 	return h
 }
 
-// expectTakeover times how long after a fault at node b a good part passes the gate. It returns the new term.
+// expectTakeover times how long after a fault at node b a good part passes the ejector. It returns the new term.
 func (p *plant) expectTakeover(fault time.Time, bar time.Duration) *assayv1.StationHolder {
 	took := p.awaitBelt(fault)
 	h := p.a.beltHolder()
@@ -62,10 +62,10 @@ func (p *plant) expectTerm(want *assayv1.StationHolder) {
 	}
 }
 
-// expectNoLoss checks that all good parts that were requested after a moment have passed the gate.
+// expectNoLoss checks that all good parts that were requested after a moment have passed the ejector.
 func (p *plant) expectNoLoss(since time.Time) {
 	p.awaitBelt(time.Now())
-	for _, part := range p.ledger.gated(since) {
+	for _, part := range p.ledger.sorted(since) {
 		if !part.triggered || !part.defective && !part.passed {
 			p.must(fmt.Errorf("the belt lost %s (triggered %v, verdict %v)", part.serial, part.triggered, part.verdict))
 		}
@@ -120,7 +120,7 @@ func holderWithoutDatabase(p *plant) {
 	p.wait(5)
 	p.heal()
 	judged := 0
-	for _, part := range p.ledger.gated(away) {
+	for _, part := range p.ledger.sorted(away) {
 		if part.verdict == inspection.Pass || part.verdict == inspection.Fail {
 			judged++
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // What a fault of the frame itself decides is UNDETERMINED, whatever the recipe's fallback; the node hears what the
-// gate was told, whose part it was and why.
+// ejector was told, whose part it was and why.
 func TestBadImageIsUndeterminedWithReason(t *testing.T) {
 	node := newNode(t, nil)
 	s := connected(t, testStream(t, nil, node.addr))

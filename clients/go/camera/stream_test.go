@@ -106,7 +106,7 @@ func TestLostConnectionSendsAgainUnderTheSameKey(t *testing.T) {
 	}
 }
 
-// A frame is kept and sent again until recorded=true. What the gate was told first stays, and is announced where the
+// A frame is kept and sent again until recorded=true. What the ejector was told first stays, and is announced where the
 // record came out milder.
 func TestNotRecordedIsSentAgain(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -141,7 +141,7 @@ func TestNotRecordedIsSentAgain(t *testing.T) {
 			}
 			for _, d := range node.deliveries()[1:] {
 				if d.header.Budget != nil {
-					t.Errorf("budget %v: the gate had its verdict, want the recipe's", d.header.Budget.AsDuration())
+					t.Errorf("budget %v: the ejector had its verdict, want the recipe's", d.header.Budget.AsDuration())
 				}
 			}
 			announced, _ := node.reports()
@@ -269,11 +269,11 @@ func TestCreditsAreNeverExceeded(t *testing.T) {
 // fullStream is a stream to a node that answers nothing until it is let go, with room for two frames.
 func fullStream(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fakeNode, letGo func()) {
 	t.Helper()
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	node = newNode(t, func(n *fakeNode) {
 		n.credits = 1
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
-			<-gate
+			<-proceed
 			return c.answer(h.Seq, inspection.Pass, true)
 		}
 	})
@@ -282,7 +282,7 @@ func fullStream(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fake
 		c.MaxFrames = 2
 		c.MaxBytes = bytes
 	}, node.addr))
-	letGo = sync.OnceFunc(func() { close(gate) })
+	letGo = sync.OnceFunc(func() { close(proceed) })
 	t.Cleanup(letGo)
 	return s, node, letGo
 }
@@ -333,7 +333,7 @@ func TestDropNewest(t *testing.T) {
 		t.Errorf("dropped %v, want 3 to 5", dropped)
 	}
 	if len(announced) != 3 || announced[0].Verdict != assayv1.Verdict_VERDICT_REVIEW {
-		t.Errorf("announced %v, want the fallback REVIEW of 3 frames: the gate was told so", announced)
+		t.Errorf("announced %v, want the fallback REVIEW of 3 frames: the ejector was told so", announced)
 	}
 }
 
@@ -459,11 +459,11 @@ func TestFailoverAndFailback(t *testing.T) {
 
 // The stream fails back at once, while the old link drains.
 func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
-	gate := make(chan struct{})
+	proceed := make(chan struct{})
 	home := newNode(t, nil)
 	other := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
-			<-gate
+			<-proceed
 			return c.answer(h.Seq, inspection.Pass, true)
 		}
 	})
@@ -478,7 +478,7 @@ func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
 	if len(home.deliveries()) != 1 {
 		t.Errorf("%d frames at home, want the second", len(home.deliveries()))
 	}
-	close(gate)
+	close(proceed)
 	if o := settled(t, owed); o.Verdict != inspection.Pass || o.Sends != 1 {
 		t.Errorf("outcome %+v, want PASS by the node that had the frame", o)
 	}
@@ -920,11 +920,11 @@ func TestRunStopsOnCancel(t *testing.T) {
 // Frames that were sent before Run was cancelled are settled as recorded. Otherwise the source would offer them again.
 func TestRunSettlesSentFramesAfterCancel(t *testing.T) {
 	for _, failing := range []bool{false, true} {
-		gate := make(chan struct{})
+		proceed := make(chan struct{})
 		node := newNode(t, func(n *fakeNode) {
 			n.credits = 3
 			n.frame = func(c *call, h *assayv1.FrameHeader) error {
-				<-gate
+				<-proceed
 				return c.answer(h.Seq, inspection.Pass, true)
 			}
 		})
@@ -947,7 +947,7 @@ func TestRunSettlesSentFramesAfterCancel(t *testing.T) {
 			defer s.mu.Unlock()
 			return s.closed || len(ended) == 1
 		})
-		close(gate)
+		close(proceed)
 		err := <-ended
 		if failing && !errors.Is(err, errFails) || !failing && !errors.Is(err, context.Canceled) {
 			t.Errorf("Run: %v; want ctx's error, and that of Settle before it", err)

@@ -257,7 +257,7 @@ class Camera:
     # What follows is called with _changed held.
 
     def _fall_back(self, frame: _Frame, reason: str, detail: str) -> Verdict:
-        """No answer came: the gate gets the recipe's fallback, and then the node hears what the gate was told."""
+        """No answer came: the ejector gets the recipe's fallback, and then the node hears what the ejector was told."""
         header = frame.header
         terms = self._terms.get(header.recipe or self._hello.recipe)
         fallback = terms.fallback if terms and terms.fallback != types.VERDICT_PASS else types.VERDICT_UNDETERMINED
@@ -267,7 +267,7 @@ class Camera:
         return self._decide(frame, Verdict(NAMES.get(fallback, "UNDETERMINED"), "camera", header.seq, reason, detail))
 
     def _decide(self, frame: _Frame, verdict: Verdict) -> Verdict:
-        """The first verdict is the frame's: the gate has acted on it."""
+        """The first verdict is the frame's: the ejector has acted on it."""
         if frame.verdict is None:
             frame.verdict = verdict
             frame.decided.set()
@@ -317,7 +317,7 @@ class Camera:
             left = frame.deadline - now
             if frame.verdict is None and left > 0:
                 frame.header.budget.FromNanoseconds(int((left - min(MARGIN, left / 4)) * 1e9))
-            else:  # the gate has its verdict; the model's is still evidence, and gets the recipe's whole budget
+            else:  # the ejector has its verdict; the model's is still evidence, and gets the recipe's whole budget
                 frame.header.ClearField("budget")
             request = pb.InspectRequest(frame=pb.Frame(header=frame.header, image=frame.image))
             if (size := request.ByteSize()) > link.welcome.max_message_bytes:

@@ -57,7 +57,7 @@ func Command(a *cli.App) *cobra.Command {
 			"go first, and no verdict changes. DRAFT is a draft's id, a recipe file, MODEL@VERSION, or the name\n" +
 			"of a recipe for its active revision.\n\n" +
 			"The images are the recipe's own test set, another set, or the frames of a time, lot or line.\n" +
-			"The report of a draft ends with what the release gate would answer you now.\n" +
+			"The report of a draft ends with what the gate would answer you now.\n" +
 			"The replay goes on if you press Ctrl-C, or if a node restarts. See docs/how-to/release.md.\n\n" +
 			"Exit status: 0 there is a report, 1 an error or no report, 2 wrong usage.",
 		Example: "  assay replay cups.yaml                       # on the recipe's own test set\n" +

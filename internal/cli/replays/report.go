@@ -149,14 +149,14 @@ func (s *session) printCheck(ctx context.Context, draft string) {
 	pending := cli.Sanitize(strings.Join(check.GetPendingTestSets(), ", "))
 	switch {
 	case err != nil:
-		fmt.Fprintf(out, "\nRelease check: none: %s\n", cli.OneLine(status.Convert(err).Message()))
+		fmt.Fprintf(out, "\nGate: none: %s\n", cli.OneLine(status.Convert(err).Message()))
 		return
 	case len(check.GetObjections()) > 0:
-		fmt.Fprintln(out, "\nRelease check: a release by you would be refused.")
+		fmt.Fprintln(out, "\nGate: a release by you would be refused.")
 	case pending != "":
-		fmt.Fprintln(out, "\nRelease check: not decided yet.")
+		fmt.Fprintln(out, "\nGate: not decided yet.")
 	default:
-		fmt.Fprintln(out, "\nRelease check: passed. The draft meets any release rule, and loses no confirmed defect.")
+		fmt.Fprintln(out, "\nGate: passed. The draft meets any release rule, and loses no confirmed defect.")
 	}
 	for _, o := range check.GetObjections() {
 		fmt.Fprintf(out, "  %s\n", cli.OneLine(o.GetText()))

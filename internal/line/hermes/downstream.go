@@ -99,7 +99,7 @@ func (l *Lane) handleStartTransport(start Message) {
 	l.out.revoked = nil // the end of this transport voids all earlier offers
 }
 
-// confirmStart releases the board once the node has confirmed the offer, in an answer requested after StartTransport.
+// confirmStart lets the board go once the node has confirmed the offer, in an answer requested after StartTransport.
 func (l *Lane) confirmStart() {
 	down := l.links[Downstream]
 	if !l.out.pending {

@@ -191,7 +191,7 @@ func withSubBoards(m Message, subs []Message) Message {
 }
 
 // ClearGoodMarks changes "good" to "unknown" in a BoardForecast or SendBoardInfo. Upstream does not know the
-// inspection's verdict, so its "good" could release a failed board that someone puts back on the line.
+// inspection's verdict, so its "good" could pass a failed board that someone puts back on the line.
 func ClearGoodMarks(m Message) Message {
 	if m.Quality() == Good {
 		m = m.WithQuality(Unknown)

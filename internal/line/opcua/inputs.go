@@ -79,8 +79,8 @@ type input struct {
 	act   func(write) error
 }
 
-// inputVariables has the order in which the values of one Write are applied. As on Modbus, the data precede the numbers,
-// and a request beside a selection is for the new product.
+// inputVariables has the order in which the values of one Write are applied. As on Modbus, the data precede the
+// numbers, and a request beside a selection is for the new product.
 func (s *Station) inputVariables() []input {
 	zero := uint16(0)
 	return []input{
@@ -89,7 +89,7 @@ func (s *Station) inputVariables() []input {
 		{variable{"Selection/Lot", "", "The lot to select. Write it also if it is empty"}, access.Dispatch, nil},
 		{variable{"Part/Serial", "", "Of the next request"}, access.Assign, nil},
 		{variable{"Part/Trigger", false, "The next request fires the software trigger"}, access.Assign, nil},
-		{variable{"Query/Serial", "", "Of the part at the gate"}, access.Read, writeQuerySerial},
+		{variable{"Query/Serial", "", "Of the part at the ejector"}, access.Read, writeQuerySerial},
 		{variable{"Selection/Number", zero, "A new number selects the product"}, access.Dispatch, s.writeSelection},
 		{variable{"Part/Number", zero, "A new number makes a request. 0 cancels all"}, access.Assign, s.writeRequest},
 		{variable{"Part/Withdraw", zero, "A new number withdraws that request"}, access.Assign, s.writeWithdraw},

@@ -20,7 +20,7 @@ const (
 	earlyRequestTick = 4
 	triggerTick      = 6
 	maxLatency       = 9
-	gateTick         = 19 // of the next cycle
+	ejectorTick      = 19 // of the next cycle
 	ticksPerCycle    = 20
 )
 
@@ -36,7 +36,7 @@ const (
 // outcome is what the oracle found.
 type outcome struct {
 	falseAccepts, falseRejects string // the first of each
-	passed, rejected           int    // at the gate
+	passed, rejected           int    // at the ejector
 	log                        string
 }
 
@@ -97,11 +97,11 @@ func (b *belt) run() {
 		b.outages(v)
 		b.control(v)
 		b.deliver()
-		if b.tick%ticksPerCycle == gateTick {
+		if b.tick%ticksPerCycle == ejectorTick {
 			b.applyOperatorAction(v.cycle)
 			synctest.Wait()
 			b.checkInterlock()
-			if b.now() > 0 && !b.gate(b.visits[b.now()-1]) {
+			if b.now() > 0 && !b.atEjector(b.visits[b.now()-1]) {
 				lost = append(lost, b.now()-1)
 			}
 		}
@@ -408,8 +408,8 @@ func (b *belt) checkInterlock() {
 	}
 }
 
-// gate reads a part's slot. It returns false if a part is rejected that should pass.
-func (b *belt) gate(v *visit) bool {
+// atEjector reads a part's slot. It returns false if a part is rejected that should pass.
+func (b *belt) atEjector(v *visit) bool {
 	ok := b.node.slotIsOK(v.number)
 	b.logf("the slot of %s says OK: %t", v.part.serial, ok)
 	if !ok {

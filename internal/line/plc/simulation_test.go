@@ -169,7 +169,7 @@ func TestStationSimulation(t *testing.T) {
 		passed += result.passed
 		rejected += result.rejected
 	})
-	t.Logf("%d parts passed the gate, and %d were rejected", passed, rejected)
+	t.Logf("%d parts passed the ejector, and %d were rejected", passed, rejected)
 }
 
 func TestStationSimulationFindsFalseAcceptWithoutRule(t *testing.T) {

@@ -78,7 +78,7 @@ func successor(number uint16) uint16 { return number%math.MaxUint16 + 1 }
 
 // add gives a new request its slot.
 func (t *slotTable) add(p *partRequest) {
-	if t.byNumber(p.number) != nil { // either part may be the one at the gate
+	if t.byNumber(p.number) != nil { // either part may be the one at the ejector
 		p.protocolError = "the number was used for two parts: change serial and number together, " +
 			"and write 0 after a restart"
 	}

@@ -24,8 +24,8 @@ func (c *Catalog) ApplyRecipe(
 	if err != nil {
 		return active, false, err
 	}
-	a := inspection.Approval{By: req.By, Reason: req.Reason, Override: req.Override}
-	return c.releaseRecipe(ctx, d.Recipes[0].Name, release{draft: d, Approval: a})
+	request := inspection.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
+	return c.releaseRecipe(ctx, d.Recipes[0].Name, release{draft: d, ReleaseRequest: request})
 }
 
 // releaseRecipe makes a release, and returns a recipe's revision after it.
@@ -68,7 +68,7 @@ func (c *Catalog) RollBackRecipe(
 	r := release{
 		draft:    inspection.NewDraft([]inspection.DraftRecipe{draftRecipe(target, req.Base)}, nil),
 		rollback: true,
-		Approval: inspection.Approval{
+		ReleaseRequest: inspection.ReleaseRequest{
 			By:       req.By,
 			Reason:   fmt.Sprintf("rollback to revision %d: %s", to, req.Reason),
 			Override: req.Override,

@@ -48,12 +48,12 @@ func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (insp
 }
 
 // CheckDraft says what the gate would answer if the caller released a stored draft now. It changes nothing. The error
-// wraps inspection.ErrRefused unless the draft is open, ErrStale as for Release, or is that of Trials.
-func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none inspection.Assessment, _ error) {
+// wraps inspection.ErrRefused unless the draft is open, ErrStale as for Release, or is that of Effects.
+func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none inspection.GateResult, _ error) {
 	if d.State != inspection.DraftOpen {
 		return none, fmt.Errorf("%w: draft %s is %s", inspection.ErrRefused, d.ID, d.State)
 	}
-	trials, err := c.Trials(ctx, d)
+	effects, err := c.Effects(ctx, d)
 	if err != nil {
 		return none, err
 	}
@@ -66,7 +66,7 @@ func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none insp
 	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
 		return none, err
 	}
-	return c.gate.Assess(ctx, d, c.toCheck(&release{draft: d}, trials))
+	return c.gate.DryRun(ctx, d, c.toCheck(&release{draft: d}, effects))
 }
 
 // newDraft parses a request. The draft has the data of its templates.

@@ -99,7 +99,7 @@ func (c *Catalog) scan() {
 		}
 	}
 	if err == nil {
-		c.plant.HoldIfRestored(valid)
+		c.plant.RefuseIfRestored(valid)
 	}
 	for name, old := range before { // an edit that was taken back must not go live later
 		if old.attempt != nil && old.attempt != next[name].attempt {
@@ -210,25 +210,25 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revision
 	a := &fileAttempt{draft: d.ID, cancel: cancel, done: make(chan struct{})}
 	waits := make(chan struct{})
 	r := release{
-		draft:    d,
-		Approval: inspection.Approval{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
-		waits:    sync.OnceFunc(func() { close(waits) }),
+		draft:          d,
+		ReleaseRequest: inspection.ReleaseRequest{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
+		waits:          sync.OnceFunc(func() { close(waits) }),
 	}
 	c.wg.Go(func() {
 		defer close(a.done)
 		defer cancel()
 		a.err = c.checkUndecided(ctx, f, d.ID)
-		if a.err == nil && !status.Held { // another node may have seen the refusal
-			status.Held, a.err = c.store.WasRefused(ctx, d.ID)
+		if a.err == nil && !status.Refused { // another node may have seen the refusal
+			status.Refused, a.err = c.store.WasRefused(ctx, d.ID)
 		}
-		if a.err == nil && status.Held {
-			a.err = c.holdAgain(ctx, r)
+		if a.err == nil && status.Refused {
+			a.err = c.refuseAgain(ctx, r)
 		} else if a.err == nil {
 			_, a.err = c.release(ctx, r)
 		}
-		if held, ok := errors.AsType[*inspection.HeldError](a.err); ok {
-			c.plant.HoldFile(f.change)
-			a.err = fileHeld(d.ID, held.Why())
+		if refused, ok := errors.AsType[*inspection.GateError](a.err); ok {
+			c.plant.RefuseFile(f.change)
+			a.err = fileRefused(d.ID, refused.Why())
 		}
 	})
 	select {
@@ -247,33 +247,33 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 	case err != nil && !errors.Is(err, inspection.ErrNotFound):
 		return err
 	case d.State == inspection.DraftDiscarded:
-		c.plant.HoldFile(f.change)
+		c.plant.RefuseFile(f.change)
 		return fmt.Errorf("%s has discarded its draft %s: edit the file, or run 'assay recipes export %s --dir %s'",
 			d.ClosedBy, id, d.Recipes[0].Name, c.cfg.Dir)
-	case d.Held != "":
-		c.plant.HoldFile(f.change)
-		return fileHeld(id, d.Held)
+	case d.WhyRefused != "":
+		c.plant.RefuseFile(f.change)
+		return fileRefused(id, d.WhyRefused)
 	}
 	return c.sync(ctx)
 }
 
-// holdAgain stores the draft of a file whose refusal the database lacks, and returns its *inspection.HeldError. The gate
-// is not asked: the defects for which it has objected may be lost too.
-func (c *Catalog) holdAgain(ctx context.Context, r release) error {
+// refuseAgain stores the draft of a file whose refusal the database lacks, and returns its *inspection.GateError. The
+// gate is not asked: the defects for which it has objected may be lost too.
+func (c *Catalog) refuseAgain(ctx context.Context, r release) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	if _, err := c.keep(ctx, &r); err != nil {
 		return err
 	}
-	held := &inspection.HeldError{
+	refused := &inspection.GateError{
 		Draft:     r.draft.ID,
 		Summaries: []string{"it was refused earlier, or a restore may have lost its refusal"},
 		Remedy:    fmt.Sprintf("check the edit, and run 'assay recipes release %s --reason TEXT'", r.draft.ID),
 	}
-	return cmp.Or[error](c.store.HoldDraft(ctx, held), held)
+	return cmp.Or[error](c.store.RefuseDraft(ctx, refused), refused)
 }
 
-func fileHeld(id, why string) error {
+func fileRefused(id, why string) error {
 	return fmt.Errorf("its edit is kept as draft %s: %s", id, why)
 }
 

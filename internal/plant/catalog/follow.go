@@ -150,7 +150,7 @@ func (v *Versions) discard(ref inspection.ModelRef) {
 
 // preloadPeers has the other nodes load the versions that a working recipe is about to change to, so that their frames
 // need not wait for them.
-func (c *Catalog) preloadPeers(ctx context.Context, next inspection.Setup) {
+func (c *Catalog) preloadPeers(ctx context.Context, next inspection.ResolvedRecipe) {
 	_, before, notReady := c.Resolve(next.Recipe.Name)
 	if c.versions == nil || notReady != nil {
 		return

@@ -13,14 +13,14 @@ import (
 
 // Gate decides whether a change may go live. release.Gate implements it, and documents the methods.
 type Gate interface {
-	Applies(ctx context.Context, trials []inspection.Trial) (bool, error)
+	Applies(ctx context.Context, effects []inspection.DraftEffect) (bool, error)
 	Check(
 		ctx context.Context,
 		d inspection.Draft,
-		trials []inspection.Trial,
-		a inspection.Approval,
-	) (inspection.Consent, error)
-	Assess(ctx context.Context, d inspection.Draft, trials []inspection.Trial) (inspection.Assessment, error)
+		effects []inspection.DraftEffect,
+		req inspection.ReleaseRequest,
+	) (inspection.GateResult, error)
+	DryRun(ctx context.Context, d inspection.Draft, effects []inspection.DraftEffect) (inspection.GateResult, error)
 }
 
 // SetGate makes every change pass g, which itself needs the catalog. Call it before Run.
@@ -32,7 +32,7 @@ const commitAttempts = 5
 // release is a draft on its way to all nodes.
 type release struct {
 	draft inspection.Draft
-	inspection.Approval
+	inspection.ReleaseRequest
 	peer     string // the requester's network address
 	rollback bool   // to any earlier state
 	// undoes is when the change began that a rollback undoes; nil: it is no rollback to the previous state.
@@ -69,12 +69,12 @@ func (r *release) beginWaiting() {
 // Release makes a draft live on all nodes, all of it or nothing, and waits until it judges on this one. It returns the
 // revisions of recipes and activations that it has added: none, if all was active already.
 //
-// The error is an *inspection.HeldError if the gate objects. Others wrap ErrStale if a recipe has changed since the
+// The error is an *inspection.GateError if the gate objects. Others wrap ErrStale if a recipe has changed since the
 // draft was made, ErrForbidden for an override that needs an admin, or ErrRefused if it cannot judge.
 func (c *Catalog) Release(
 	ctx context.Context,
 	d inspection.Draft,
-	a inspection.Approval,
+	req inspection.ReleaseRequest,
 ) ([]inspection.Revision, error) {
 	if err := checkNotDiscarded(d); err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (c *Catalog) Release(
 	if err := c.checkThresholds(ctx, d); err != nil {
 		return nil, err
 	}
-	return c.release(ctx, release{draft: d, Approval: a, peer: inspection.ActorOf(ctx).From})
+	return c.release(ctx, release{draft: d, ReleaseRequest: req, peer: inspection.ActorOf(ctx).From})
 }
 
 // release is the one way by which anything that judges is changed. The caller has synchronized the catalog.
@@ -102,20 +102,20 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Revisi
 	if changes, err := c.changes(&r); err != nil || len(changes) == 0 && len(r.draft.Models) == 0 {
 		return nil, err
 	}
-	trials, err := c.plan(r.draft)
+	effects, err := c.plan(r.draft)
 	if err != nil {
 		return nil, err
 	}
-	prepared, err := c.prepareDraft(ctx, &r, trials)
+	prepared, err := c.prepareDraft(ctx, &r, effects)
 	defer c.releaseAll(prepared)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.consult(ctx, &r, trials); err != nil { // before the other nodes load anything
+	if _, err := c.consult(ctx, &r, effects); err != nil { // before the other nodes load anything
 		return nil, err
 	}
 	for _, b := range prepared {
-		c.preloadPeers(ctx, inspection.Setup{Recipe: b.recipe, Model: b.model})
+		c.preloadPeers(ctx, inspection.ResolvedRecipe{Recipe: b.recipe, Model: b.model})
 	}
 	added, err := c.switchTo(ctx, &r)
 	if err != nil {
@@ -212,12 +212,12 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 // prepareDraft proves that the recipes of a draft can judge on this node. So must those that judge now and would follow
 // its models; without a recipe in the draft, Versions.warmAll sees to that. The caller must release the bindings, also
 // with an error.
-func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspection.Trial) (all []*binding, _ error) {
+func (c *Catalog) prepareDraft(ctx context.Context, r *release, effects []inspection.DraftEffect) (all []*binding, _ error) {
 	if len(r.draft.Recipes) == 0 {
 		return nil, nil
 	}
-	for _, t := range trials {
-		name := t.Draft.Recipe.Name
+	for _, e := range effects {
+		name := e.Draft.Recipe.Name
 		rev := c.plant.Active(inspection.RevisionRecipe, name)
 		i := slices.IndexFunc(r.draft.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == name })
 		if i >= 0 {
@@ -225,7 +225,7 @@ func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspect
 		} else if _, _, err := c.Resolve(name); err != nil {
 			continue
 		}
-		_ = c.obtain(ctx, t.Draft.Model) // the engine says what is still missing
+		_ = c.obtain(ctx, e.Draft.Model) // the engine says what is still missing
 		n, err := c.newCandidate(ctx, rev)
 		b := &binding{candidate: n}
 		switch {
@@ -234,7 +234,7 @@ func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspect
 		case len(r.draft.Models) == 0:
 			b.model, err = c.engine.Prepare(ctx, n.recipe)
 		default:
-			b.model, err = c.engine.PrepareOn(ctx, n.recipe, t.Draft.Model.Version)
+			b.model, err = c.engine.PrepareOn(ctx, n.recipe, e.Draft.Model.Version)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) && !r.Unattended {
 			c.log.Warn("a change of a recipe is refused", "recipe", name, "by", r.By, "error", err)
@@ -248,17 +248,17 @@ func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspect
 	return all, nil
 }
 
-// toCheck returns the trials that change something and are no mere return to the previous state. Undoing a rollback
+// toCheck returns the effects that change something and are no mere return to the previous state. Undoing a rollback
 // needs no report either, but it must not pass a confirmed defect.
-func (c *Catalog) toCheck(r *release, trials []inspection.Trial) (checked []inspection.Trial) {
-	for _, t := range trials {
-		returns := r.undoes != nil && c.restores(t, *r.undoes)
+func (c *Catalog) toCheck(r *release, effects []inspection.DraftEffect) (checked []inspection.DraftEffect) {
+	for _, e := range effects {
+		returns := r.undoes != nil && c.restores(e, *r.undoes)
 		if returns {
-			t.Rule = nil
-			t.Drops = nil
+			e.Rule = nil
+			e.Drops = nil
 		}
-		if !t.Draft.Same(t.Active) && (!returns || r.redoes) {
-			checked = append(checked, t)
+		if !e.Draft.Same(e.Active) && (!returns || r.redoes) {
+			checked = append(checked, e)
 		}
 	}
 	return checked
@@ -268,13 +268,13 @@ func (c *Catalog) toCheck(r *release, trials []inspection.Trial) (checked []insp
 func (c *Catalog) consult(
 	ctx context.Context,
 	r *release,
-	trials []inspection.Trial,
-) (none inspection.Consent, _ error) {
+	effects []inspection.DraftEffect,
+) (none inspection.GateResult, _ error) {
 	if c.gate == nil {
 		return none, nil
 	}
-	trials = c.toCheck(r, trials)
-	if applies, err := c.gate.Applies(ctx, trials); err != nil || !applies {
+	effects = c.toCheck(r, effects)
+	if applies, err := c.gate.Applies(ctx, effects); err != nil || !applies {
 		return none, err
 	}
 	r.beginWaiting()
@@ -283,12 +283,12 @@ func (c *Catalog) consult(
 	if err != nil {
 		return none, err
 	}
-	consent, err := c.gate.Check(ctx, stored, trials, r.Approval)
-	if held, ok := errors.AsType[*inspection.HeldError](err); ok {
-		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", held.Why())
-		err = cmp.Or(c.store.HoldDraft(ctx, held), err)
+	result, err := c.gate.Check(ctx, stored, effects, r.ReleaseRequest)
+	if refused, ok := errors.AsType[*inspection.GateError](err); ok {
+		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", refused.Why())
+		err = cmp.Or(c.store.RefuseDraft(ctx, refused), err)
 	}
-	return consent, err
+	return result, err
 }
 
 // keep stores the draft of a release, once. It fails if the draft was discarded since.
@@ -344,11 +344,11 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 	if err != nil {
 		return nil, err
 	}
-	trials, err := c.plan(r.draft)
+	effects, err := c.plan(r.draft)
 	if err != nil {
 		return nil, err
 	}
-	consent, err := c.consult(ctx, r, trials)
+	result, err := c.consult(ctx, r, effects)
 	if err != nil {
 		return nil, err
 	}
@@ -372,27 +372,27 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	for _, gap := range consent.Unchecked {
+	for _, gap := range result.Unchecked {
 		c.log.Warn("a change is not checked on all confirmed defects", "draft", r.draft.ID, "reason", gap)
 	}
 	for i := range changes {
 		changes[i].Draft = r.draft.ID
 		changes[i].Rollback = r.rollback
-		changes[i].Override = len(consent.Overridden) > 0
-		changes[i].Detail = consent.String()
+		changes[i].Override = len(result.Objections) > 0
+		changes[i].Detail = result.AuditDetail()
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, trials) }, changes...)
+	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, effects) }, changes...)
 	return slices.DeleteFunc(added, func(rev inspection.Revision) bool {
 		return rev.Kind == inspection.RevisionModel
 	}), err
 }
 
-// checkUnchanged returns inspection.ErrStale unless a draft still has these trials.
-func (c *Catalog) checkUnchanged(d inspection.Draft, checked []inspection.Trial) error {
+// checkUnchanged returns inspection.ErrStale unless a draft still has these effects.
+func (c *Catalog) checkUnchanged(d inspection.Draft, checked []inspection.DraftEffect) error {
 	now, err := c.plan(d)
-	if err == nil && !slices.EqualFunc(now, checked, func(a, b inspection.Trial) bool {
+	if err == nil && !slices.EqualFunc(now, checked, func(a, b inspection.DraftEffect) bool {
 		return a.Draft.Same(b.Draft) && a.Active.Same(b.Active) && a.Active.Recipe.Ref() == b.Active.Recipe.Ref()
 	}) {
 		err = fmt.Errorf("%w: a recipe or a model was changed during the check: try again", inspection.ErrStale)

@@ -14,14 +14,14 @@ import (
 // fakeGate holds each change of a recipe that has a rule in force, unless it is overridden.
 type fakeGate struct {
 	mu      sync.Mutex
-	checked []inspection.Trial
+	checked []inspection.DraftEffect
 	defects bool                             // the recipe has confirmed defects, so it holds a change without a rule too
 	during  func(ctx context.Context, n int) // n counts the checks from 1; may be nil
 }
 
-func (g *fakeGate) Applies(_ context.Context, trials []inspection.Trial) (bool, error) {
-	for _, t := range trials {
-		if t.Rule != nil || g.defects {
+func (g *fakeGate) Applies(_ context.Context, effects []inspection.DraftEffect) (bool, error) {
+	for _, e := range effects {
+		if e.Rule != nil || g.defects {
 			return true, nil
 		}
 	}
@@ -31,29 +31,29 @@ func (g *fakeGate) Applies(_ context.Context, trials []inspection.Trial) (bool, 
 func (g *fakeGate) Check(
 	ctx context.Context,
 	d inspection.Draft,
-	trials []inspection.Trial,
-	a inspection.Approval,
-) (inspection.Consent, error) {
+	effects []inspection.DraftEffect,
+	a inspection.ReleaseRequest,
+) (inspection.GateResult, error) {
 	g.mu.Lock()
-	g.checked = append(g.checked, trials[0])
+	g.checked = append(g.checked, effects[0])
 	n := len(g.checked)
 	g.mu.Unlock()
 	if g.during != nil {
 		g.during(ctx, n)
 	}
 	if !a.Override {
-		return inspection.Consent{}, &inspection.HeldError{
+		return inspection.GateResult{}, &inspection.GateError{
 			Draft:      d.ID,
 			Objections: []string{"no"},
 			Summaries:  []string{"no"},
 			Remedy:     "ask",
 		}
 	}
-	return inspection.Consent{Overridden: []string{"no"}}, ctx.Err()
+	return inspection.GateResult{Objections: []inspection.Objection{{Text: "no"}}}, ctx.Err()
 }
 
-func (g *fakeGate) Assess(context.Context, inspection.Draft, []inspection.Trial) (inspection.Assessment, error) {
-	return inspection.Assessment{}, nil
+func (g *fakeGate) DryRun(context.Context, inspection.Draft, []inspection.DraftEffect) (inspection.GateResult, error) {
+	return inspection.GateResult{}, nil
 }
 
 func (g *fakeGate) checks() int {
@@ -164,15 +164,15 @@ func TestNoWayLeadsRoundTheGate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newGated(t)
 			s.start()
-			held, ok := errors.AsType[*inspection.HeldError](try(s))
+			refused, ok := errors.AsType[*inspection.GateError](try(s))
 			if !ok {
-				t.Fatal("the change was not held")
+				t.Fatal("the change was not refused")
 			}
-			if d, err := s.Draft(t.Context(), held.Draft); err != nil || d.Held != "no: ask" {
+			if d, err := s.Draft(t.Context(), refused.Draft); err != nil || d.WhyRefused != "no: ask" {
 				t.Errorf("got %+v, %v; want the draft with its refusal", d, err)
 			}
 			if r, m, _ := s.Resolve("x"); m.Version == "2" || r != nil && r.Budget.String() == "3s" {
-				t.Errorf("got %+v on %v, which was held", r, m)
+				t.Errorf("got %+v on %v, which was refused", r, m)
 			}
 		})
 	}
@@ -201,7 +201,7 @@ func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
 	if d.Author != "ann" || !d.Authenticated || d.Seq != 1 {
 		t.Errorf("got %+v, want one draft by the first caller with a credential", d)
 	}
-	_, err := s.Release(t.Context(), d, inspection.Approval{By: "bob", Reason: "a test", Override: true})
+	_, err := s.Release(t.Context(), d, inspection.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
 	s.must(err)
 	want("5s", "2")
 	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != inspection.DraftReleased || d.ClosedBy != "bob" {
@@ -255,7 +255,7 @@ func TestUndoingARollbackIsCheckedOnConfirmedDefects(t *testing.T) {
 	s.start()
 	s.gate.defects = true
 	s.must(s.rollBack(0))
-	if _, held := errors.AsType[*inspection.HeldError](s.rollBack(2)); !held {
+	if _, refused := errors.AsType[*inspection.GateError](s.rollBack(2)); !refused {
 		t.Fatal("what was withdrawn came back unchecked")
 	}
 	if rule := s.gate.checked[s.gate.checks()-1].Rule; rule != nil {
@@ -307,7 +307,7 @@ func TestFileEditBecomesADraftOnce(t *testing.T) {
 		t.Fatalf("got %+v, %v after %d checks; want one draft, checked once", all, err, s.gate.checks())
 	}
 
-	_, err = s.Release(t.Context(), all[0], inspection.Approval{By: "bob", Reason: "a test", Override: true})
+	_, err = s.Release(t.Context(), all[0], inspection.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
 	s.must(err)
 	s.waitFor("the file is the active revision", func() bool { return s.revision() == 2 && len(s.warnings()) == 0 })
 }

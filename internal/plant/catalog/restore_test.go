@@ -65,7 +65,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 				staysADraft()
 				drafts, err := s.ListDrafts(t.Context(), false, 0, 10)
 				s.must(err)
-				_, err = s.Release(t.Context(), drafts[0], inspection.Approval{By: "bob", Reason: "a test"})
+				_, err = s.Release(t.Context(), drafts[0], inspection.ReleaseRequest{By: "bob", Reason: "a test"})
 				s.must(err)
 				s.waitFor("it is released", func() bool { return s.history() == 2 && len(s.warnings()) == 0 })
 				s.write("3s")

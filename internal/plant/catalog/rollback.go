@@ -43,9 +43,9 @@ func (c *Catalog) undo(r *release, undone inspection.Revision) error {
 	return nil
 }
 
-// restores reports whether a trial gives its recipe only what judges for it now, or did just before an instant. That
+// restores reports whether an effect gives its recipe only what judges for it now, or did just before an instant. That
 // is not so if, say, a version was activated while the recipe was retired or named another one.
-func (c *Catalog) restores(t inspection.Trial, before inspection.Instant) bool {
+func (c *Catalog) restores(e inspection.DraftEffect, before inspection.Instant) bool {
 	then := func(kind inspection.RevisionKind, name string) inspection.Revision {
 		for _, rev := range slices.Backward(c.plant.History(kind, name)) {
 			if rev.Since < before {
@@ -54,14 +54,14 @@ func (c *Catalog) restores(t inspection.Trial, before inspection.Instant) bool {
 		}
 		return inspection.Revision{}
 	}
-	if t.Active.Recipe.Ref().Name != t.Draft.Recipe.Name { // that of a predecessor
-		t.Active = inspection.Setup{}
+	if e.Active.Recipe.Ref().Name != e.Draft.Recipe.Name { // that of a predecessor
+		e.Active = inspection.ResolvedRecipe{}
 	}
-	digests := []string{t.Active.Recipe.Ref().Digest}
-	for _, m := range t.Active.Model.Members() {
+	digests := []string{e.Active.Recipe.Ref().Digest}
+	for _, m := range e.Active.Model.Members() {
 		digests = append(digests, m.Digest)
 	}
-	if r, err := recipe.FromRevision(then(inspection.RevisionRecipe, t.Draft.Recipe.Name)); err == nil {
+	if r, err := recipe.FromRevision(then(inspection.RevisionRecipe, e.Draft.Recipe.Name)); err == nil {
 		digests = append(digests, r.Digest)
 		for _, s := range r.Models() {
 			kind := inspection.RevisionModel
@@ -71,8 +71,8 @@ func (c *Catalog) restores(t inspection.Trial, before inspection.Instant) bool {
 			digests = append(digests, then(kind, s.String()).Digest)
 		}
 	}
-	return slices.Contains(digests, t.Draft.Recipe.Digest) &&
-		!slices.ContainsFunc(t.Draft.Model.Members(), func(m inspection.ModelRef) bool {
+	return slices.Contains(digests, e.Draft.Recipe.Digest) &&
+		!slices.ContainsFunc(e.Draft.Model.Members(), func(m inspection.ModelRef) bool {
 			return !slices.Contains(digests, m.Digest)
 		})
 }

@@ -64,12 +64,12 @@ func (c *Catalog) Protects(name string) bool {
 	})
 }
 
-// inherit gives a trial its rule and its predecessors. The error wraps inspection.ErrRefused.
-func (c *Catalog) inherit(t *inspection.Trial) error {
-	r := t.Draft.Recipe
+// inherit gives an effect its rule and its predecessors. The error wraps inspection.ErrRefused.
+func (c *Catalog) inherit(e *inspection.DraftEffect) error {
+	r := e.Draft.Recipe
 	names, rule := c.lineage(r.Name, r.Replaces)
-	t.Rule = rule
-	t.Replaces = names[1:]
+	e.Rule = rule
+	e.Replaces = names[1:]
 	if r.Revision != 0 { // only its model changes
 		return nil
 	}
@@ -82,6 +82,6 @@ func (c *Catalog) inherit(t *inspection.Trial) error {
 		return fmt.Errorf("%w: recipe %q replaces its own successor %q: remove that line",
 			inspection.ErrRefused, r.Name, r.Replaces)
 	}
-	t.Drops = slices.DeleteFunc(slices.Clone(t.Replaces), func(name string) bool { return slices.Contains(kept, name) })
+	e.Drops = slices.DeleteFunc(slices.Clone(e.Replaces), func(name string) bool { return slices.Contains(kept, name) })
 	return nil
 }

@@ -24,13 +24,13 @@ func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspe
 	if c.learner == nil || len(d.Models) == 0 {
 		return d, nil
 	}
-	trials, err := c.plan(d)
+	effects, err := c.plan(d)
 	if err != nil {
 		return d, err
 	}
 	recipes := slices.Clone(d.Recipes)
-	for _, t := range trials {
-		r := t.Draft.Recipe
+	for _, e := range effects {
+		r := e.Draft.Recipe
 		isThis := func(p inspection.DraftRecipe) bool { return p.Name == r.Name }
 		from := draftRecipe(c.plant.Active(inspection.RevisionRecipe, r.Name), r.Revision)
 		if i := slices.IndexFunc(recipes, isThis); i >= 0 {
@@ -38,7 +38,7 @@ func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspe
 		}
 		text := from.Body
 		for _, m := range d.Models {
-			if text, err = c.setProposed(ctx, text, t, m); err != nil {
+			if text, err = c.setProposed(ctx, text, e, m); err != nil {
 				return d, err
 			}
 		}
@@ -55,21 +55,21 @@ func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspe
 	return inspection.NewDraft(recipes, d.Models), nil
 }
 
-// setProposed edits the text of a trial's recipe for one version.
+// setProposed edits the text of an effect's recipe for one version.
 func (c *Catalog) setProposed(
 	ctx context.Context,
 	text []byte,
-	t inspection.Trial,
+	e inspection.DraftEffect,
 	m inspection.ModelRef,
 ) ([]byte, error) {
-	if t.Active.Recipe == nil || c.resolve(inspection.ModelSelector{Name: m.Name}) == m {
+	if e.Active.Recipe == nil || c.resolve(inspection.ModelSelector{Name: m.Name}) == m {
 		return text, nil
 	}
-	ofActive, err := c.learner.Proposed(ctx, m, t.Active.Recipe)
+	ofActive, err := c.learner.Proposed(ctx, m, e.Active.Recipe)
 	if err != nil {
 		return nil, err
 	}
-	ofDraft, err := c.learner.Proposed(ctx, m, t.Draft.Recipe)
+	ofDraft, err := c.learner.Proposed(ctx, m, e.Draft.Recipe)
 	if err != nil {
 		return nil, err
 	}

@@ -202,12 +202,12 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		return nil, err
 	}
 	r := release{
-		draft:    inspection.NewDraft(nil, []inspection.ModelRef{ref}),
-		Approval: inspection.Approval{By: by.By, Reason: by.Reason, Override: by.Override},
-		peer:     by.Peer,
-		turn:     turn,
-		rollback: rollback,
-		bases:    map[string]inspection.Activation{by.Model: base},
+		draft:          inspection.NewDraft(nil, []inspection.ModelRef{ref}),
+		ReleaseRequest: inspection.ReleaseRequest{By: by.By, Reason: by.Reason, Override: by.Override},
+		peer:           by.Peer,
+		turn:           turn,
+		rollback:       rollback,
+		bases:          map[string]inspection.Activation{by.Model: base},
 	}
 	if rollback {
 		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))

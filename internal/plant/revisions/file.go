@@ -26,52 +26,52 @@ const (
 
 // FileStatus is the outcome of SubmitFile.
 type FileStatus struct {
-	State  FileState
-	Base   int                 // the revision that the file last matched; 0: none
-	Active inspection.Revision // of the file's name
-	Added  bool                // this call made the active revision
-	Held   bool                // only a person may release the file's content: see HoldFile
+	State   FileState
+	Base    int                 // the revision that the file last matched; 0: none
+	Active  inspection.Revision // of the file's name
+	Added   bool                // this call made the active revision
+	Refused bool                // only a person may release the file's content: see RefuseFile
 }
 
 // fileRecord is what a node remembers of the file for one name.
 type fileRecord struct {
-	Digest string `json:"digest"`         // when it was first read, or last matched a revision
-	Base   int    `json:"base"`           // that revision; 0: none
-	Held   string `json:"held,omitempty"` // the digest of a content that only a person may release
+	Digest  string `json:"digest"`         // when it was first read, or last matched a revision
+	Base    int    `json:"base"`           // that revision; 0: none
+	Refused string `json:"held,omitempty"` // the digest of a content that only a person may release
 }
 
-// restoredKey names no file. Its record says that the others are from a backup, until HoldIfRestored.
+// restoredKey names no file. Its record says that the others are from a backup, until RefuseIfRestored.
 const restoredKey = "restored"
 
 func fileKey(c inspection.ConfigChange) string { return fmt.Sprintf("%s/%s", c.Kind, c.Name) }
 
-// HoldFile notes on the node's disk that a file's content was refused, so that a restore of the database does not lose
-// that. The caller of SubmitFile enforces it.
-func (l *Log) HoldFile(c inspection.ConfigChange) {
+// RefuseFile notes on the node's disk that a file's content was refused, so that a restore of the database does not
+// lose that. The caller of SubmitFile enforces it.
+func (l *Log) RefuseFile(c inspection.ConfigChange) {
 	l.submitting.Lock()
 	defer l.submitting.Unlock()
-	l.hold(c)
+	l.refuse(c)
 }
 
-// HoldIfRestored is HoldFile at its first call after the node's disk was restored too. Any of the files may then have
-// been refused. A backup without any revision of their kind is like a new plant, which takes its files.
-func (l *Log) HoldIfRestored(files []inspection.ConfigChange) {
+// RefuseIfRestored is RefuseFile at its first call after the node's disk was restored too. Any of the files may then
+// have been refused. A backup without any revision of their kind is like a new plant, which takes its files.
+func (l *Log) RefuseIfRestored(files []inspection.ConfigChange) {
 	l.submitting.Lock()
 	defer l.submitting.Unlock()
-	if l.files[restoredKey].Held == "" {
+	if l.files[restoredKey].Refused == "" {
 		return
 	}
 	for _, c := range files {
 		if len(l.AllActive(c.Kind)) > 0 {
-			l.hold(c)
+			l.refuse(c)
 		}
 	}
 	l.remember(restoredKey, fileRecord{})
 }
 
-func (l *Log) hold(c inspection.ConfigChange) {
+func (l *Log) refuse(c inspection.ConfigChange) {
 	record := l.files[fileKey(c)]
-	record.Held = c.Digest
+	record.Refused = c.Digest
 	l.remember(fileKey(c), record)
 }
 
@@ -100,7 +100,7 @@ func (l *Log) SubmitFile(ctx context.Context, c inspection.ConfigChange, check f
 		c.Base = record.Base
 	}
 	edited := active.Number == 0 || record.Digest != c.Digest
-	status := FileStatus{Active: active, Held: edited && record.Held == c.Digest}
+	status := FileStatus{Active: active, Refused: edited && record.Refused == c.Digest}
 	if edited && c.Base == active.Number && c.Digest != active.Digest {
 		added, err := l.checkAndSubmit(ctx, c, check)
 		if err != nil && !errors.Is(err, inspection.ErrStale) {

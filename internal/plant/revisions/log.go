@@ -86,7 +86,7 @@ func Open(ctx context.Context, db Database, dir string, log *slog.Logger) (*Log,
 		return nil, err
 	}
 	if db.OpenedRestored() {
-		l.remember(restoredKey, fileRecord{Held: "*"}) // on disk, because this start may fail
+		l.remember(restoredKey, fileRecord{Refused: "*"}) // on disk, because this start may fail
 	}
 	return l, l.Sync(ctx)
 }

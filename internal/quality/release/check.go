@@ -22,17 +22,17 @@ const maxSlowdown = 1.2
 // check collects what speaks against one release.
 type check struct {
 	*Gate
-	draft    inspection.Draft
-	approval inspection.Approval
-	dryRun   bool // nothing is replayed
+	draft   inspection.Draft
+	release inspection.ReleaseRequest
+	dryRun  bool // nothing is replayed
 
 	objections []objection
 	reports    []string // the ids of those that were used
-	unchecked  []string // see inspection.Consent
-	pending    []string // see inspection.Assessment
+	unchecked  []string // see inspection.GateResult
+	pending    []string // see inspection.GateResult
 	lost       int
 
-	// Of the trial that is being checked:
+	// Of the effect that is being checked:
 	request inspection.ReplayRequest // without a source
 	budget  time.Duration            // of the draft's recipe
 	ownRead inspection.Replay        // the report on the own set that the rule has read; may be zero
@@ -65,36 +65,36 @@ func (c *check) about(format string, args ...any) string {
 	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
 }
 
-func (c *check) run(ctx context.Context, trials []inspection.Trial) error {
-	for _, t := range trials {
-		if err := c.trial(ctx, t); err != nil {
-			return fmt.Errorf("check recipe %s: %w", t.Draft.Recipe.Name, err)
+func (c *check) run(ctx context.Context, effects []inspection.DraftEffect) error {
+	for _, e := range effects {
+		if err := c.effect(ctx, e); err != nil {
+			return fmt.Errorf("check recipe %s: %w", e.Draft.Recipe.Name, err)
 		}
 	}
 	return nil
 }
 
-func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
-	c.request = replay.RequestFor(c.draft.ID, t)
+func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error) {
+	c.request = replay.RequestFor(c.draft.ID, e)
 	c.request.Purpose = inspection.ReplayForRelease
-	c.request.By = c.approval.By
-	c.budget = t.Draft.Recipe.Budget
+	c.request.By = c.release.By
+	c.budget = e.Draft.Recipe.Budget
 	c.ownRead = inspection.Replay{}
-	if len(t.Drops) > 0 {
+	if len(e.Drops) > 0 {
 		k := passesDefects
-		if t.Rule != nil {
+		if e.Rule != nil {
 			k = failsRule
 		}
 		c.object(k, inspection.ObjectionDropsTestSets, evidence{},
-			"would no longer replace %s, and so lose the inherited test sets", strings.Join(t.Drops, ", "))
+			"would no longer replace %s, and so lose the inherited test sets", strings.Join(e.Drops, ", "))
 	}
-	if t.Rule != nil && c.approval.Unattended {
+	if e.Rule != nil && c.release.Unattended {
 		c.object(needsReport, inspection.ObjectionNoReport, evidence{},
 			"has a release rule, so a person must release the change")
 		return nil
 	}
 	c.done = nil
-	for _, recipe := range append([]string{c.request.Recipe()}, t.Replaces...) {
+	for _, recipe := range append([]string{c.request.Recipe()}, e.Replaces...) {
 		q := inspection.ReplayQuery{Recipe: recipe, State: inspection.ReplayDone, Limit: maxReports}
 		done, err := c.replays.List(ctx, q)
 		if err != nil {
@@ -102,12 +102,12 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 		}
 		c.done = append(c.done, done...)
 	}
-	own, items, err := c.sets.Items(ctx, c.request.Recipe(), t.Replaces...)
+	own, items, err := c.sets.Items(ctx, c.request.Recipe(), e.Replaces...)
 	if err != nil {
 		return err
 	}
-	if t.Rule != nil {
-		if t.Rule.OtherApprover {
+	if e.Rule != nil {
+		if e.Rule.OtherApprover {
 			c.approver(ctx)
 		}
 		sets, err := c.replayedSets(ctx, own)
@@ -116,15 +116,15 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 		}
 		if len(sets) == 0 {
 			c.object(needsReport, inspection.ObjectionNoReport, evidence{},
-				"has the rule %s, and the change has no report on a test set", t.Rule)
-			if !c.approval.Override { // an override must say what it passes
+				"has the rule %s, and the change has no report on a test set", e.Rule)
+			if !c.release.Override { // an override must say what it passes
 				return nil
 			}
-		} else if err := c.rule(ctx, t.Rule, sets); err != nil {
+		} else if err := c.rule(ctx, e.Rule, sets); err != nil {
 			return err
 		}
 	}
-	return c.confirmedDefects(ctx, own, items, t.Rule)
+	return c.confirmedDefects(ctx, own, items, e.Rule)
 }
 
 // approver demands two identities that credentials prove. A stated name proves nothing.
@@ -279,7 +279,7 @@ func (c *check) report(
 		}
 		// What could not be judged may be now. But trying takes time, and an override accepts the gap.
 		// A dry run names it.
-		complete := r.Report.Unjudged == 0 || c.approval.Override || c.dryRun || slices.Contains(c.reports, r.ID)
+		complete := r.Report.Unjudged == 0 || c.release.Override || c.dryRun || slices.Contains(c.reports, r.ID)
 		return current && complete && r.TestSet == set.Name &&
 			r.Draft.Key() == c.request.Draft.Key() && r.Baseline.Key() == c.request.Baseline.Key()
 	})

@@ -38,12 +38,12 @@ type Gate struct {
 func New(sets TestSets, replays Replays) *Gate { return &Gate{sets: sets, replays: replays} }
 
 // Applies reports whether Check has anything to do: a rule is in force, or a recipe has a confirmed defect.
-func (g *Gate) Applies(ctx context.Context, trials []inspection.Trial) (bool, error) {
-	for _, t := range trials {
-		if t.Rule != nil {
+func (g *Gate) Applies(ctx context.Context, effects []inspection.DraftEffect) (bool, error) {
+	for _, e := range effects {
+		if e.Rule != nil {
 			return true, nil
 		}
-		own, _, err := g.sets.Items(ctx, t.Draft.Recipe.Name, t.Replaces...)
+		own, _, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
 		if err != nil || own.Defective() > 0 {
 			return err == nil, err
 		}
@@ -54,67 +54,68 @@ func (g *Gate) Applies(ctx context.Context, trials []inspection.Trial) (bool, er
 // Check decides on the release of a stored draft by the caller in ctx. It replays what has no current report, and
 // waits for that.
 //
-// The error is an *inspection.HeldError if there is an objection and no override. It wraps ErrForbidden if the
+// The error is an *inspection.GateError if there is an objection and no override. It wraps ErrForbidden if the
 // override needs an admin.
 func (g *Gate) Check(
 	ctx context.Context,
 	d inspection.Draft,
-	trials []inspection.Trial,
-	a inspection.Approval,
-) (consent inspection.Consent, _ error) {
-	c := check{Gate: g, draft: d, approval: a}
-	if err := c.run(ctx, trials); err != nil {
-		return consent, err
+	effects []inspection.DraftEffect,
+	req inspection.ReleaseRequest,
+) (none inspection.GateResult, _ error) {
+	c := check{Gate: g, draft: d, release: req}
+	if err := c.run(ctx, effects); err != nil {
+		return none, err
 	}
 	byRule := slices.ContainsFunc(c.objections, func(o objection) bool { return o.ByRule })
-	var summaries []string
+	var texts, summaries []string
 	for _, o := range c.objections {
-		consent.Overridden = append(consent.Overridden, o.Text)
+		texts = append(texts, o.Text)
 		summaries = append(summaries, o.summary)
 	}
 	switch {
-	case len(c.objections) > 0 && !a.Override:
-		return inspection.Consent{}, &inspection.HeldError{
+	case len(c.objections) > 0 && !req.Override:
+		return none, &inspection.GateError{
 			Draft:      d.ID,
-			Objections: consent.Overridden,
+			Objections: texts,
 			Summaries:  summaries,
 			ByRule:     byRule,
 			Lost:       c.lost,
 			Remedy:     c.remedy(),
 		}
 	case byRule && access.Caller(ctx).Role != access.Admin:
-		return inspection.Consent{}, fmt.Errorf("%w: only an admin can override a release rule (%s): "+
-			"ask one to release draft %s", inspection.ErrForbidden, strings.Join(consent.Overridden, "; "), d.ID)
+		return none, fmt.Errorf("%w: only an admin can override a release rule (%s): "+
+			"ask one to release draft %s", inspection.ErrForbidden, strings.Join(texts, "; "), d.ID)
 	}
 	for _, id := range c.reports {
 		if err := g.replays.Keep(ctx, id); err != nil {
-			return inspection.Consent{}, err
+			return none, err
 		}
 	}
-	consent.Reports = c.reports
-	consent.Unchecked = c.unchecked
-	return consent, nil
+	return c.result(), nil
 }
 
-// Assess is a dry run of Check without an override. It names the test sets that Check would replay, and keeps no
-// report.
-func (g *Gate) Assess(
+// DryRun is Check without an override. It only names the test sets that Check would replay, and keeps no report.
+func (g *Gate) DryRun(
 	ctx context.Context,
 	d inspection.Draft,
-	trials []inspection.Trial,
-) (a inspection.Assessment, _ error) {
+	effects []inspection.DraftEffect,
+) (inspection.GateResult, error) {
 	c := check{Gate: g, draft: d, dryRun: true}
-	if err := c.run(ctx, trials); err != nil {
-		return a, err
+	if err := c.run(ctx, effects); err != nil {
+		return inspection.GateResult{}, err
 	}
-	a = inspection.Assessment{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
+	return c.result(), nil
+}
+
+func (c *check) result() inspection.GateResult {
+	r := inspection.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
 	for _, o := range c.objections {
-		a.Objections = append(a.Objections, o.Objection)
+		r.Objections = append(r.Objections, o.Objection)
 	}
 	if len(c.objections) > 0 {
-		a.Remedy = c.remedy()
+		r.Remedy = c.remedy()
 	}
-	return a, nil
+	return r
 }
 
 // kind says what removes an objection. The first that applies decides the remedy.

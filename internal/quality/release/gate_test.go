@@ -127,10 +127,10 @@ func (p *plant) Keep(_ context.Context, id string) error {
 	return nil
 }
 
-func trialWith(rule *inspection.ReleaseRule) inspection.Trial {
-	return inspection.Trial{
-		Draft:  inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
-		Active: inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
+func effectWith(rule *inspection.ReleaseRule) inspection.DraftEffect {
+	return inspection.DraftEffect{
+		Draft:  inspection.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
+		Active: inspection.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
 		Rule:   rule,
 	}
 }
@@ -138,7 +138,7 @@ func trialWith(rule *inspection.ReleaseRule) inspection.Trial {
 // replay is what a person does before a release.
 func (p *plant) replay(t *testing.T, sets ...string) {
 	for _, name := range sets {
-		req := replay.RequestFor("d", trialWith(nil))
+		req := replay.RequestFor("d", effectWith(nil))
 		req.TestSet = name
 		_, _ = p.Run(t.Context(), req)
 	}
@@ -148,10 +148,10 @@ func (p *plant) check(
 	t *testing.T,
 	rule *inspection.ReleaseRule,
 	who access.Principal,
-	a inspection.Approval,
-) (inspection.Consent, error) {
+	a inspection.ReleaseRequest,
+) (inspection.GateResult, error) {
 	d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
-	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []inspection.Trial{trialWith(rule)}, a)
+	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []inspection.DraftEffect{effectWith(rule)}, a)
 }
 
 var (
@@ -199,15 +199,15 @@ func TestGateObjects(t *testing.T) {
 	} {
 		p := &plant{sets: c.sets}
 		p.replay(t, strings.Fields(c.replayed)...)
-		consent, err := p.check(t, c.rule, bob, inspection.Approval{})
-		refusal, held := errors.AsType[*inspection.HeldError](err)
+		result, err := p.check(t, c.rule, bob, inspection.ReleaseRequest{})
+		refusal, refused := errors.AsType[*inspection.GateError](err)
 		switch {
 		case held && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
 			t.Errorf("%s: got %q, want a reason without serials, which other lines may read", name, refusal.Why())
 		case c.want != "" && (!held || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
-		case c.want == "" && (err != nil || len(consent.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
-			t.Errorf("%s: got %+v, %v after %d replays; want one report, kept", name, consent, err, len(p.replays))
+		case c.want == "" && (err != nil || len(result.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
+			t.Errorf("%s: got %+v, %v after %d replays; want one report, kept", name, result, err, len(p.replays))
 		}
 	}
 }
@@ -216,7 +216,7 @@ func TestEscapeAfterTheReportCounts(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean}}
 	p.replay(t, "cups")
 	p.sets["cups"] = outcome{defects: 4, escapes: 1, good: 20}
-	if _, err := p.check(t, strict, bob, inspection.Approval{}); err == nil || len(p.replays) != 2 {
+	if _, err := p.check(t, strict, bob, inspection.ReleaseRequest{}); err == nil || len(p.replays) != 2 {
 		t.Errorf("got %v after %d replays, want a refusal by a new report", err, len(p.replays))
 	}
 }
@@ -225,32 +225,32 @@ func TestChangedCommentShakesOffNoSet(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean, "cups:hard": {defects: 3, escapes: 1}}}
 	p.replay(t, "cups:hard", "cups")
 	p.replays[0].Draft.Recipe.Digest = "with another comment"
-	_, err := p.check(t, strict, bob, inspection.Approval{})
+	_, err := p.check(t, strict, bob, inspection.ReleaseRequest{})
 	if err == nil || !strings.Contains(err.Error(), "report r2 has 1 among the 3 defects of test set cups:hard") {
 		t.Errorf("got %v, want a refusal by a new report on the hard set", err)
 	}
 }
 
-func TestConsentNamesDefectsWithoutImage(t *testing.T) {
+func TestResultNamesDefectsWithoutImage(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {defects: 3, missing: 1}}}
-	consent, err := p.check(t, nil, bob, inspection.Approval{})
-	if err != nil || !strings.Contains(consent.String(), "has no image of 1 confirmed defect (S-0)") {
-		t.Errorf("got %q, %v; want a consent that names the gap", consent, err)
+	result, err := p.check(t, nil, bob, inspection.ReleaseRequest{})
+	if err != nil || !strings.Contains(result.AuditDetail(), "has no image of 1 confirmed defect (S-0)") {
+		t.Errorf("got %+v, %v; want a result that names the gap", result, err)
 	}
 }
 
 func TestOverrideDoesNotWaitForAnAbsentImageAgain(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {defects: 3, unjudged: 1}}}
 	p.replay(t, "cups")
-	consent, err := p.check(t, nil, bob, inspection.Approval{Override: true})
-	if err != nil || len(consent.Overridden) != 1 || len(p.replays) != 1 {
-		t.Errorf("got %q, %v after %d replays; want the first report, overridden", consent, err, len(p.replays))
+	result, err := p.check(t, nil, bob, inspection.ReleaseRequest{Override: true})
+	if err != nil || len(result.Objections) != 1 || len(p.replays) != 1 {
+		t.Errorf("got %+v, %v after %d replays; want the first report, overridden", result, err, len(p.replays))
 	}
 }
 
-func TestFailedReplayIsNoConsent(t *testing.T) {
+func TestFailedReplayDoesNotPass(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean}, fails: true}
-	if _, err := p.check(t, nil, bob, inspection.Approval{}); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := p.check(t, nil, bob, inspection.ReleaseRequest{}); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
@@ -258,9 +258,9 @@ func TestFailedReplayIsNoConsent(t *testing.T) {
 func TestWhoMayRelease(t *testing.T) {
 	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
 	losing := outcome{defects: 3, escapes: 1, lost: 1}
-	override := inspection.Approval{Override: true}
-	asBob := inspection.Approval{By: "bob"}
-	unattended := inspection.Approval{Unattended: true}
+	override := inspection.ReleaseRequest{Override: true}
+	asBob := inspection.ReleaseRequest{By: "bob"}
+	unattended := inspection.ReleaseRequest{Unattended: true}
 	local := access.Principal{Role: access.Local}
 	ann := access.Principal{Name: "Ann", Role: access.Engineer}
 	admin := access.Principal{Name: "ann", Role: access.Admin}
@@ -268,11 +268,11 @@ func TestWhoMayRelease(t *testing.T) {
 		rule       *inspection.ReleaseRule
 		set        outcome
 		who        access.Principal
-		approval   inspection.Approval
+		release    inspection.ReleaseRequest
 		want       error
 		overridden int
 	}{
-		"another engineer":      {other, clean, bob, inspection.Approval{}, nil, 0},
+		"another engineer":      {other, clean, bob, inspection.ReleaseRequest{}, nil, 0},
 		"the author, as bob":    {other, clean, ann, asBob, inspection.ErrRefused, 0},
 		"a local caller":        {other, clean, local, asBob, inspection.ErrRefused, 0},
 		"a file":                {strict, clean, local, unattended, inspection.ErrRefused, 0},
@@ -283,14 +283,14 @@ func TestWhoMayRelease(t *testing.T) {
 	} {
 		p := &plant{sets: map[string]outcome{"cups": c.set}}
 		p.replay(t, "cups")
-		consent, err := p.check(t, c.rule, c.who, c.approval)
-		if !errors.Is(err, c.want) || len(consent.Overridden) != c.overridden {
-			t.Errorf("%s: got %+v, %v; want %v and %d overridden", name, consent, err, c.want, c.overridden)
+		result, err := p.check(t, c.rule, c.who, c.release)
+		if !errors.Is(err, c.want) || len(result.Objections) != c.overridden {
+			t.Errorf("%s: got %+v, %v; want %v and %d overridden", name, result, err, c.want, c.overridden)
 		}
 	}
 }
 
-// A dry run must agree with the gate wherever it has the reports, and must never claim a consent without them.
+// A dry run must agree with the gate wherever it has the reports, and must never claim a pass without them.
 func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 	type sets = map[string]outcome
 	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
@@ -318,7 +318,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		replays := len(p.replays)
 		ann := access.Principal{Name: "ann", Role: access.Engineer}
 		d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
-		a, err := New(p, p).Assess(access.WithCaller(t.Context(), ann), d, []inspection.Trial{trialWith(c.rule)})
+		a, err := New(p, p).DryRun(access.WithCaller(t.Context(), ann), d, []inspection.DraftEffect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
 				name, err, len(p.replays)-replays, len(p.kept))
@@ -330,7 +330,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		if got := fmt.Sprint(causes, a.Pending); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
-		_, err = p.check(t, c.rule, ann, inspection.Approval{})
+		_, err = p.check(t, c.rule, ann, inspection.ReleaseRequest{})
 		if (err != nil) != (len(a.Objections) > 0) {
 			t.Errorf("%s: the gate answers %v, and its dry run %+v", name, err, a)
 		}
@@ -346,14 +346,14 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 				sets: map[string]outcome{"cups": {defects: 3, good: 9, draftMs: c.draftMs, activeMs: c.activeMs}},
 			}
 			p.replay(t, "cups")
-			override := inspection.Approval{Override: true}
+			override := inspection.ReleaseRequest{Override: true}
 			_, err := p.check(t, rule, bob, override)
 			if errors.Is(err, inspection.ErrForbidden) != (c.objections > 0) {
 				t.Errorf("%+v: an engineer's override: got %v", c, err)
 			}
-			consent, err := p.check(t, rule, access.Principal{Role: access.Admin}, override)
-			if err != nil || len(consent.Overridden) != c.objections {
-				t.Errorf("%+v: an admin's override: got %q, %v", c, consent, err)
+			result, err := p.check(t, rule, access.Principal{Role: access.Admin}, override)
+			if err != nil || len(result.Objections) != c.objections {
+				t.Errorf("%+v: an admin's override: got %+v, %v", c, result, err)
 			}
 		}
 	}

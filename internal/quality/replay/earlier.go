@@ -16,7 +16,7 @@ const (
 // outcomes holds judged images by their item.
 type outcomes map[string]inspection.ReplayImage
 
-// earlierOutcomes returns what a release check need not judge again. Beside a tight line a test set may take longer
+// earlierOutcomes returns what the gate need not judge again. Beside a tight line a test set may take longer
 // than a caller waits, and change meanwhile. If each attempt began anew, none would ever end.
 func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (outcomes, error) {
 	known := outcomes{}

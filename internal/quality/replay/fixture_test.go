@@ -107,15 +107,15 @@ func (n node) Load(
 	_ string,
 	r inspection.RecipeRef,
 	m inspection.ModelRef,
-) (inspection.Setup, func(), error) {
+) (inspection.ResolvedRecipe, func(), error) {
 	if n.load != nil {
 		if err := n.load(n.name, r.Digest); err != nil {
-			return inspection.Setup{}, nil, err
+			return inspection.ResolvedRecipe{}, nil, err
 		}
 	}
 	n.loaded.Add(1)
 	recipe := &inspection.Recipe{Name: r.Name, Digest: r.Digest, Budget: 10 * time.Millisecond}
-	return inspection.Setup{Recipe: recipe, Model: m}, func() { n.loaded.Add(-1) }, nil
+	return inspection.ResolvedRecipe{Recipe: recipe, Model: m}, func() { n.loaded.Add(-1) }, nil
 }
 
 func (n node) Image(_ context.Context, info inspection.ImageInfo) (inspection.Image, error) {

@@ -34,9 +34,9 @@ const (
 
 var errAway = errors.New("which is away: start that node")
 
-// setups are the two sides of a replay, loaded on this node.
-type setups struct {
-	draft, baseline inspection.Setup // baseline is zero if there is none, or with baselineErr
+// sides are the two sides of a replay, loaded on this node.
+type sides struct {
+	draft, baseline inspection.ResolvedRecipe // baseline is zero if there is none, or with baselineErr
 	baselineErr     error
 	ofFilter        bool
 	learned         learnedImages
@@ -44,9 +44,9 @@ type setups struct {
 	turns           atomic.Int64 // images so far
 }
 
-// load returns the setups of a task.
-func (r *runner) load(ctx context.Context, t *task) (*setups, error) {
-	if loaded := t.setups.Load(); loaded != nil {
+// load returns the sides of a task.
+func (r *runner) load(ctx context.Context, t *task) (*sides, error) {
+	if loaded := t.sides.Load(); loaded != nil {
 		return loaded, nil
 	}
 	leave, err := r.enter(ctx, t.id)
@@ -63,19 +63,19 @@ func (r *runner) load(ctx context.Context, t *task) (*setups, error) {
 	} else {
 		leave()
 	}
-	t.setups.Store(s)
+	t.sides.Store(s)
 	r.changed.Notify() // there may be more claims now
 	return s, nil
 }
 
-// loadSides loads the setups of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
-func (r *runner) loadSides(ctx context.Context, t *task) (*setups, error) {
+// loadSides loads the sides of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
+func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 	req := t.request
 	draft, unloadDraft, err := r.deps.Catalog.Load(ctx, req.DraftID, req.Draft.Recipe, req.Draft.Model)
 	if err != nil {
 		return nil, err
 	}
-	s := &setups{draft: draft, ofFilter: req.Filter != nil, unload: []func(){unloadDraft}}
+	s := &sides{draft: draft, ofFilter: req.Filter != nil, unload: []func(){unloadDraft}}
 	if req.Baseline.Key() != "" {
 		baseline, unloadBaseline, err := r.deps.Catalog.Load(ctx, "", req.Baseline.Recipe, req.Baseline.Model)
 		switch {
@@ -96,21 +96,21 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*setups, error) {
 	return s, nil
 }
 
-func (s *setups) free() {
+func (s *sides) free() {
 	for _, unload := range s.unload {
 		unload()
 	}
 }
 
-// unload frees the task's setups. It must have no claim.
+// unload frees the task's sides. It must have no claim.
 func (t *task) unload() {
-	if s := t.setups.Swap(nil); s != nil {
+	if s := t.sides.Swap(nil); s != nil {
 		s.free()
 	}
 }
 
 // judgeAll gives the images of a claim their outcomes. It returns why one of them was put off, or "".
-func (r *runner) judgeAll(ctx context.Context, with *setups, images []ClaimedImage) (waitsFor string) {
+func (r *runner) judgeAll(ctx context.Context, with *sides, images []ClaimedImage) (waitsFor string) {
 	// One semaphore bounds bytes and images: no image counts for less than its share.
 	share := int64(maxBytesInFlight / max(leastImages, imagesPerThread*r.deps.Threads))
 	away, _ := r.awayNodes(ctx) // without it, an image only waits longer
@@ -141,7 +141,7 @@ func (r *runner) judgeAll(ctx context.Context, with *setups, images []ClaimedIma
 }
 
 // settle gives an image its outcome, or leaves it open with a pause.
-func (r *runner) settle(ctx context.Context, with *setups, im *ClaimedImage, away map[string]time.Time) {
+func (r *runner) settle(ctx context.Context, with *sides, im *ClaimedImage, away map[string]time.Time) {
 	judged := im.ReplayImage
 	err := inspection.CatchPanic(func() error { return r.compare(ctx, with, &judged, away) })
 	if err == nil {
@@ -166,7 +166,7 @@ func (r *runner) settle(ctx context.Context, with *setups, im *ClaimedImage, awa
 // compare judges an image with the draft, and with the baseline unless the line has done so.
 func (r *runner) compare(
 	ctx context.Context,
-	with *setups,
+	with *sides,
 	im *inspection.ReplayImage,
 	away map[string]time.Time,
 ) error {
@@ -201,7 +201,7 @@ func faster(a, b *inspection.Judgement) *inspection.Judgement {
 
 func (r *runner) compareImage(
 	ctx context.Context,
-	with *setups,
+	with *sides,
 	im *inspection.ReplayImage,
 	image inspection.Image,
 ) error {
@@ -266,7 +266,7 @@ func (r *runner) read(
 // means that another attempt may succeed.
 func (r *runner) inspect(
 	ctx context.Context,
-	with inspection.Setup,
+	with inspection.ResolvedRecipe,
 	im *inspection.ReplayImage,
 	image inspection.Image,
 ) (j inspection.Judgement, err error) {

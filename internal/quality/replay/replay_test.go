@@ -26,7 +26,7 @@ var suite = map[string]func(*testing.T, *plant){
 	"StoppedNodeGivesItsImagesBack":     stoppedNodeGivesItsImagesBack,
 	"DraftThatCannotLoadFailsItsReplay": draftThatCannotLoadFailsItsReplay,
 	"DeadlyDraftIsNotLoadedAgain":       deadlyDraftIsNotLoadedAgain,
-	"ReleaseCheckGoesOnWhereItStopped":  releaseCheckGoesOnWhereItStopped,
+	"GateGoesOnWhereItStopped":          gateGoesOnWhereItStopped,
 	"OldReplaysGoUnlessCited":           oldReplaysGoUnlessCited,
 }
 
@@ -268,7 +268,7 @@ func stoppedNodeGivesItsImagesBack(t *testing.T, p *plant) {
 		stop()
 	}
 	if n := p.loaded.Load(); n != 0 {
-		t.Errorf("%d setups stay loaded", n)
+		t.Errorf("%d sides stay loaded", n)
 	}
 	p.judging = nil
 	p.work(s)
@@ -351,7 +351,7 @@ func (f *fixedSet) Items(
 	return inspection.NewTestSet(name, f.items), f.items, nil
 }
 
-func releaseCheckGoesOnWhereItStopped(t *testing.T, p *plant) {
+func gateGoesOnWhereItStopped(t *testing.T, p *plant) {
 	set := &fixedSet{items: []inspection.TestItem{
 		item(inspection.TestGood, "first PASS FAIL"),
 		item(inspection.TestDefect, "slow FAIL FAIL"),

@@ -52,9 +52,9 @@ type task struct {
 	leading   atomic.Bool
 	claims    atomic.Int32 // in flight
 	claimSize atomic.Int32
-	setups    atomic.Pointer[setups] // nil: not loaded
+	sides     atomic.Pointer[sides] // nil: not loaded
 
-	// While setups is nil, there is at most one claim. Only it, or the runner while there is none, uses these.
+	// While sides is nil, there is at most one claim. Only it, or the runner while there is none, uses these.
 	retryAt     time.Time
 	waitedSince time.Time // for a model, while the replay stood at waitedAt images
 	waitedAt    int
@@ -150,7 +150,7 @@ func (r *runner) mayClaim(t *task) bool {
 	if r.claims.Load() >= maxClaims || r.suspect.Load() {
 		return false
 	}
-	return t.setups.Load() != nil || t.claims.Load() == 0 && time.Now().After(t.retryAt)
+	return t.sides.Load() != nil || t.claims.Load() == 0 && time.Now().After(t.retryAt)
 }
 
 // claim starts the work on some images, and reports whether there were any. The draft is loaded only under a claim: so

@@ -20,14 +20,14 @@ import (
 // Catalog knows drafts and revisions, and loads them. catalog.Catalog implements it, and documents the errors.
 type Catalog interface {
 	Draft(ctx context.Context, id string) (inspection.Draft, error)
-	Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error)
-	ActiveSetup(ctx context.Context, recipe string) (inspection.Setup, error)
+	Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error)
+	ResolveActive(ctx context.Context, recipe string) (inspection.ResolvedRecipe, error)
 	Load(
 		ctx context.Context,
 		draftID string,
 		r inspection.RecipeRef,
 		m inspection.ModelRef,
-	) (_ inspection.Setup, unload func(), _ error)
+	) (_ inspection.ResolvedRecipe, unload func(), _ error)
 }
 
 // TestSets has the test sets and their copies of images. testset.Service implements it.
@@ -96,7 +96,7 @@ func New(deps Deps) *Service {
 }
 
 // RequestFor returns the request that compares the two sides of a trial. The caller adds the source and the author.
-func RequestFor(draftID string, t inspection.Trial) inspection.ReplayRequest {
+func RequestFor(draftID string, t inspection.DraftEffect) inspection.ReplayRequest {
 	return inspection.ReplayRequest{
 		DraftID:  draftID,
 		Draft:    inspection.ReplaySide{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
@@ -109,17 +109,17 @@ func RequestFor(draftID string, t inspection.Trial) inspection.ReplayRequest {
 // are the recipe's active revision. The error wraps inspection.ErrInvalid if there is no such recipe.
 func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]inspection.ReplayRequest, error) {
 	if draftID == "" {
-		active, err := s.deps.Catalog.ActiveSetup(ctx, recipe)
+		active, err := s.deps.Catalog.ResolveActive(ctx, recipe)
 		if err != nil {
 			return nil, err
 		}
-		return []inspection.ReplayRequest{RequestFor("", inspection.Trial{Draft: active, Active: active})}, nil
+		return []inspection.ReplayRequest{RequestFor("", inspection.DraftEffect{Draft: active, Active: active})}, nil
 	}
 	d, err := s.deps.Catalog.Draft(ctx, draftID)
 	if err != nil {
 		return nil, err
 	}
-	trials, err := s.deps.Catalog.Trials(ctx, d)
+	trials, err := s.deps.Catalog.Effects(ctx, d)
 	if err != nil {
 		return nil, err
 	}

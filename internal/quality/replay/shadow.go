@@ -103,9 +103,9 @@ func (r *runner) runShadow(ctx context.Context, s *shadow) {
 	}
 }
 
-// loadShadow returns the setups of a live replay, or nil if ctx has ended. One node that cannot fetch the model does
+// loadShadow returns the sides of a live replay, or nil if ctx has ended. One node that cannot fetch the model does
 // not fail the replay: its frames count as skipped.
-func (r *runner) loadShadow(ctx context.Context, s *shadow, t *task) *setups {
+func (r *runner) loadShadow(ctx context.Context, s *shadow, t *task) *sides {
 	for noted := false; ; noted = true {
 		with, err := r.load(ctx, t)
 		switch {
@@ -130,7 +130,7 @@ func (r *runner) loadShadow(ctx context.Context, s *shadow, t *task) *setups {
 	}
 }
 
-func (r *runner) judgeLive(ctx context.Context, s *shadow, with *setups) {
+func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -149,9 +149,9 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *setups) {
 	}
 }
 
-// settleLive gives a frame its outcome, which is open if ctx has ended first. A changed verdict gets a copy of its image,
-// because the line may keep none.
-func (r *runner) settleLive(ctx context.Context, s *shadow, with *setups, f *inspection.Result) inspection.ReplayImage {
+// settleLive gives a frame its outcome, which is open if ctx has ended first. A changed verdict gets a copy of its
+// image, because the line may keep none.
+func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) inspection.ReplayImage {
 	image := f.Frame.Image
 	f.Image.State = inspection.ImagePending
 	im := imageOfResult(*f, s.Baseline)

@@ -43,7 +43,7 @@ func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) i
 		v := p.Verdict(to)
 		good := p.Truth == inspection.TruthGood
 		passes := v == inspection.Pass && to.ReviewAt >= p.Floor
-		released := passes && p.Verdict(current) != inspection.Pass
+		noLongerCalled := passes && p.Verdict(current) != inspection.Pass
 		count(&o.Pass, passes)
 		count(&o.Unknown, v == inspection.Pass && !passes)
 		count(&o.Review, v == inspection.Review)
@@ -51,8 +51,8 @@ func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) i
 		count(&o.Missed, p.Missed(to))
 		count(&o.FalseCalls, good && v != inspection.Pass)
 		count(&o.FalseRejects, good && v == inspection.Fail)
-		count(&o.Saved, good && released)
-		count(&o.UndecidedReleased, p.Truth == inspection.TruthUndecided && released)
+		count(&o.Saved, good && noLongerCalled)
+		count(&o.UndecidedReleased, p.Truth == inspection.TruthUndecided && noLongerCalled)
 	}
 	return o
 }

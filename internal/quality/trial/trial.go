@@ -18,22 +18,22 @@ import (
 const (
 	// maxRunning bounds the memory of trials: a check and an image may overlap.
 	maxRunning = 2
-	// keepLoaded is how long the last setup stays loaded, so that the next edit does not wait for its models. A loaded
+	// keepLoaded is how long the last recipe stays loaded, so that the next edit does not wait for its models. A loaded
 	// version cannot be removed.
 	keepLoaded = time.Minute
 )
 
-// Catalog finds and loads setups. catalog.Catalog implements it, and documents the methods.
+// Catalog resolves and loads recipes. catalog.Catalog implements it, and documents the methods.
 type Catalog interface {
-	ActiveSetup(ctx context.Context, name string) (inspection.Setup, error)
+	ResolveActive(ctx context.Context, name string) (inspection.ResolvedRecipe, error)
 	Load(
 		ctx context.Context,
 		draft string,
 		r inspection.RecipeRef,
 		m inspection.ModelRef,
-	) (inspection.Setup, func(), error)
-	Unsaved(ctx context.Context, req inspection.DraftRequest) (_ inspection.Setup, missing []string, _ error)
-	LoadSetup(ctx context.Context, s inspection.Setup) (unload func(), _ error)
+	) (inspection.ResolvedRecipe, func(), error)
+	Unsaved(ctx context.Context, req inspection.DraftRequest) (_ inspection.ResolvedRecipe, missing []string, _ error)
+	LoadResolved(ctx context.Context, s inspection.ResolvedRecipe) (unload func(), _ error)
 	TemplateData(ctx context.Context, digest string) ([]byte, error)
 }
 
@@ -60,7 +60,7 @@ type Service struct {
 	running chan struct{} // semaphore
 
 	mu     sync.Mutex
-	unload func() // of the last setup; nil: there is none
+	unload func() // of the last recipe; nil: there is none
 	idle   *time.Timer
 }
 
@@ -72,7 +72,7 @@ func New(deps Deps) *Service {
 // Close unloads what the last trial has left. No call may be running.
 func (s *Service) Close() { s.keep(nil) }
 
-// keep takes over a loaded setup, and unloads the one before. In this order, the models that they share stay loaded.
+// keep takes over a loaded recipe, and unloads the one before. In this order, the models that they share stay loaded.
 func (s *Service) keep(unload func()) {
 	s.mu.Lock()
 	previous := s.unload
@@ -106,10 +106,10 @@ func (s *Service) Check(ctx context.Context, edited inspection.DraftRequest) (re
 		return nil, nil, err
 	}
 	defer leave()
-	setup, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
+	resolved, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
 	if err == nil && len(missing) == 0 {
 		var unload func()
-		if unload, err = s.deps.Catalog.LoadSetup(ctx, setup); err == nil {
+		if unload, err = s.deps.Catalog.LoadResolved(ctx, resolved); err == nil {
 			s.keep(unload)
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Service) Try(
 		return j, nil, err
 	}
 	defer leave()
-	setup, unload, err := s.load(ctx, f.Recipe, edited)
+	resolved, unload, err := s.load(ctx, f.Recipe, edited)
 	if err != nil {
 		return j, nil, err
 	}
@@ -155,40 +155,40 @@ func (s *Service) Try(
 		f.Serial = cmp.Or(f.Serial, was.Serial)
 		f.Lot = cmp.Or(f.Lot, was.Lot)
 	}
-	f.Recipe = setup.Recipe.Name
+	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // it says nothing about the line's lighting
-	job := inspection.Job{Frame: f, Recipe: setup.Recipe, Model: setup.Model, Class: inspection.ClassBulk}
+	job := inspection.Job{Frame: f, Recipe: resolved.Recipe, Model: resolved.Model, Class: inspection.ClassBulk}
 	if err = f.Image.Validate(); err == nil {
 		j, err = s.deps.Engine.Inspect(ctx, job)
 	}
 	if err != nil && inspection.ReasonFor(err).DecidedByRule() {
-		return inspection.ErrorJudgement(job, err, s.deps.Node, time.Now()), setup.Recipe, nil
+		return inspection.ErrorJudgement(job, err, s.deps.Node, time.Now()), resolved.Recipe, nil
 	}
-	return j, setup.Recipe, err
+	return j, resolved.Recipe, err
 }
 
 func (s *Service) load(
 	ctx context.Context,
 	name string,
 	edited inspection.DraftRequest,
-) (inspection.Setup, func(), error) {
+) (inspection.ResolvedRecipe, func(), error) {
 	if name != "" {
-		active, err := s.deps.Catalog.ActiveSetup(ctx, name)
+		active, err := s.deps.Catalog.ResolveActive(ctx, name)
 		if err != nil {
 			return active, nil, err
 		}
 		return s.deps.Catalog.Load(ctx, "", active.Recipe.Ref(), active.Model)
 	}
-	setup, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
+	resolved, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
 	if err != nil {
-		return setup, nil, err
+		return resolved, nil, err
 	}
 	if len(missing) > 0 {
-		return setup, nil, fmt.Errorf("%w: %s has no active version: teach it, or name a version",
+		return resolved, nil, fmt.Errorf("%w: %s has no active version: teach it, or name a version",
 			inspection.ErrUnknownModel, strings.Join(missing, ", "))
 	}
-	unload, err := s.deps.Catalog.LoadSetup(ctx, setup)
-	return setup, unload, err
+	unload, err := s.deps.Catalog.LoadResolved(ctx, resolved)
+	return resolved, unload, err
 }
 
 // Teach adds a version of the model of an edited recipe's tool. req.Name is not read. See Teacher.
@@ -199,17 +199,17 @@ func (s *Service) Teach(
 	req inspection.NewProduct,
 	files inspection.Frame,
 ) (none inspection.TaughtProduct, _ error) {
-	setup, _, err := s.deps.Catalog.Unsaved(ctx, edited)
+	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)
 	if err != nil {
 		return none, err
 	}
-	model := setup.Recipe.Tool(tool).Model
+	model := resolved.Recipe.Tool(tool).Model
 	if model.Name == "" || model.Version != "" {
 		return none, fmt.Errorf("%w: the recipe has no tool %.80q with a model that may change: "+
 			"name one whose model has no @VERSION", inspection.ErrInvalid, tool)
 	}
 	req.Name = model.Name
-	return s.deps.Teacher.TeachTool(ctx, setup.Recipe, req, files)
+	return s.deps.Teacher.TeachTool(ctx, resolved.Recipe, req, files)
 }
 
 // Template returns the image of a revision or draft that has this SHA-256, or inspection.ErrNotFound.

@@ -177,7 +177,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	stop()
 
 	// These may have failed after the backup, and Passed would overwrite that in the factory system.
-	record(t, s, "released", inspection.Pass)
+	record(t, s, "freed", inspection.Pass)
 	commit(t, s, entry(inspection.Frame{Serial: "again", RunID: "1"}, inspection.Pass))
 	backup := t.TempDir()
 	must(t, datadir.Copy(t.Context(), dir, backup))
@@ -185,8 +185,8 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	o, stop = run(t, s, d)
 	record(t, s, "new", inspection.Undetermined)
 	readCFX(t, queue, `"new","OverallResult":"Error"`)
-	must(t, s.ReleaseParts(t.Context(), inspection.Release{Serials: []string{"released"}, By: "admin", Reason: "test"}))
-	readCFX(t, queue, `"released","OverallResult":"Passed"`)
+	must(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{Serials: []string{"freed"}, By: "admin", Reason: "test"}))
+	readCFX(t, queue, `"freed","OverallResult":"Passed"`)
 	commit(t, s, entry(inspection.Frame{Serial: "again", RunID: "2"}, inspection.Fail))
 	readCFX(t, queue, `"again"`)
 	readCFX(t, queue, `"again"`)

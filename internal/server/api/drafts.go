@@ -27,13 +27,14 @@ const maxDraftParts = 100
 type Drafts interface {
 	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
 	Draft(ctx context.Context, id string) (inspection.Draft, error)
-	// ListDrafts returns at most limit drafts with a Seq below before, or the latest for 0. Without all, only open ones.
+	// ListDrafts returns at most limit drafts with a Seq below before, or the latest for 0. Without all, only open
+	// ones.
 	ListDrafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error)
 	// DiscardDraft closes an open draft. ErrNotFound, or ErrRefused if it was released.
 	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
-	Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error)
-	CheckDraft(ctx context.Context, d inspection.Draft) (inspection.Assessment, error)
-	Release(ctx context.Context, d inspection.Draft, a inspection.Approval) ([]inspection.Revision, error)
+	Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error)
+	CheckDraft(ctx context.Context, d inspection.Draft) (inspection.GateResult, error)
+	Release(ctx context.Context, d inspection.Draft, a inspection.ReleaseRequest) ([]inspection.Revision, error)
 	RecipeHistory(name string) ([]inspection.Revision, error)
 }
 
@@ -177,7 +178,7 @@ func (s *DraftService) CheckDraft(
 		return nil, err
 	}
 	a, err := s.Drafts.CheckDraft(ctx, d)
-	return proto.FromAssessment(a), err
+	return proto.FromGateResult(a), err
 }
 
 // GetDraft implements assayv1.DraftServiceServer.
@@ -191,12 +192,12 @@ func (s *DraftService) GetDraft(
 	}
 	resp := &assayv1.GetDraftResponse{}
 	if d.State == inspection.DraftOpen {
-		trials, err := s.Drafts.Trials(ctx, d)
+		effects, err := s.Drafts.Effects(ctx, d)
 		if err != nil {
 			resp.Problem = apierror.From(err).Message
 		}
-		for _, t := range trials {
-			resp.Effects = append(resp.Effects, proto.FromTrial(t))
+		for _, e := range effects {
+			resp.Effects = append(resp.Effects, proto.FromDraftEffect(e))
 		}
 	}
 	resp.Draft = s.message(d, true)
@@ -268,7 +269,7 @@ func (s *DraftService) ReleaseDraft(
 	ctx context.Context,
 	r *assayv1.ReleaseDraftRequest,
 ) (*assayv1.ReleaseDraftResponse, error) {
-	a := inspection.Approval{By: authorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
+	a := inspection.ReleaseRequest{By: authorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
 	if err := errors.Join(validateDraftID(r.GetId()), validateChange(a.By, a.Reason)); err != nil {
 		return nil, err
 	}

@@ -69,16 +69,16 @@ type RecipeRevisions interface {
 // PartService queries and updates parts, answers the interlock, and reports on deliveries to the MES.
 type PartService struct {
 	assayv1.UnsafePartServiceServer
-	Parts      Parts        // see ScopeParts
-	Details    PartDetails  // nil: parts have no details
-	Results    ResultGetter // see ScopeResults
-	Catalog    RecipeRevisions
-	Deliveries Deliveries
-	Releases   Releases // nil: no part is ever held
-	Drain      *transport.Drain
-	Errors     *apierror.Reporter
-	Audit      inspection.Auditor
-	Log        *slog.Logger
+	Parts          Parts        // see ScopeParts
+	Details        PartDetails  // nil: parts have no details
+	Results        ResultGetter // see ScopeResults
+	Catalog        RecipeRevisions
+	Deliveries     Deliveries
+	RestoreWaivers RestoreWaivers // nil: no part is ever held
+	Drain          *transport.Drain
+	Errors         *apierror.Reporter
+	Audit          inspection.Auditor
+	Log            *slog.Logger
 }
 
 // Register adds the service, and the routes that are written by hand.

@@ -24,7 +24,7 @@ const maxBulkResults = 1000
 // documents the errors. The handlers confine each call to the caller's lines.
 type Queue interface {
 	Claim(ctx context.Context, c inspection.Claim) (inspection.Claim, inspection.Result, error)
-	ReleaseClaim(ctx context.Context, c inspection.Claim) error
+	RemoveClaim(ctx context.Context, c inspection.Claim) error
 	Claims(ctx context.Context, lines []string) ([]inspection.Claim, error)
 	DisposeBulk(
 		ctx context.Context,
@@ -113,16 +113,16 @@ func (s *QueueService) ClaimResult(
 	}, nil
 }
 
-// ReleaseClaim implements assayv1.ReviewServiceServer.
-func (s *QueueService) ReleaseClaim(
+// RemoveClaim implements assayv1.ReviewServiceServer.
+func (s *QueueService) RemoveClaim(
 	ctx context.Context,
 	r *assayv1.ClaimRequest,
-) (*assayv1.ReleaseClaimResponse, error) {
+) (*assayv1.RemoveClaimResponse, error) {
 	c, err := s.parseClaim(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &assayv1.ReleaseClaimResponse{}, s.Queue.ReleaseClaim(ctx, c)
+	return &assayv1.RemoveClaimResponse{}, s.Queue.RemoveClaim(ctx, c)
 }
 
 func fromClaim(c inspection.Claim) *assayv1.Claim {

@@ -139,8 +139,8 @@ func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) { resp.wr
 // write is WriteHTTP that also describes a refusal by the gate, if cause is one. A page then offers the next step.
 func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) {
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
-	if held, ok := errors.AsType[*inspection.HeldError](cause); ok {
-		body["held"] = map[string]any{"draft": held.Draft, "byRule": held.ByRule, "lost": held.Lost}
+	if refused, ok := errors.AsType[*inspection.GateError](cause); ok {
+		body["held"] = map[string]any{"draft": refused.Draft, "byRule": refused.ByRule, "lost": refused.Lost}
 	}
 	if strings.HasPrefix(r.URL.Path, "/v2") {
 		body = map[string]any{"error": resp.Message}

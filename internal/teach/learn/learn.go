@@ -260,7 +260,7 @@ func (r round) task(c *comparison) worker.TrainTask {
 		t.New = append(t.New, worker.Example{Frame: f.Frame, Origin: f.origin()})
 	}
 	for _, f := range slices.Concat(p.confirmed, c.control.passed) {
-		t.Trial = append(t.Trial, f.Frame)
+		t.ForChooser = append(t.ForChooser, f.Frame)
 	}
 	return t
 }

@@ -56,7 +56,7 @@ type replayed struct {
 }
 
 // replay lets the nodes judge frames with a draft and with the active version; without a draft, with that alone. A
-// draft is also replayed on each recipe's own test set, as the release gate asks for it.
+// draft is also replayed on each recipe's own test set, as the gate asks for it.
 func (s *Service) replay(ctx context.Context, r round, draftID string, frames []frame) (replayed, error) {
 	out := replayed{active: calls{}, draft: calls{}}
 	for _, name := range r.recipeNames() {

@@ -49,7 +49,7 @@ type Catalog interface {
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
 	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
 	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
-	Release(ctx context.Context, d inspection.Draft, a inspection.Approval) ([]inspection.Revision, error)
+	Release(ctx context.Context, d inspection.Draft, req inspection.ReleaseRequest) ([]inspection.Revision, error)
 }
 
 // Versions changes the plant's model versions. catalog.Versions implements it, and documents the methods.

@@ -177,7 +177,7 @@ func (*serviceFixture) Train(
 		out.Draft.Validation.Scores = append(out.Draft.Validation.Scores, s)
 	}
 	out.Draft.Scores = map[string]float64{}
-	for _, f := range t.Trial {
+	for _, f := range t.ForChooser {
 		out.Draft.Scores[f.Key()] = scoreBy(out.Files, f.Key())
 	}
 	if choose != nil {
@@ -323,7 +323,7 @@ func (*fakeCatalog) DiscardDraft(context.Context, string, string, string) (inspe
 }
 
 func (c *fakeCatalog) Release(
-	ctx context.Context, _ inspection.Draft, a inspection.Approval,
+	ctx context.Context, _ inspection.Draft, a inspection.ReleaseRequest,
 ) ([]inspection.Revision, error) {
 	m := c.draft.Models[0]
 	_, _, err := c.versions.Activate(ctx, inspection.Activation{Model: m.Name, To: m.Version, By: a.By})

@@ -119,8 +119,8 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	} else if a.Override {
 		return a, fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
 	}
-	approval := inspection.Approval{By: a.By, Reason: reason, Override: a.Override}
-	if _, err := s.deps.Catalog.Release(ctx, d, approval); err != nil {
+	request := inspection.ReleaseRequest{By: a.By, Reason: reason, Override: a.Override}
+	if _, err := s.deps.Catalog.Release(ctx, d, request); err != nil {
 		return a, err
 	}
 	return s.deps.Versions.Activations(a.Model, false)[0], nil

@@ -66,7 +66,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ThresholdService/SaveThresholds",
 	"/assay.v1.RecipeService/RollbackRecipe",
 	"/assay.v1.RecipeService/RetireRecipe",
-	"/assay.v1.ReviewService/ClaimResult", "/assay.v1.ReviewService/ReleaseClaim",
+	"/assay.v1.ReviewService/ClaimResult", "/assay.v1.ReviewService/RemoveClaim",
 	"/assay.v1.SettingsService/ApplySettings", // at most one for each section
 	"/assay.v1.SettingsService/RollbackSettings",
 	"/assay.v1.AccessService/ChangePassword", "POST /v1/password",
@@ -197,7 +197,7 @@ func largestDecisions() []routeCall {
 			return fmt.Sprintf(`{"id": %q, "revision": %d, "shown": true}`, seededID(i), i)
 		}) + `]}`
 	}
-	release := func(n int) string {
+	free := func(n int) string {
 		serials := repeated(n, ",", func(i int) string {
 			return fmt.Sprintf(`"SN%04d"`, i)
 		})
@@ -238,13 +238,13 @@ func largestDecisions() []routeCall {
 			body:  `{"serial": "roll-a"}`,
 		},
 		{route: "/assay.v1.PartService/SetSerial", body: of(unnamedParts+1000) + `"serial": "roll-b"}`},
-		{route: "POST /v1/releases", body: release(1000)},
+		{route: "POST /v1/parts/free", body: free(1000)},
 		{
-			route:   "POST /v1/releases",
-			body:    release(1001),
+			route:   "POST /v1/parts/free",
+			body:    free(1001),
 			refusal: "1000",
 		},
-		{route: "/assay.v1.PartService/ReleaseParts", body: release(1000)},
+		{route: "/assay.v1.PartService/FreeParts", body: free(1000)},
 	}
 }
 

@@ -110,7 +110,7 @@ func newRouteWalker(t testing.TB, budget time.Duration) *routeWalker {
 	}
 }
 
-// restoreRecords fills a data directory with seededRecords, as a restore does, so that parts can be released.
+// restoreRecords fills a data directory with seededRecords, as a restore does, so that parts can be freed.
 func restoreRecords(t testing.TB, dir string) {
 	backup := t.TempDir()
 	s, err := store.Open(t.Context(), store.Config{Dir: backup}, slog.New(slog.DiscardHandler),

@@ -64,11 +64,11 @@ func TestChangesPassTheGate(t *testing.T) {
 	out = run("ann", 0, "replay", draft)
 	testutil.WantText(t, out, "a release by you would be refused", "another approver than the draft's author, ann")
 	show := []string{"replay", "show", regexp.MustCompile(`r-[0-9a-f]+`).FindString(out)}
-	testutil.WantText(t, run("bob", 0, show...), "Release check: passed")
+	testutil.WantText(t, run("bob", 0, show...), "Gate: passed")
 	testutil.WantText(t, run("ann", 1, release...), "another approver than the draft's author, ann")
 	testutil.WantText(t, run("local", 1, release...), "you have used none")
 	testutil.WantText(t, run("bob", 0, release...), "revision 5 is active")
-	testutil.WantText(t, run("bob", 0, show...), "Release check: none", "is released")
+	testutil.WantText(t, run("bob", 0, show...), "Gate: none", "is released")
 	testutil.WantText(t, run("admin", 0, "audit", "--action", "draft.release", "--json"), "report r-")
 
 	n.WriteRecipe("boards.yaml", "# based on revision 5\n"+text+"# without the rule\n")

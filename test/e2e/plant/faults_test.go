@@ -232,7 +232,7 @@ func (p *plant) awaitRefusal(n *node) {
 	}
 }
 
-// whileAsking lets the refused parts ask again and again, as they do at a gate. A false yes may last only a moment.
+// whileAsking lets the refused parts ask again and again, as they do at an ejector. A false yes may last only a moment.
 func (p *plant) whileAsking(do func()) {
 	ctx, stop := context.WithCancel(p.ctx)
 	var asking sync.WaitGroup

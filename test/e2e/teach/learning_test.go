@@ -291,8 +291,8 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	var ids []inspection.ResultID
 	for i := range 3 {
 		a := l.inspect(i, parts.Good)
-		gate := &assayv1.CheckInterlockRequest{Line: "l", Station: "s", Serial: parts.Serial(i)}
-		answer := must(assayv1.NewPartServiceClient(l.Conn()).CheckInterlock(l.Context(), gate))
+		query := &assayv1.CheckInterlockRequest{Line: "l", Station: "s", Serial: parts.Serial(i)}
+		answer := must(assayv1.NewPartServiceClient(l.Conn()).CheckInterlock(l.Context(), query))
 		if a.Verdict != inspection.Pass || !answer.GetAllowed() {
 			t.Fatalf("got %+v and %v, want PASS and an open interlock", a, answer)
 		}

@@ -496,7 +496,7 @@ CREATE TABLE restores (
     evidence TEXT COLLATE "C" NOT NULL
 );
 
-CREATE TABLE releases (
+CREATE TABLE restore_waivers (
     restore_revision BIGINT NOT NULL REFERENCES restores (revision),
     serial           TEXT COLLATE "C" NOT NULL,
     author           TEXT COLLATE "C" NOT NULL,

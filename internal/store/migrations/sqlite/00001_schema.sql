@@ -550,7 +550,7 @@ CREATE TABLE restores (
 );
 
 -- An admin lets runs from before a restore count again.
-CREATE TABLE releases (
+CREATE TABLE restore_waivers (
     restore_revision INTEGER NOT NULL REFERENCES restores (revision),
     serial           TEXT    NOT NULL, -- empty: all parts
     author           TEXT    NOT NULL,

@@ -25,8 +25,8 @@ type TrainTask struct {
 	Backbone  []byte            // for a change to grade fine
 
 	// For a later version:
-	Recipes map[string]*inspection.Recipe // by name; they say how frames are cut
-	Trial   []Frame                       // are scored for the Chooser
+	Recipes    map[string]*inspection.Recipe // by name; they say how frames are cut
+	ForChooser []Frame                       // are scored for the Chooser
 
 	// For a first version:
 	Side       int  // see teach.Request
@@ -62,7 +62,8 @@ type Example struct {
 type Draft struct {
 	Validation teach.Validation
 	Classes    []string
-	// Scores are those of the learned defective images and, for the Chooser, of TrainTask.Trial. No recipe applies.
+	// Scores are those of the learned defective images and, for the Chooser, of TrainTask.ForChooser. No recipe
+	// applies.
 	Scores  map[string]float64
 	Skipped map[string]string // the reason for each image that was not learned
 }
@@ -202,7 +203,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		}
 	} else {
 		d := draftOf(m, set)
-		if err := t.scoreTrial(ctx, cfg, m, images, d.Scores); err != nil {
+		if err := t.scoreForChooser(ctx, cfg, m, images, d.Scores); err != nil {
 			return out, fmt.Errorf("score the new version: %w", err)
 		}
 		if out.Threshold = choose(d); out.Threshold != teach.ProposedScore {
@@ -244,11 +245,11 @@ func draftOf(m *teach.Model, set trainingSet) Draft {
 	return d
 }
 
-// scoreTrial adds the scores that are missing. It skips the frames of a recipe with tiling: the model sees only tiles.
-func (t *TrainTask) scoreTrial(
+// scoreForChooser adds the missing scores. It skips the frames of a recipe with tiling: the model sees only tiles.
+func (t *TrainTask) scoreForChooser(
 	ctx context.Context, cfg teach.Config, m *teach.Model, images Source, scores map[string]float64,
 ) error {
-	frames := slices.DeleteFunc(slices.Clone(t.Trial), func(f Frame) bool {
+	frames := slices.DeleteFunc(slices.Clone(t.ForChooser), func(f Frame) bool {
 		_, known := scores[f.Key()]
 		r := t.Recipes[f.Recipe]
 		return known || r == nil || r.Tiling != (inspection.Tiling{})

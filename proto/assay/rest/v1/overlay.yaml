@@ -93,7 +93,7 @@ document:
       RecordRepairRequest:
         required: [serial]
         example: { id: 51c2, serial: SN1, by: Wang, code: R-12, note: resoldered C7 }
-      ReleasePartsRequest: { required: [reason] }
+      FreePartsRequest: { required: [reason] }
       SetJobRequest:
         example: { lot: LOT-8, workOrder: W-1, product: pump, recipe: pump-cover, expected: 500, by: mes }
       BulkDecisionRequest:

@@ -6,28 +6,28 @@ import (
 	"strings"
 )
 
-// maxReleased bounds the serials of one release, because recording it blocks the commits of frames.
-const maxReleased = 1000
+// maxFreed bounds the serials of one waiver, because recording it blocks the commits of frames.
+const maxFreed = 1000
 
-// Release is an admin's decision that runs from before a restore count again, see RefusalRestored.
-type Release struct {
+// RestoreWaiver is an admin's decision that runs from before a restore count again, see RefusalRestored.
+type RestoreWaiver struct {
 	Serials    []string // at all stations
 	All        bool     // instead of Serials
 	By, Reason string
 }
 
 // Validate returns an error that wraps ErrInvalid and names what is missing.
-func (r Release) Validate() error {
+func (r RestoreWaiver) Validate() error {
 	switch {
 	case r.All == (len(r.Serials) > 0):
 		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", ErrInvalid)
-	case len(r.Serials) > maxReleased:
+	case len(r.Serials) > maxFreed:
 		return fmt.Errorf("%w: there are %d serials: give at most %d at a time",
-			ErrInvalid, len(r.Serials), maxReleased)
+			ErrInvalid, len(r.Serials), maxFreed)
 	case slices.Contains(r.Serials, ""):
 		return fmt.Errorf("%w: a serial is empty: give the one that is on the part", ErrInvalid)
 	case strings.TrimSpace(r.By) == "":
-		return fmt.Errorf("%w: by is empty: say who releases the parts", ErrInvalid)
+		return fmt.Errorf("%w: by is empty: say who frees the parts", ErrInvalid)
 	case strings.TrimSpace(r.Reason) == "":
 		return fmt.Errorf("%w: reason is empty: say how you know that the parts did not fail after the backup",
 			ErrInvalid)
@@ -35,10 +35,10 @@ func (r Release) Validate() error {
 	return nil
 }
 
-// AuditEntry describes the release, which overrides the hold of a restore.
-func (r Release) AuditEntry() AuditEntry {
+// AuditEntry describes the waiver, which overrides the refusal after a restore.
+func (r RestoreWaiver) AuditEntry() AuditEntry {
 	e := AuditEntry{
-		Action:   "part.release",
+		Action:   "part.free",
 		Subject:  "all parts",
 		Detail:   "measured before the last restore",
 		Reason:   r.Reason,

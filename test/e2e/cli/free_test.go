@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-func TestBackupRestoreRelease(t *testing.T) {
+func TestBackupRestoreFree(t *testing.T) {
 	t.Parallel()
 	old := t.TempDir()
 	backup := t.TempDir()
@@ -35,7 +35,7 @@ func TestBackupRestoreRelease(t *testing.T) {
 		{[]string{"release", "--reason", "checked"}, 2, "--all"},
 		{[]string{"--addr", n.GRPCAddr(), "release", "--all", "--reason", "checked"}, 1, "admin"},
 		{interlock, 3, "RESTORED"},
-		{[]string{"release", "SN0001", "--reason", "checked"}, 0, "Released SN0001"},
+		{[]string{"release", "SN0001", "--reason", "checked"}, 0, "Freed SN0001"},
 		{interlock, 0, "may pass"},
 	} {
 		out, errs, status := testutil.AssayWithEnv(t, []string{"ASSAYD_NODE__DATA_DIR=" + data}, c.args...)

@@ -12,14 +12,14 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// ReleaseCommand returns "assay release".
-func ReleaseCommand(a *cli.App) *cobra.Command {
-	req := &assayv1.ReleasePartsRequest{}
+// FreeCommand returns "assay release", which frees parts. A draft is released by "assay recipes release".
+func FreeCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.FreePartsRequest{}
 	cmd := &cobra.Command{
 		Use:   "release {SERIAL... | --all} --reason TEXT",
-		Short: "Release parts that the interlock holds after a restore",
-		Long: "After a restore the interlock holds all earlier parts, because a FAIL after the backup would be\n" +
-			"lost. Release parts that you know from another source did not fail. Their verdicts do not change;\n" +
+		Short: "Free parts that the interlock refuses after a restore",
+		Long: "After a restore the interlock refuses all earlier parts, because a FAIL after the backup would be\n" +
+			"lost. Free parts that you know from another source did not fail. Their verdicts do not change;\n" +
 			"your name and reason are recorded. Requires the admin role: see 'assay keys --help'.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay release SN1 SN2 --reason 'the MES has no later result'\n" +
@@ -37,10 +37,10 @@ func ReleaseCommand(a *cli.App) *cobra.Command {
 			return cli.Call(
 				a,
 				cmd,
-				"release parts",
+				"free parts",
 				assayv1.NewPartServiceClient,
 				func(ctx context.Context, c assayv1.PartServiceClient) error {
-					resp, err := c.ReleaseParts(ctx, req)
+					resp, err := c.FreeParts(ctx, req)
 					switch {
 					case err != nil:
 						return err
@@ -49,14 +49,14 @@ func ReleaseCommand(a *cli.App) *cobra.Command {
 					case req.GetAll():
 						serials = []string{"all parts"}
 					}
-					fmt.Fprintf(a.Out, "Released %s: measurements from before the restore count again.\n",
+					fmt.Fprintf(a.Out, "Freed %s: measurements from before the restore count again.\n",
 						strings.Join(serials, ", "))
 					return nil
 				},
 			)
 		},
 	}
-	cmd.Flags().BoolVar(&req.All, "all", false, "release every part that was measured before the restore")
+	cmd.Flags().BoolVar(&req.All, "all", false, "free every part that was measured before the restore")
 	cmd.Flags().StringVar(&req.Reason, "reason", "", "why these parts cannot have failed after the backup (required)")
 	return cmd
 }

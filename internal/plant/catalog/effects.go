@@ -11,27 +11,27 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
-// Trials returns each recipe that a draft concerns, with and without it, by name: the draft's own, and those that
+// Effects returns each recipe that a draft concerns, with and without it, by name: the draft's own, and those that
 // follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
 // or ErrRefused for a recipe's number that is taken.
-func (c *Catalog) Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error) {
+func (c *Catalog) Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error) {
 	if err := c.sync(ctx); err != nil {
 		return nil, err
 	}
-	trials, err := c.plan(d)
+	effects, err := c.plan(d)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range trials {
-		if err := c.checkModels(d, t.Draft); err != nil {
+	for _, e := range effects {
+		if err := c.checkModels(d, e.Draft); err != nil {
 			return nil, err
 		}
 	}
-	return trials, nil
+	return effects, nil
 }
 
-// checkModels says which model a setup lacks.
-func (c *Catalog) checkModels(d inspection.Draft, s inspection.Setup) error {
+// checkModels says which model a resolved recipe lacks.
+func (c *Catalog) checkModels(d inspection.Draft, s inspection.ResolvedRecipe) error {
 	for _, selector := range s.Recipe.Models() {
 		if c.resolveWith(d)(selector).Name == "" {
 			_, err := c.version(selector)
@@ -41,9 +41,9 @@ func (c *Catalog) checkModels(d inspection.Draft, s inspection.Setup) error {
 	return nil
 }
 
-// ActiveSetup returns what judges for a recipe in the plant. Errors wrap inspection.ErrUnknownRecipe or
+// ResolveActive returns what judges for a recipe in the plant. Errors wrap inspection.ErrUnknownRecipe or
 // ErrUnknownModel.
-func (c *Catalog) ActiveSetup(ctx context.Context, name string) (s inspection.Setup, _ error) {
+func (c *Catalog) ResolveActive(ctx context.Context, name string) (s inspection.ResolvedRecipe, _ error) {
 	if err := c.sync(ctx); err != nil {
 		return s, err
 	}
@@ -58,8 +58,8 @@ func (c *Catalog) ActiveSetup(ctx context.Context, name string) (s inspection.Se
 	return s, c.checkModels(inspection.Draft{}, s)
 }
 
-// plan is Trials by what this node knows now. It does no I/O. A setup that lacks a model has the zero Model.
-func (c *Catalog) plan(d inspection.Draft) (trials []inspection.Trial, _ error) {
+// plan is Effects by what this node knows now. It does no I/O. A resolved recipe that lacks a model has the zero Model.
+func (c *Catalog) plan(d inspection.Draft) (effects []inspection.DraftEffect, _ error) {
 	recipes := map[string]*inspection.Recipe{}
 	if len(d.Models) > 0 {
 		for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
@@ -83,24 +83,25 @@ func (c *Catalog) plan(d inspection.Draft) (trials []inspection.Trial, _ error) 
 	}
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		r := recipes[name]
-		t := inspection.Trial{Draft: inspection.Setup{Recipe: r, Model: r.ResolveModels(c.resolveWith(d))}}
-		if err := c.inherit(&t); err != nil {
+		model := r.ResolveModels(c.resolveWith(d))
+		e := inspection.DraftEffect{Draft: inspection.ResolvedRecipe{Recipe: r, Model: model}}
+		if err := c.inherit(&e); err != nil {
 			return nil, err
 		}
-		t.Active = cmp.Or(c.judging(name), c.judging(r.Replaces))
-		trials = append(trials, t)
+		e.Active = cmp.Or(c.judging(name), c.judging(r.Replaces))
+		effects = append(effects, e)
 	}
-	return trials, nil
+	return effects, nil
 }
 
-// judging returns the active setup of a recipe, or the zero value.
-func (c *Catalog) judging(name string) inspection.Setup {
+// judging returns the active revision of a recipe with its models, or the zero value.
+func (c *Catalog) judging(name string) inspection.ResolvedRecipe {
 	if r, err := recipe.FromRevision(c.plant.Active(inspection.RevisionRecipe, name)); err == nil {
 		if model := r.ResolveModels(c.resolve); model != (inspection.ModelRef{}) {
-			return inspection.Setup{Recipe: r, Model: model}
+			return inspection.ResolvedRecipe{Recipe: r, Model: model}
 		}
 	}
-	return inspection.Setup{}
+	return inspection.ResolvedRecipe{}
 }
 
 // resolveWith returns what resolve would be after a draft's release.
@@ -115,7 +116,7 @@ func (c *Catalog) resolveWith(d inspection.Draft) func(inspection.ModelSelector)
 	}
 }
 
-// Load makes a setup ready to judge on this node, until unload is called, once. The recipe is that with the name and
+// Load makes a recipe ready to judge on this node, until unload is called, once. The recipe is that with the name and
 // digest of r, in the draft with that id or among the revisions. The error wraps inspection.ErrNotReady if the database
 // or the holder of a model's files is away.
 func (c *Catalog) Load(
@@ -123,7 +124,7 @@ func (c *Catalog) Load(
 	draftID string,
 	r inspection.RecipeRef,
 	model inspection.ModelRef,
-) (s inspection.Setup, unload func(), _ error) {
+) (s inspection.ResolvedRecipe, unload func(), _ error) {
 	if err := c.sync(ctx); err != nil {
 		return s, nil, err
 	}
@@ -147,13 +148,13 @@ func (c *Catalog) Load(
 	if err != nil {
 		return s, nil, err
 	}
-	s = inspection.Setup{Recipe: n.recipe, Model: model}
-	unload, err = c.LoadSetup(ctx, s)
+	s = inspection.ResolvedRecipe{Recipe: n.recipe, Model: model}
+	unload, err = c.LoadResolved(ctx, s)
 	return s, unload, err
 }
 
-// LoadSetup is Load for a setup whose recipe has the data of its templates.
-func (c *Catalog) LoadSetup(ctx context.Context, s inspection.Setup) (unload func(), _ error) {
+// LoadResolved is Load for a resolved recipe that has the data of its templates.
+func (c *Catalog) LoadResolved(ctx context.Context, s inspection.ResolvedRecipe) (unload func(), _ error) {
 	if err := c.obtain(ctx, s.Model); err != nil {
 		return nil, err
 	}
@@ -170,12 +171,12 @@ func (c *Catalog) LoadSetup(ctx context.Context, s inspection.Setup) (unload fun
 }
 
 // Unsaved returns what would judge after the release of a request with one recipe, and stores nothing. missing names
-// the models without an active version; if there is one, the setup has no Model. A fault of the text is a
+// the models without an active version; if there is one, the resolved recipe has no Model. A fault of the text is a
 // recipe.Errors.
 func (c *Catalog) Unsaved(
 	ctx context.Context,
 	req inspection.DraftRequest,
-) (s inspection.Setup, missing []string, _ error) {
+) (s inspection.ResolvedRecipe, missing []string, _ error) {
 	d, err := c.newDraft(ctx, req)
 	if err != nil {
 		return s, nil, err
