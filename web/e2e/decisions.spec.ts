@@ -113,7 +113,7 @@ test.describe('a new operator', () => {
   })
 })
 
-/** Sends the reference image of a result as a new run of its part, and returns the new result. */
+/** Sends the template of a result as a new run of its part, and returns the new result. */
 async function inspectAsGood(node: AssayNode, earlier: Result, run: string): Promise<Result> {
   const { serial, view, reference } = earlier.frame
   const { line, station } = earlier.key
@@ -162,7 +162,7 @@ test('a good image clears a failed board only after a repair on the page', async
 
   await review.button('Record').click()
   await expect(review.dialog).toBeHidden()
-  await expect(review.details).toContainText('The repair is recorded. Measure the board again.')
+  await expect(review.details).toContainText('The repair is recorded. Inspect the board again.')
   await expect(review.section('Repairs').getByRole('listitem')).toHaveText([
     /^RESOLDERLi Na.*pin 3$/,
   ])

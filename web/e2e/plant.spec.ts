@@ -1,4 +1,4 @@
-// A shift with a taught product, which has no reference image. It runs only by name: scripts/web.sh e2e plant.
+// A shift with a taught product, which has no template. It runs only by name: scripts/web.sh e2e plant.
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { Page } from '@playwright/test'

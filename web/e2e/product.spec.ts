@@ -52,7 +52,7 @@ test.use({
 
 const goodCovers = (node: AssayNode) => filesIn(node.path('covers/good')).slice(0, 8)
 const blockedBore = (node: AssayNode) => node.path('covers/defective/cover-303.jpg')
-const reference = (page: Page) => page.getByRole('application', { name: /^Reference image/ })
+const reference = (page: Page) => page.getByRole('application', { name: /^Template/ })
 const tab = (page: Page, name: string) =>
   page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name })
 const verdict = (page: Page) => page.getByTestId('try-verdict')
@@ -63,7 +63,7 @@ async function open(review: ReviewPage, node: AssayNode, user: string, hash: str
   await expect(tab(review.page, 'YAML')).toBeVisible()
 }
 
-/** Where a pixel of the reference image is on the screen, while all of it is shown. */
+/** Where a pixel of the template is on the screen, while all of it is shown. */
 async function onScreen(page: Page, x: number, y: number) {
   await reference(page).scrollIntoViewIfNeeded()
   const pane = (await reference(page).boundingBox())!
@@ -84,7 +84,7 @@ async function expectBox(page: Page, box: number[]): Promise<void> {
   }).toPass()
 }
 
-test('a product gets a reference image and a taught tool, is tried after each edit, and becomes a draft', async ({
+test('a product gets a template and a taught tool, is tried after each edit, and becomes a draft', async ({
   node,
   page,
   review,
@@ -93,7 +93,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
   await open(review, node, 'eva', 'products/cover')
 
   await test.step('draw and teach', async () => {
-    await page.getByLabel('Reference image file').setInputFiles(goodCovers(node)[0])
+    await page.getByLabel('Template file').setInputFiles(goodCovers(node)[0])
     await review.button('Region').click()
     await review.drag(await onScreen(page, 176, 176), await onScreen(page, 304, 304))
     await expectBox(page, [176, 176, 304, 304])

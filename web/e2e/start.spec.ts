@@ -91,7 +91,7 @@ test.describe('a node without configuration', () => {
       await expect(currentStep(page)).toContainText('Try it')
     })
 
-    await test.step('try a bad part, and release a reject limit', async () => {
+    await test.step('try a bad part, and release a reject threshold', async () => {
       await camera.show('bad')
       const showsBadPart = async () => {
         const latest = (await node.results('simulated=only&page_size=10')).find(isKept)
@@ -102,7 +102,7 @@ test.describe('a node without configuration', () => {
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'REVIEW')
       await camera.show('good')
       await auditConsole(review, 'start-try')
-      await review.button('Release this limit').click()
+      await review.button('Release this threshold').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'FAIL')
       await link(page, 'Continue').click()
     })
@@ -180,7 +180,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
 
       await page.reload()
       await review.button('Try a bad part').click()
-      await review.button('Release this limit').click()
+      await review.button('Release this threshold').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'FAIL')
       await link(page, 'Continue').click()
       await expect(link(page, 'Set up your own product')).toBeVisible()

@@ -53,7 +53,7 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
 }) => {
   await openAs('erik', review, node, 'system/alarms')
   await review.button('Edit: Camera away, Whole plant').click()
-  await review.dialog.getByLabel('Time in seconds').fill('0.5')
+  await review.dialog.getByLabel('Time, s').fill('0.5')
   await auditConsole(review, 'system-rule', { quick: true })
   await submit(review, 'Save', 'a fast line')
   await review.button('Add an exception').click()

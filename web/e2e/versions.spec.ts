@@ -131,7 +131,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(review.dialog.getByRole('alert')).toContainText('would stop')
   await review.dialog.getByLabel('Even if a station').check()
   await confirm(review, 'Retire')
-  await expect(main).toContainText('This product is retired')
+  await expect(main).toContainText('This recipe is retired')
   await review.button('Bring back').click()
   await confirm(review, 'Bring back', 'A new order')
   await expectActive(review, node, 0.49)
@@ -176,7 +176,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
   await expect(controls).toHaveCount(0)
   for (const [tab, text] of [
-    ['Revisions', 'Reference images'],
+    ['Revisions', 'Templates'],
     ['Replays', 'Done'],
     ['Test sets', 'All 5'],
     ['Models', 'Loaded on'],
@@ -231,7 +231,7 @@ test('test images are added and removed, and models are uploaded', async ({
   await confirm(review, 'Upload', 'Trained again')
   await review.button('Activate: pcb-pair@2').click()
   await confirm(review, 'Activate', 'New lot')
-  await expect(main).toContainText('The release check refused the change')
+  await expect(main).toContainText('The gate refused the change')
   await expect(review.section('Changes')).toContainText('pcb-pair@1 → pcb-pair@2')
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()

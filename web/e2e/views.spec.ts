@@ -214,7 +214,7 @@ const views: View[] = [
     mock: mockImages('IMAGE_STATE_LOST'),
     texts: [
       ['The image is lost', '图像丢失'],
-      ['Look at the board itself, and notify the administrator.', '请查看实物，并通知管理员。'],
+      ['Look at the board itself, and notify the admin.', '请查看实物，并通知管理员。'],
     ],
   },
   {
@@ -265,7 +265,7 @@ const views: View[] = [
     mock: (page) => mockJson(page, '**/dispositions', { message: 'no such defect' }, 400),
     act: pressing('KeyF'),
     texts: [
-      ['One decision could not be recorded:', '1 次判定未能记录：'],
+      ['1 decision could not be recorded:', '1 次判定未能记录：'],
       ['no such defect', 'no such defect'],
       ['Send again', '重新发送'],
     ],

@@ -52,7 +52,7 @@ export function createFakeNode(results: Result[]) {
       claims.set(resultId, claim)
       return { granted: claim.client === client, claim, result: find(resultId) }
     }),
-    release: async (id: string, _: string, client: string) => {
+    removeClaim: async (id: string, _: string, client: string) => {
       if (claims.get(id)?.client === client) claims.delete(id)
     },
     decideBulk: vi.fn<ApiClient['decideBulk']>(async (_, decision) => ({

@@ -29,5 +29,5 @@ test.each([
     .save(report, { reviewAt: 0.9, rejectAt: 2 }, 'eve', 'why', accepted)
     .catch((error: unknown) => error)
   expect(sent).toEqual(overrides)
-  expect(outcome).toMatchObject(overrides.includes(true) ? { revision: 2 } : { held })
+  expect(outcome).toMatchObject(overrides.includes(true) ? { revision: 2 } : { gateError: held })
 })

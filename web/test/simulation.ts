@@ -18,7 +18,7 @@ const networkMethods = [
   'findBySerial',
   'getReadiness',
   'claim',
-  'release',
+  'removeClaim',
   'addDispositions',
 ] as const
 

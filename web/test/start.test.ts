@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseRoute } from '../src/app/route.ts'
-import { progressOf, proposeLimit } from '../src/console/start/progress.ts'
+import { progressOf, proposeThreshold } from '../src/console/start/progress.ts'
 import type { Recipe, Station } from '../src/wire.gen.ts'
 
 const recipe = (name: string, rejectAt = 2) =>
@@ -38,8 +38,8 @@ test.each<[string, string, Station[], Recipe[], string]>([
   expect(afterReload.done).toEqual(progress.done)
 })
 
-test('the proposed limit rejects the bad part, and is never below the review limit', () => {
-  expect([0.5, 0.509, 0.611, 0.9].map((score) => proposeLimit(0.5, score))).toEqual([
+test('the proposed threshold rejects the bad part, and is never below the review threshold', () => {
+  expect([0.5, 0.509, 0.611, 0.9].map((score) => proposeThreshold(0.5, score))).toEqual([
     0.5, 0.5, 0.55, 0.7,
   ])
 })

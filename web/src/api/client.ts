@@ -68,7 +68,7 @@ export const apiClient = {
   },
 
   /** The request is sent even if the tab is closing. */
-  async release(id: string, operator: string, client: string): Promise<void> {
+  async removeClaim(id: string, operator: string, client: string): Promise<void> {
     await call('POST /v1/results/{id}/claim/remove', {
       path: { id },
       body: { operator, client },

@@ -2,20 +2,20 @@
 import type { Error as WireError } from '../wire.gen.ts'
 
 /** A change that the gate has refused, and kept as a draft. */
-export type Held = NonNullable<WireError['held']>
+export type GateError = NonNullable<WireError['held']>
 
 /** The node understood the request and refuses it for good. Every other error may be temporary. */
 export class RefusedError extends Error {
   constructor(
     message: string,
     readonly status: number,
-    readonly held?: Held,
+    readonly gateError?: GateError,
   ) {
     super(message)
   }
 }
 
-export const heldOf = (error: unknown) => (error instanceof RefusedError ? error.held : undefined)
+export const gateErrorOf = (error: unknown) => (error instanceof RefusedError ? error.gateError : undefined)
 
 /** The node requires a login. */
 export class UnauthenticatedError extends Error {}

@@ -81,7 +81,7 @@ function RefusedDecisions() {
       <ul>
         {refused.map(({ id, dispositions, refusal }) => (
           <li key={id}>
-            {t[dispositions[0].kind]}: {refusal}{' '}
+            {t.decisionKinds[dispositions[0].kind]}: {refusal}{' '}
             <button
               className="button-secondary"
               onClick={() => store.dispatch({ type: 'decisionDiscarded', decisionID: id })}

@@ -5,7 +5,7 @@ import { navigate } from './route.ts'
 /** The page shows this command if the node's message names it. */
 const removeCommand = 'assay hermes remove'
 
-/** A decision can release a board that waits for one of these reasons. */
+/** A decision can end the wait of a board that has one of these reasons. */
 const reviewableReasons = ['REVIEW', 'GOOD_ONLY', 'INTERLOCK']
 
 function showBoard(event: MouseEvent<HTMLButtonElement>, serial: string): void {

@@ -4,7 +4,7 @@ import { useApp } from '../app/context.ts'
 import type { Route } from '../app/route.ts'
 import type { ConsoleView, ViewProps } from '../app/views.ts'
 import { canChangeRecipes } from '../auth/api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import './ui/style.css'
 import { useTexts } from './ui/useTexts.ts'
 

@@ -35,7 +35,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
     open && holds.length === 0 && defects.length > 0 && !defects.includes(undefined)
   return (
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
-    <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t[item.verdict])}>
+    <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t.verdicts[item.verdict])}>
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
       {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
       {item.result.master && <StatusHint>{t.masterHint}</StatusHint>}
@@ -168,7 +168,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const verdict = announced && !contained ? parseVerdict(announced.verdict) : item.verdict
   return (
     <section>
-      <h2>{t.verdictReason(t[verdict])}</h2>
+      <h2>{t.verdictReason(t.verdicts[verdict])}</h2>
       <p>{explainVerdict(item, t)}</p>
       <LightingWarning key={item.id} result={result} />
       <DefinitionList
@@ -178,7 +178,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
-          [t.timeLimit, budget && formatDuration(1000 * parseFloat(budget), t)],
+          [t.budget, budget && formatDuration(1000 * parseFloat(budget), t)],
         ]}
       />
       <EngineerDetails messages={[withoutLightingNote(detail)]} />

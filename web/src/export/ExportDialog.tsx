@@ -75,7 +75,7 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
         </label>
         {timeFields.map((name) => (
           <label key={name}>
-            {t.export[name]}
+            {t.export.fields[name]}
             <input
               name={name}
               type="datetime-local"
@@ -86,7 +86,7 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
         ))}
         {textFields.map((name) => (
           <label key={name} hidden={name === 'defect_class' && table === 'parts'}>
-            {t.export[name]}
+            {t.export.fields[name]}
             <input
               name={name}
               defaultValue={filter.get(name) ?? ''}

@@ -1,7 +1,6 @@
-// The English texts. They define the keys that every other language must have.
+// The English texts of the operator's views.
 import type { StandingFinding } from '../wire.gen.ts'
-
-const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
+import { count } from './helpers.ts'
 
 /** part is the recipe's noun. Plurals say "parts", because a list may mix products. */
 export const en = (part: string) => ({
@@ -12,7 +11,7 @@ export const en = (part: string) => ({
   queue: 'Waiting, oldest first',
   arrived: (n: number) => `${n} new`,
   thisPart: `This ${part}`,
-  reference: 'Reference',
+  reference: 'Template',
   noReference: 'There is no good image to compare with.',
   aligned: 'aligned to the part',
   difference: 'Difference',
@@ -25,10 +24,13 @@ export const en = (part: string) => ({
   actualSize: '1:1',
   zoomIn: 'Zoom in',
   zoomOut: 'Zoom out',
+  verdicts: {
   PASS: 'Pass',
   FAIL: 'Fail',
   REVIEW: 'Review',
   UNDETERMINED: 'Not judged',
+},
+  decisionKinds: {
   false_call: 'False call',
   real: 'Real defect',
   inconclusive: 'Unsure',
@@ -37,6 +39,7 @@ export const en = (part: string) => ({
   judged_bad: `Whole ${part} bad`,
   escape: 'Missed defect',
   withdrawn: 'Undone',
+},
   thisDefect: 'this defect',
   holdPart: `hold the ${part}`,
   note: 'Note',
@@ -48,7 +51,7 @@ export const en = (part: string) => ({
   defect: (n: number) => `Defect ${n}`,
   verdictReason: (verdict: string) => `Why the verdict was “${verdict}”`,
   calledDefects: (fail: number, review: number) =>
-    [fail && `Defects above the reject limit: ${fail}.`, review && `Defects to review: ${review}.`]
+    [fail && `Defects above the reject threshold: ${fail}.`, review && `Defects to review: ${review}.`]
       .filter(Boolean)
       .join(' '),
   notJudgedInTime: 'No model judged it in time.',
@@ -90,8 +93,8 @@ export const en = (part: string) => ({
   model: 'Model',
   judgedOn: 'Node, device',
   verdictAfter: 'Time to verdict',
-  timeLimit: 'Time limit',
-  withLimit: (time: string, limit: string) => `${time} (limit ${limit})`,
+  budget: 'Budget',
+  withBudget: (time: string, budget: string) => `${time} (budget ${budget})`,
   recipeRevision: (name: string, revision: number) => `${name}, rev. ${revision}`,
   dispositions: 'Decisions so far',
   noSerial: 'No serial',
@@ -129,7 +132,7 @@ export const en = (part: string) => ({
   logout: 'Log out',
   userName: 'Name',
   password: 'Password',
-  loginHint: 'This node requires a login. Its administrator creates accounts.',
+  loginHint: 'This node requires a login. Its admin creates accounts.',
   wrongPassword: 'Name or password is wrong.',
   loggedIn: (lines: string) =>
     lines ? `You are logged in for ${lines}.` : 'You are logged in for all lines.',
@@ -137,7 +140,7 @@ export const en = (part: string) => ({
   signOnEnded: 'Your login has ended',
   signOnEndedHint: 'Decisions that are not recorded yet stay in this browser until you are back.',
   noAccess: 'You have no access',
-  noAccessHint: 'None of your groups has a role in Assay. Show this message to the administrator:',
+  noAccessHint: 'None of your groups has a role in Assay. Show this message to the admin:',
   changePassword: 'Change password',
   changePasswordHint: (n: number) => `Choose ${n} characters or more.`,
   oldPassword: 'Old password',
@@ -160,7 +163,7 @@ export const en = (part: string) => ({
     'Images are kept only for a limited time. ' +
     `Look at the ${part} itself, then judge it as a whole.`,
   imageLost: 'The image is lost',
-  imageLostHint: `The node had it and cannot find it. Look at the ${part} itself, and notify the administrator.`,
+  imageLostHint: `The node had it and cannot find it. Look at the ${part} itself, and notify the admin.`,
   imageUnreadable: 'The image cannot be shown',
   imageUnreadableHint: `It is fetched again automatically. If it does not appear, look at the ${part} itself.`,
   unreachableSince: (since: string) => `The node has not answered since ${since}.`,
@@ -169,7 +172,7 @@ export const en = (part: string) => ({
   nodeNotReady: 'The node does not judge at present.',
   nodeNotReadyHint: 'Notify an engineer. Parts that are here can be decided.',
   refused: (n: number) =>
-    n === 1 ? 'One decision could not be recorded:' : `${n} decisions could not be recorded:`,
+    `${count(n, 'decision')} could not be recorded:`,
   sendAgain: 'Send again',
   discard: 'Discard',
   tryAgain: 'Try again',
@@ -305,10 +308,10 @@ export const en = (part: string) => ({
   supersededHint: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
   frozen:
     `The camera was frozen, so this image cannot pass the ${part}. ` +
-    `Check the camera, and measure the ${part} again.`,
+    `Check the camera, and inspect the ${part} again.`,
   mismatched:
     `The code is not the announced one, so this image may show another ${part}. ` +
-    `Measure the ${part} again. It needs no repair for that.`,
+    `Inspect the ${part} again. It needs no repair for that.`,
 
   goodImage: 'Good image',
   standingFinding: ({ kind, run, view, line, station, serial }: StandingFinding) => {
@@ -323,13 +326,13 @@ export const en = (part: string) => ({
   },
   openRun: (run: number) => `Open run ${run}`,
   partUnknown: `The other runs of this ${part} could not be loaded. One of them may stop it.`,
-  measureAgain: `The repair is recorded. Measure the ${part} again.`,
+  measureAgain: `The repair is recorded. Inspect the ${part} again.`,
   repairs: 'Repairs',
   recordRepair: 'Record a repair',
   recordAnother: 'Record another repair',
   repairOf: (serial: string) => `Repair of ${serial}`,
   repairHint: (operator: string) =>
-    `Repaired by ${operator}. Record it when the work is done, then measure the ${part} again.`,
+    `Repaired by ${operator}. Record it when the work is done, then inspect the ${part} again.`,
   repairCode: 'Repair code',
   repairRefused: (reason: string) => `Not recorded: ${reason}`,
   repairUnconfirmed:
@@ -346,7 +349,7 @@ export const en = (part: string) => ({
     judged_bad: 'Bad',
     inconclusive: 'Hold',
   },
-  bulkTitle: (kind: string, n: number) => `Decide ${parts(n)}: ${kind}`,
+  bulkTitle: (kind: string, n: number) => `Decide ${count(n, 'part')}: ${kind}`,
   inBulk: 'bulk decision',
   containedBy: (id: string, name: string, reason: string) =>
     `${name} holds this part (containment ${id}): “${reason}”.`,
@@ -365,13 +368,13 @@ export const en = (part: string) => ({
     'or stopped for another reason too, must be opened one by one.',
   bulkFailed: 'Only some may have been recorded. Try again, or close this and undo.',
   bulkDone: (n: number, skipped: number) =>
-    `Recorded for ${parts(n)}.` +
+    `Recorded for ${count(n, 'part')}.` +
     (skipped
       ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, ` +
         'frozen camera, or held by another person (needs an engineer with a reason).'
       : ''),
   bulkUndoing: 'Undoing the bulk decision…',
-  bulkUndone: (n: number) => `The bulk decision was undone for ${parts(n)}.`,
+  bulkUndone: (n: number) => `The bulk decision was undone for ${count(n, 'part')}.`,
   undoFailed: 'The bulk decision is not fully undone: the node did not confirm it. Undo again.',
   undoSingle: 'Your last decision was on a single part. Leave the grid to undo it.',
 
@@ -484,6 +487,7 @@ export const en = (part: string) => ({
       defects: 'Defects',
       labels: 'Training data',
     },
+    fields: {
     from: 'From (local time)',
     to: 'Until (local time)',
     line: 'Line',
@@ -492,6 +496,7 @@ export const en = (part: string) => ({
     lot: 'Lot',
     serial: 'Serial',
     defect_class: 'Class',
+},
     filters: {
       verdict: 'verdict',
       decision: 'decision',
@@ -512,7 +517,7 @@ export const en = (part: string) => ({
     title: 'Alarms and stations',
     at: (station: string, text: string) => `${station}: ${text}`,
     counts: {
-      new: (n: number) => (n === 1 ? '1 new alarm' : `${n} new alarms`),
+      new: (n: number) => count(n, 'new alarm'),
       stopped: (n: number) => `${n} stopped`,
       acknowledged: (n: number) => `${n} acknowledged`,
       setup: (n: number) => `${n} in setup`,
@@ -545,7 +550,7 @@ export const en = (part: string) => ({
       },
       no_frames: {
         title: () => 'No images arrive.',
-        hint: 'Check the camera and its trigger, or end the job.',
+        hint: 'Check the camera and its trigger, or end the job order.',
       },
       frozen_camera: {
         title: (camera: string) => `Camera ${camera} repeats the same image.`,

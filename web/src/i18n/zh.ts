@@ -1,4 +1,3 @@
-// The Chinese texts. A missing or surplus key is a type error.
 import type { Texts } from './en.ts'
 
 export const zh = (part: string): Texts => ({
@@ -9,7 +8,7 @@ export const zh = (part: string): Texts => ({
   queue: '等待中，先到先判',
   arrived: (n) => `新到 ${n} 件`,
   thisPart: `当前${part}`,
-  reference: '标准图',
+  reference: '模板',
   noReference: '没有可供对比的合格图像。',
   aligned: '已与工件对齐',
   difference: '差异',
@@ -22,10 +21,13 @@ export const zh = (part: string): Texts => ({
   actualSize: '1:1',
   zoomIn: '放大',
   zoomOut: '缩小',
+  verdicts: {
   PASS: '合格',
   FAIL: '不合格',
   REVIEW: '待复判',
   UNDETERMINED: '未判定',
+},
+  decisionKinds: {
   false_call: '误报',
   real: '真缺陷',
   inconclusive: '不确定',
@@ -34,6 +36,7 @@ export const zh = (part: string): Texts => ({
   judged_bad: `${part}整体不合格`,
   escape: '漏检',
   withdrawn: '已撤销',
+},
   thisDefect: '仅此缺陷',
   holdPart: `扣留此${part}`,
   note: '备注',
@@ -45,7 +48,7 @@ export const zh = (part: string): Texts => ({
   defect: (n) => `缺陷 ${n}`,
   verdictReason: (v) => `为何判为“${v}”`,
   calledDefects: (fail, review) =>
-    (fail ? `${fail} 处缺陷超过不合格阈值。` : '') + (review ? `${review} 处缺陷需要复判。` : ''),
+    (fail ? `${fail} 处缺陷超过拒收阈值。` : '') + (review ? `${review} 处缺陷需要复判。` : ''),
   notJudgedInTime: '模型未及时判定。',
   rejectAt: (at) => `≥ ${at} 判不合格`,
   reviewAt: (at) => `≥ ${at} 需复判`,
@@ -85,8 +88,8 @@ export const zh = (part: string): Texts => ({
   model: '模型',
   judgedOn: '推理设备',
   verdictAfter: '判定用时',
-  timeLimit: '时限',
-  withLimit: (time, limit) => `${time}（时限 ${limit}）`,
+  budget: '时限',
+  withBudget: (time, budget) => `${time}（时限 ${budget}）`,
   recipeRevision: (name, revision) => `${name}，第 ${revision} 版`,
   dispositions: '已有判定',
   noSerial: '无序列号',
@@ -323,7 +326,7 @@ export const zh = (part: string): Texts => ({
   },
   bulkTitle: (kind, n) => `批量判定 ${n} 件：${kind}`,
   inBulk: '批量判定',
-  containedBy: (id: string, name: string, reason: string) =>
+  containedBy: (id, name, reason) =>
     `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,
   containedDefects: '其图像已重新检测，请判定新发现的缺陷。',
   containedUnjudged: '其图像未重新检测，请检查工件实物。',
@@ -331,22 +334,22 @@ export const zh = (part: string): Texts => ({
   bulkHint: '此操作决定每件的结论，可一次全部撤销。模型不会从中学习。',
   record: '记录',
   cancel: '取消',
-  reason: '理由（必填）',
+  reason: '原因（必填）',
   notShown: (n) => `其中 ${n} 件尚未向您显示。`,
-  notShownEngineer: '请填写未经查看即放行的理由。',
+  notShownEngineer: '请填写未经查看即放行的原因。',
   notShownOperator: '请先滚动查看，或请工程师处理。未发现缺陷或另有原因被拦下的工件须逐件打开。',
   bulkFailed: '可能只记录了一部分。请重试，或关闭后撤销。',
   bulkDone: (n, skipped) =>
     `已记录 ${n} 件。` +
     (skipped
-      ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像、相机画面冻结，或被他人扣留（需工程师填写理由）。`
+      ? `跳过 ${skipped} 件：状态已变化、已确认有缺陷、从未收到图像、相机画面冻结，或被他人扣留（需工程师填写原因）。`
       : ''),
   bulkUndoing: '正在撤销批量判定…',
   bulkUndone: (n) => `已撤销 ${n} 件的批量判定。`,
   undoFailed: '批量判定尚未完全撤销：节点没有确认。请再次撤销。',
   undoSingle: '您上一次是单件判定。请退出网格后撤销。',
 
-  taught: `最相似的示教良品`,
+  taught: '最相似的示教良品',
   heatmapOpacity: '热图强度',
   forEngineers: '供工程师查看的详情',
   lightingDiffers: (n, total) =>
@@ -454,6 +457,7 @@ export const zh = (part: string): Texts => ({
       defects: '缺陷',
       labels: '训练数据',
     },
+    fields: {
     from: '开始（本地时间）',
     to: '结束（本地时间，不含）',
     line: '产线',
@@ -462,6 +466,7 @@ export const zh = (part: string): Texts => ({
     lot: '批次',
     serial: '序列号',
     defect_class: '类别',
+},
     filters: {
       verdict: '结论',
       decision: '判定',

@@ -29,7 +29,7 @@ function meterClass(answers: StatsFigures['answers'], budgetShare: number): stri
 
 function formatAnswerTime(answers: NonNullable<StatsFigures['answers']>, t: Texts): string {
   const p99 = formatDuration(answers.p99Ms, t)
-  return answers.budgetMs ? t.withLimit(p99, formatDuration(answers.budgetMs, t)) : p99
+  return answers.budgetMs ? t.withBudget(p99, formatDuration(answers.budgetMs, t)) : p99
 }
 
 function StationCard({

@@ -22,7 +22,7 @@ export function ClassBar({ item, names, onCommand }: Props) {
       {names.slice(0, classKeyCount).map((name, index) => (
         <button
           key={name}
-          title={`${t.real}: ${classLabel(item, name)}`}
+          title={`${t.decisionKinds.real}: ${classLabel(item, name)}`}
           className="tool-button"
           onClick={run({ type: 'chooseClass', number: index + 1 })}
         >

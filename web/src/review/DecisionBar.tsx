@@ -22,7 +22,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
       <MajorButton
         tone="good"
         shortcut="F"
-        label={t.false_call}
+        label={t.decisionKinds.false_call}
         hint={t.thisDefect}
         disabled={disabled}
         onClick={run('false_call')}
@@ -30,7 +30,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
       <MajorButton
         tone="bad"
         shortcut="D"
-        label={t.real}
+        label={t.decisionKinds.real}
         hint={t.thisDefect}
         disabled={disabled}
         onClick={run('real')}
@@ -38,26 +38,26 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
       <MajorButton
         tone="hold"
         shortcut="S"
-        label={t.inconclusive}
+        label={t.decisionKinds.inconclusive}
         hint={t.holdPart}
         disabled={disabled}
         onClick={run('inconclusive')}
       />
       <MinorButton
         shortcut="⇧F"
-        label={t.judged_good}
+        label={t.decisionKinds.judged_good}
         disabled={disabled || current.frozen || current.stopped}
         onClick={run('judged_good')}
       />
       <MinorButton
         shortcut="⇧D"
-        label={t.judged_bad}
+        label={t.decisionKinds.judged_bad}
         disabled={disabled}
         onClick={run('judged_bad')}
       />
       <span className="grow muted">{unsentCount ? t.sending(unsentCount) : ''}</span>
       <NoticeLine />
-      <MinorButton shortcut="E" label={t.escape} disabled={disabled} onClick={run('drawMissed')} />
+      <MinorButton shortcut="E" label={t.decisionKinds.escape} disabled={disabled} onClick={run('drawMissed')} />
       <MinorButton shortcut="N" label={t.note} disabled={disabled} onClick={run('note')} />
       <MinorButton shortcut="U" label={t.undo} onClick={run('undo')} />
       <MinorButton shortcut="?" label={t.help} onClick={run('help')} />

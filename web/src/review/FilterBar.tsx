@@ -147,5 +147,5 @@ function formatFilterValue(
   if (name === 'decision') return t.decisions[value as DecisionFilter]
   if (name !== 'verdict') return value
   const verdicts = filterVerdicts.filter((verdict) => value.toUpperCase().includes(verdict))
-  return verdicts.map((verdict) => t[verdict]).join(', ')
+  return verdicts.map((verdict) => t.verdicts[verdict]).join(', ')
 }

@@ -49,7 +49,7 @@ export function FilterDialog({ onClose }: { onClose(): void }) {
             <option value="">{t.lists.results}</option>
             {filterVerdicts.map((verdict) => (
               <option key={verdict} value={verdict}>
-                {t[verdict]}
+                {t.verdicts[verdict]}
               </option>
             ))}
           </select>

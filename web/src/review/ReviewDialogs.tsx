@@ -119,13 +119,13 @@ const shortcutGroups = (t: Texts) => [
   {
     title: t.keysDecide,
     shortcuts: [
-      ['F', t.false_call],
-      ['D', t.real],
+      ['F', t.decisionKinds.false_call],
+      ['D', t.decisionKinds.real],
       ['1 – 9', t.helpClass],
       ['C', t.helpMoreClasses],
       ['S', t.helpHold],
-      ['⇧ F', t.judged_good],
-      ['⇧ D', t.judged_bad],
+      ['⇧ F', t.decisionKinds.judged_good],
+      ['⇧ D', t.decisionKinds.judged_bad],
       ['E', t.helpMissed],
       ['N', t.helpNote],
       ['U', t.helpUndo],

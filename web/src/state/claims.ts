@@ -10,7 +10,7 @@ const maxStreamLag = 3000
 
 const timerName = (id: string) => `claim ${id}`
 
-/** Claims the selected item if somebody is reviewing it. Releases other claims once their decisions are recorded. */
+/** Claims the selected item if somebody is reviewing it. Removes other claims once their decisions are recorded. */
 export function syncClaims(tx: Transition): void {
   const { state, effects } = tx
   const { claims, operator } = state
@@ -25,7 +25,7 @@ export function syncClaims(tx: Transition): void {
     if (claim.operator === operator && isNeeded) continue
     own.delete(id)
     effects.push({ type: 'clearTimer', name: timerName(id) })
-    effects.push({ type: 'release', id, operator: claim.operator, clientID: claims.clientID })
+    effects.push({ type: 'removeClaim', id, operator: claim.operator, clientID: claims.clientID })
   }
   claims.own = own
 

@@ -10,7 +10,7 @@ const pageSize = 200
 export class EffectRunner {
   private closeStream?: () => void
   private readonly timers = new Map<string, ReturnType<typeof setTimeout>>()
-  /** The last claim or release request for each result. */
+  /** The last claim or removal for each result. */
   private readonly claimRequests = new Map<string, Promise<unknown>>()
 
   constructor(
@@ -69,10 +69,10 @@ export class EffectRunner {
           })),
         )
       }
-      case 'release':
+      case 'removeClaim':
         // If the request fails, the claim expires by itself.
         return this.serializeClaimRequest(effect.id, () =>
-          toReply(api.release(effect.id, effect.operator, effect.clientID)),
+          toReply(api.removeClaim(effect.id, effect.operator, effect.clientID)),
         )
       case 'sendDecision':
         return void this.report(this.deliver(effect.decision), (reply) => ({
@@ -139,7 +139,7 @@ export class EffectRunner {
     }
   }
 
-  /** Sends the requests about one result one after the other: a release must not overtake its claim. */
+  /** Sends the requests about one result one after the other: a removal must not overtake its claim. */
   private serializeClaimRequest(id: string, send: () => Promise<unknown>): void {
     const request = this.claimRequests.get(id)?.then(send, send) ?? send()
     this.claimRequests.set(id, request)

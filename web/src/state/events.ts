@@ -102,7 +102,7 @@ export type Effect =
   | { type: 'loadLinkedResult'; token: number; id: string }
   | { type: 'loadUndoneResult'; step: UndoStep }
   | { type: 'claim'; token: number; id: string; operator: string; clientID: string }
-  | { type: 'release'; id: string; operator: string; clientID: string }
+  | { type: 'removeClaim'; id: string; operator: string; clientID: string }
   | { type: 'sendDecision'; decision: PendingDecision }
   | { type: 'withdrawBulk'; decisionID: string; operator: string }
   | { type: 'storeDecision'; decision: PendingDecision }

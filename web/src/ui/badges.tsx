@@ -53,7 +53,7 @@ const shapes: Record<Verdict, { name: string; shape: ReactNode }> = {
 export function VerdictBadge({ verdict, children }: { verdict: Verdict; children?: string }) {
   const { t } = useApp()
   const { name, shape } = shapes[verdict]
-  const text = children ?? t[verdict]
+  const text = children ?? t.verdicts[verdict]
   // A translator that ignores translate="no" replaces text nodes, and React would go on updating the old ones. So text
   // that changes is the only child of its element, or the element has a key that changes with it.
   return (
@@ -81,7 +81,7 @@ export function DispositionBadge({ kind }: { kind: DispositionKind }) {
   const { t } = useApp()
   return (
     <VerdictBadge verdict={verdictOfKind[kind]}>
-      {kind === 'judged_good' || kind === 'judged_bad' ? t.bulk[kind] : t[kind]}
+      {kind === 'judged_good' || kind === 'judged_bad' ? t.bulk[kind] : t.decisionKinds[kind]}
     </VerdictBadge>
   )
 }

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState, type RefObject } from 'react'
-import { heldOf, type Held } from '../api/http.ts'
+import { gateErrorOf, type GateError } from '../api/http.ts'
 
 /** A ref to the value of the latest render, for listeners that are registered once. */
 export function useLatest<T>(value: T): RefObject<T> {
@@ -40,17 +40,17 @@ export function usePolled<T>(
 export function useRequest() {
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState('')
-  const [held, setHeld] = useState<Held>()
+  const [gateError, setGateError] = useState<GateError>()
   const run = (request: () => Promise<void>) => {
     setBusy(true)
     setError('')
-    setHeld(undefined)
+    setGateError(undefined)
     void request()
       .catch((error: Error) => {
         setError(error.message)
-        setHeld(heldOf(error))
+        setGateError(gateErrorOf(error))
       })
       .finally(() => setBusy(false))
   }
-  return { busy, error, held, run }
+  return { busy, error, gateError, run }
 }

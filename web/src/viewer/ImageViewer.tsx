@@ -123,7 +123,7 @@ function partPaneTitle(layers: Layers, reference: Reference | undefined, t: Text
   return reference?.source && layers.difference ? t.difference : t.thisPart
 }
 
-/** A reference image that is fetched again after a failure. */
+/** A template that is fetched again after a failure. */
 function ReferenceImage(props: ComponentProps<typeof ImageLayer>) {
   const { t } = useApp()
   const [failed, setFailed] = useImageFailure()

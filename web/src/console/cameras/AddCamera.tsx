@@ -7,7 +7,7 @@ import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { useCameras, type StationProps } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import { useChange } from './useChange.tsx'
 
 interface Props extends StationProps {
@@ -199,7 +199,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
         <ErrorText error={change.error || found.error} />
         <div className="button-row">
           <button className="button-primary" disabled={!source || change.busy}>
-            {change.busy ? text.connecting : text.verb.add}
+            {change.busy ? text.connecting : text.action.add}
           </button>
           {props.onCancel && (
             <button type="button" className="button-secondary" onClick={props.onCancel}>

@@ -9,9 +9,9 @@ import { ErrorText, Note, Status, type Tone } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { AddCamera } from './AddCamera.tsx'
 import { useCameras, type Camera, type StationProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { LiveView } from './LiveView.tsx'
 import { Settings } from './Settings.tsx'
-import { texts } from './texts.ts'
 import { useChange } from './useChange.tsx'
 
 const tones: Record<string, Tone> = { streaming: 'good', connecting: 'warning', ended: 'neutral' }
@@ -118,7 +118,7 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
       >
         {isEngineer && camera.triggers && (
           <button className="button-primary" disabled={change.busy} onClick={act('trigger')}>
-            <Zap size={16} aria-hidden /> {text.verb.trigger}
+            <Zap size={16} aria-hidden /> {text.action.trigger}
           </button>
         )}
       </LiveView>
@@ -132,7 +132,7 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
         <Facts camera={camera} setup={setup} />
         {isEngineer && (
           <button className="tool-button" onClick={act('remove')}>
-            <Trash2 size={16} aria-hidden /> {text.verb.remove}
+            <Trash2 size={16} aria-hidden /> {text.action.remove}
           </button>
         )}
       </div>

@@ -5,8 +5,8 @@ import type { PixelRect } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Camera } from './api.ts'
 import { boxBetween, centreOf, clamp, nudge, type Point, type Size } from './geometry.ts'
+import { texts } from './i18n/index.ts'
 import { Focus, Histogram } from './Meters.tsx'
-import { texts } from './texts.ts'
 import { usePreview, type Shown } from './usePreview.ts'
 
 interface Props {

@@ -1,6 +1,6 @@
 import { useId } from 'react'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import type { Shown } from './usePreview.ts'
 
 /** Above this share of clipped pixels, the figure is marked. */

@@ -8,7 +8,7 @@ import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Camera } from './api.ts'
 import { snap } from './geometry.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import { useChange } from './useChange.tsx'
 
 interface Props {
@@ -127,7 +127,7 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
           </div>
           {width && height && <div className="fields">{regionKeys.map((key) => field(key))}</div>}
         </fieldset>
-        {regionKeys.some((key) => key in edits) && <Note tone="warning">{text.regionHint}</Note>}
+        {regionKeys.some((key) => key in edits) && <Note tone="warning">{text.cropHint}</Note>}
         {settings.notes.map((note) => (
           <p key={note} className="muted" lang="en">
             {note}
@@ -137,7 +137,7 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
         {isEngineer && (
           <div className="button-row">
             <button className="button-primary" disabled={!isEdited || change.busy}>
-              {change.busy ? text.restarting : text.verb.change}
+              {change.busy ? text.restarting : text.action.change}
             </button>
             {isEdited && (
               <button type="button" className="button-secondary" onClick={() => setEdits({})}>

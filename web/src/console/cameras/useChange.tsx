@@ -6,7 +6,7 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { changeTimeout } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 export interface Change {
   kind: 'add' | 'change' | 'trigger' | 'remove'
@@ -32,7 +32,7 @@ export function useChange(setup: boolean) {
   const dialog = asked && (
     <FormDialog
       title={text.confirm[asked.kind]}
-      submit={text.verb[asked.kind]}
+      submit={text.action[asked.kind]}
       withReason={!setup}
       onSubmit={(reason) => send(asked, reason)}
       onClose={() => setAsked(undefined)}

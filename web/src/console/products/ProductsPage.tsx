@@ -11,9 +11,9 @@ import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { Editor, editorTabs } from './editor/Editor.tsx'
 import { editKey, useHistories } from './editor/edits.ts'
+import { texts } from './i18n/index.ts'
 import { LearningTab } from './learning/LearningTab.tsx'
 import './style.css'
-import { texts } from './texts.ts'
 
 const NewProduct = lazy(async () => ({
   default: (await import('../teach/NewProduct.tsx')).NewProduct,

@@ -1,31 +1,31 @@
-import type { Held } from '../../api/http.ts'
+import type { GateError } from '../../api/http.ts'
 import { href, path } from '../../app/route.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 export const useReleaseTexts = () => useTexts(texts).release
 
 /** Says why the gate has kept a change as a draft. `message` is the node's own text. */
 export function Refusal({
   recipe,
-  held,
+  gateError,
   message,
 }: {
   recipe: string
-  held: Held
+  gateError: GateError
   message: string
 }) {
   const text = useReleaseTexts()
-  const why = held.byRule ? text.byRule : text.passesDefects(held.lost)
+  const why = gateError.byRule ? text.byRule : text.passesDefects(gateError.lost)
   return (
     <div role="alert">
       <p className="error">
-        {why} {text.kept(held.draft)}
+        {why} {text.kept(gateError.draft)}
       </p>
       <p className="muted" lang="en">
         {message}
       </p>
-      <a className="button-secondary" href={href(path`versions/${recipe}`, { draft: held.draft })}>
+      <a className="button-secondary" href={href(path`versions/${recipe}`, { draft: gateError.draft })}>
         {text.review}
       </a>
     </div>

@@ -9,8 +9,8 @@ import { CameraPanel } from '../cameras/index.ts'
 import { inSetup, nameOf, titleOf } from '../stations/api.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
 import { type Progress, type StepProps } from './progress.ts'
-import { texts } from './texts.ts'
 
 interface Props extends StepProps {
   stations: Station[]

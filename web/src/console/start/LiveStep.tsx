@@ -11,8 +11,8 @@ import { inSetup, linkTo, nameOf, setJob, titleOf } from '../stations/api.ts'
 import { Card, ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { rejectLimit, type StepProps } from './progress.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
+import { rejectThreshold, type StepProps } from './progress.ts'
 
 /** Puts the product on the station, and ends its setup mode. */
 export function LiveStep({ progress, onChanged }: StepProps) {
@@ -40,7 +40,7 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
   const request = useRequest()
   const { line, station, job, cameras, cause, reason } = props.station
   const recipe = props.recipe.ref.name
-  const limit = rejectLimit(props.recipe)
+  const threshold = rejectThreshold(props.recipe)
 
   const goLive = () =>
     request.run(async () => {
@@ -50,7 +50,7 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
       }
       const change = {
         mode: 'STATION_MODE_PRODUCTION',
-        reason: 'set up with the guide',
+        reason: text.liveReason,
         by,
       } as const
       await call('POST /v1/stations/mode', { body: { line, station, ...change } })
@@ -59,8 +59,8 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
   const facts = [
     [text.station, titleOf(props.station)],
     [text.cameras, cameras.map(({ name }) => name).join(', ') || '–'],
-    [text.product, recipe],
-    [text.limit, limit?.toFixed(2) ?? text.none],
+    [text.recipe, recipe],
+    [text.threshold, threshold?.toFixed(2) ?? text.none],
   ]
   return (
     <Card title={text.steps.live}>
@@ -73,7 +73,7 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
         ))}
       </dl>
       <p>{text.liveHint}</p>
-      {limit === undefined && <Note tone="warning">{text.nothingRejected}</Note>}
+      {threshold === undefined && <Note tone="warning">{text.nothingRejected}</Note>}
       {cause === 'CAMERA' && (
         <Note tone="warning">
           <span lang="en">{reason}</span>

@@ -8,11 +8,11 @@ import { NewProduct } from '../teach/NewProduct.tsx'
 import { Loaded, Note, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
 import { ImagesStep } from './ImagesStep.tsx'
 import { LiveStep } from './LiveStep.tsx'
 import { progressOf, steps, type Progress, type Step, type StepProps } from './progress.ts'
 import './style.css'
-import { texts } from './texts.ts'
 import { TryStep } from './TryStep.tsx'
 
 /** Milliseconds. */
@@ -91,7 +91,7 @@ function Steps(props: { progress: Progress; current: Step; operator: string }) {
         <li>
           <span>
             {mark(operator !== '', 1)}
-            <b>{operator ? text.signedIn(displayName(operator)) : text.account}</b>
+            <b>{operator ? text.loggedIn(displayName(operator)) : text.account}</b>
           </span>
         </li>
         {steps.map((step, i) => (

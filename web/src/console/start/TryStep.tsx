@@ -8,8 +8,8 @@ import { fetchRenderedPart, listFrames, type StationKey } from '../teach/api.ts'
 import { frameAsFile } from '../teach/samples.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { proposeLimit, rejectLimit, type StepProps } from './progress.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
+import { proposeThreshold, rejectThreshold, type StepProps } from './progress.ts'
 
 /** The sample was taught from lower numbers. */
 const firstUnseenPart = 100
@@ -58,8 +58,8 @@ export function TryStep({ progress, onChanged }: StepProps) {
         <ErrorText error={request.error} />
         <TrialView recipe={recipe.ref.name} trial={trial} />
       </Card>
-      <Card title={text.limit}>
-        <RejectLimit recipe={recipe} judgement={judgement} onChanged={onChanged} />
+      <Card title={text.threshold}>
+        <RejectThreshold recipe={recipe} judgement={judgement} onChanged={onChanged} />
         <a
           className={progress.done.try ? 'button-primary' : 'button-secondary'}
           href={progress.link('live')}
@@ -71,47 +71,47 @@ export function TryStep({ progress, onChanged }: StepProps) {
   )
 }
 
-interface LimitProps {
+interface ThresholdProps {
   recipe: Recipe
   /** Of the image that was tried last. */
   judgement?: Judgement
   onChanged(): void
 }
 
-function RejectLimit({ recipe, judgement, onChanged }: LimitProps) {
+function RejectThreshold({ recipe, judgement, onChanged }: ThresholdProps) {
   const text = useTexts(texts)
   const rule = recipe.classes['*']
-  if (!rule) return <p>{text.limitsElsewhere}</p>
+  if (!rule) return <p>{text.thresholdsElsewhere}</p>
 
-  const limit = rejectLimit(recipe)
+  const threshold = rejectThreshold(recipe)
   const score = Math.max(0, ...(judgement?.defects.map((defect) => defect.score) ?? []))
   const isCalled = judgement?.verdict === 'VERDICT_REVIEW' && score >= rule.reviewAt
   return (
     <>
       <p role="status">
-        {limit === undefined
-          ? text.noLimit(rule.reviewAt.toFixed(2))
-          : text.hasLimit(rule.reviewAt.toFixed(2), limit.toFixed(2))}
+        {threshold === undefined
+          ? text.noThreshold(rule.reviewAt.toFixed(2))
+          : text.hasThreshold(rule.reviewAt.toFixed(2), threshold.toFixed(2))}
       </p>
       {isCalled ? (
-        <LimitForm key={score} {...{ recipe, score, onChanged }} />
+        <ThresholdForm key={score} {...{ recipe, score, onChanged }} />
       ) : (
-        <p className="muted">{limit === undefined ? text.tryBadPart : text.limitCaution}</p>
+        <p className="muted">{threshold === undefined ? text.tryBadPart : text.thresholdCaution}</p>
       )}
     </>
   )
 }
 
-function LimitForm({
+function ThresholdForm({
   recipe,
   score,
   onChanged,
-}: Omit<LimitProps, 'judgement'> & { score: number }) {
+}: Omit<ThresholdProps, 'judgement'> & { score: number }) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const request = useRequest()
   const { reviewAt } = recipe.classes['*']
-  const [limit, setLimit] = useState(proposeLimit(reviewAt, score).toFixed(2))
+  const [threshold, setThreshold] = useState(proposeThreshold(reviewAt, score).toFixed(2))
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
@@ -119,7 +119,7 @@ function LimitForm({
       digest: recipe.ref.digest,
       modelDigest: recipe.model.digest,
       class: '*',
-      thresholds: { reviewAt, rejectAt: Number(limit) },
+      thresholds: { reviewAt, rejectAt: Number(threshold) },
       by: operator,
       reason: `a bad part scored ${score.toFixed(2)} in the guide`,
     }
@@ -132,15 +132,15 @@ function LimitForm({
   return (
     <form className="callout warning" onSubmit={submit}>
       <b>{text.isItBad(score.toFixed(2))}</b>
-      <Field label={text.rejectFrom}>
+      <Field label={text.rejectAt}>
         <input
           type="number"
           required
           min={reviewAt}
           max={1}
           step={0.01}
-          value={limit}
-          onChange={(event) => setLimit(event.target.value)}
+          value={threshold}
+          onChange={(event) => setThreshold(event.target.value)}
         />
       </Field>
       <ErrorText error={request.error} />

@@ -1,16 +1,16 @@
 // How far the setup is. All of it follows from the node's state and the URL, so a reload loses nothing.
 import { href, type Params } from '../../app/route.ts'
 import type { Recipe, Station } from '../../wire.gen.ts'
-import { inSetup, productOf } from '../stations/api.ts'
+import { inSetup, recipeOf } from '../stations/api.ts'
 import { sampleProduct } from '../teach/api.ts'
 
 export const steps = ['images', 'teach', 'try', 'live'] as const
 export type Step = (typeof steps)[number]
 
 /** A reject_at above 1 never rejects. */
-export const rejectLimit = (recipe?: Recipe) => {
-  const limit = recipe?.classes['*']?.rejectAt
-  return limit !== undefined && limit <= 1 ? limit : undefined
+export const rejectThreshold = (recipe?: Recipe) => {
+  const threshold = recipe?.classes['*']?.rejectAt
+  return threshold !== undefined && threshold <= 1 ? threshold : undefined
 }
 
 export interface Progress {
@@ -43,15 +43,15 @@ export function progressOf(params: Params, stations: Station[], recipes: Recipe[
   const unplaced = resumes ? recipes.find(({ ref }) => ref.name !== sampleProduct) : undefined
   const recipe = isSample
     ? named(sampleProduct)
-    : (named(params.product) ?? named(station && productOf(station)) ?? unplaced)
+    : (named(params.product) ?? named(station && recipeOf(station)) ?? unplaced)
 
   const isLive = Boolean(
-    station && recipe && !inSetup(station) && productOf(station) === recipe.ref.name,
+    station && recipe && !inSetup(station) && recipeOf(station) === recipe.ref.name,
   )
   const done = {
     images: station ? station.cameras.length > 0 : Boolean(recipe ?? params.source),
     teach: Boolean(recipe),
-    try: rejectLimit(recipe) !== undefined || isLive,
+    try: rejectThreshold(recipe) !== undefined || isLive,
     live: isLive,
   }
   const kept = {
@@ -71,8 +71,8 @@ export function progressOf(params: Params, stations: Station[], recipes: Recipe[
 }
 
 /**
- * Proposes a reject limit from the score of a bad part: halfway between it and the score from which parts go to review.
+ * Proposes a reject threshold from the score of a bad part: halfway between it and the score from which parts go to review.
  * It is rounded down to two decimals, so that this part is rejected.
  */
-export const proposeLimit = (reviewAt: number, score: number) =>
+export const proposeThreshold = (reviewAt: number, score: number) =>
   Math.max(reviewAt, Math.floor(50 * (reviewAt + score)) / 100)

@@ -10,7 +10,7 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup, nameOf, stationQuery } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 const tones: Record<string, Tone> = { good: 'good', due: 'warning', overdue: 'bad', failed: 'bad' }
 
@@ -33,7 +33,7 @@ async function hold(station: Station, { from, to }: SuspectRange, by: string, re
 function Suspects(props: { station: Station; range: SuspectRange; onChanged(): void }) {
   const { station, range, onChanged } = props
   const { isEngineer, language, operator: by } = useApp()
-  const { checks: text } = useTexts(texts)
+  const text = useTexts(texts).checks
   const [action, setAction] = useState<'hold' | 'free'>()
   const summary = text.suspect(
     formatDateTime(range.from!, language),
@@ -63,7 +63,7 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
       {action && (
         <FormDialog
           title={text[action].title}
-          submit={text[action].verb}
+          submit={text[action].action}
           withReason
           onSubmit={submit}
           onClose={() => setAction(undefined)}
@@ -126,7 +126,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
         keyOf={({ recipe }) => recipe}
         empty=""
         columns={[
-          { title: job.product, cell: ({ recipe }) => recipe },
+          { title: job.recipe, cell: ({ recipe }) => recipe },
           { title: text.check, cell: phaseOf },
           { title: text.lastGood, cell: ({ lastGood }) => time(lastGood) },
           {
@@ -138,7 +138,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
       {resuming && (
         <FormDialog
           title={text.resume}
-          submit={text.resumeVerb}
+          submit={text.resumeAction}
           withReason
           onSubmit={resume}
           onClose={() => setResuming(undefined)}

@@ -6,7 +6,7 @@ import { Card, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 const milliseconds = (duration: string) => 1000 * parseFloat(duration)
 

@@ -1,4 +1,4 @@
-// A station's job order: its product and lot.
+// A station's job order: its recipe and lot.
 import { useState, type ChangeEvent } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -8,8 +8,8 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, productOf, setJob } from './api.ts'
-import { texts } from './texts.ts'
+import { inSetup, recipeOf, setJob } from './api.ts'
+import { texts } from './i18n/index.ts'
 
 interface Props {
   station: Station
@@ -22,7 +22,7 @@ export function Job({ station, onChanged }: Props) {
   const [editing, setEditing] = useState(false)
   const { job } = station
   const facts = [
-    [text.product, productOf(station) || text.noProduct],
+    [text.recipe, recipeOf(station) || text.noRecipe],
     [text.lot, job?.lot || '–'],
     [text.workOrder, job?.workOrder],
     [text.expected, job?.expected],
@@ -68,16 +68,16 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
   })
   const known = recipes.value?.recipes.map(({ ref }) => ref?.name) ?? []
   const names = new Set([...known, job?.recipe].filter(Boolean))
-  // The node would keep the product of an order that names none, so "none" ends the whole order.
+  // The node would keep the recipe of an order that names none, so "none" ends the whole order.
   const ends = Boolean(job?.recipe) && !form.recipe
 
   const save = async () => {
-    const sameProduct = form.recipe === (job?.recipe ?? '')
+    const sameRecipe = form.recipe === (job?.recipe ?? '')
     const order: Partial<SetJobRequest> = {
       ...form,
-      // An inherited product binds no camera. A new lot must not change that.
-      recipe: sameProduct && job?.recipeKept && form.lot ? '' : form.recipe,
-      product: sameProduct ? job?.product : '',
+      // An inherited recipe binds no camera. A new lot must not change that.
+      recipe: sameRecipe && job?.recipeKept && form.lot ? '' : form.recipe,
+      product: sameRecipe ? job?.product : '',
       expected: Number(form.expected),
     }
     await setJob(station, { ...(ends ? {} : order), by: operator })
@@ -87,11 +87,11 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
     <FormDialog title={text.title} submit={text.save} onSubmit={save} onClose={onClose}>
       <ErrorText error={recipes.error} />
       <Field
-        label={text.product}
+        label={text.recipe}
         hint={recipes.value && names.size === 0 ? text.teachFirst : undefined}
       >
         <select {...control('recipe')}>
-          <option value="">{job?.recipe ? text.end : text.noProduct}</option>
+          <option value="">{job?.recipe ? text.end : text.noRecipe}</option>
           {[...names].map((name) => (
             <option key={name}>{name}</option>
           ))}

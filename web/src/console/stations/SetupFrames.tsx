@@ -1,4 +1,4 @@
-// The last frames of a station in setup mode, with what its product would make of them.
+// The last frames of a station in setup mode, with what its recipe would make of them.
 import { GraduationCap } from 'lucide-react'
 import { useState } from 'react'
 import { previewURL } from '../../api/images.ts'
@@ -14,7 +14,7 @@ import { Card, Loaded } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { nameOf, stationQuery } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 const shownFrames = 12
 /** Pixels. */
@@ -88,7 +88,7 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
   )
 }
 
-/** False while the station has no product. */
+/** False while the station has no recipe. */
 const isJudged = ({ judgements }: Result) => judgements[0].reason !== 'UNKNOWN_RECIPE'
 
 const WouldBe = ({ frame }: { frame: Result }) => (

@@ -13,10 +13,10 @@ import { inSetup, nameOf, stationQuery, titleOf, type StationName } from './api.
 import { Checks } from './Checks.tsx'
 import { RemoveStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
+import { texts } from './i18n/index.ts'
 import { Job } from './Job.tsx'
 import { SetupFrames } from './SetupFrames.tsx'
 import { StationState } from './StationState.tsx'
-import { texts } from './texts.ts'
 
 interface Props {
   name: StationName
@@ -25,7 +25,7 @@ interface Props {
   onChanged(): void
 }
 
-/** One station: its mode, product and lot, cameras, setup frames and PLC. */
+/** One station: its mode, recipe and lot, cameras, setup frames and PLC. */
 export function StationPage({ name, side, canTeach, onChanged }: Props) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
@@ -43,16 +43,16 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
     <>
       {inSetup(station) && station.cameras.length === 0 && !station.armed && (
         <button className="tool-button" onClick={() => setRemoving(true)}>
-          <Trash2 size={16} aria-hidden /> {text.remove.verb}
+          <Trash2 size={16} aria-hidden /> {text.remove.action}
         </button>
       )}
       {inSetup(station) ? (
         <button className="button-primary" onClick={() => setSwitching(station)}>
-          <Play size={16} aria-hidden /> {text.live.verb}
+          <Play size={16} aria-hidden /> {text.live.action}
         </button>
       ) : (
         <button className="button-secondary" onClick={() => setSwitching(station)}>
-          <Wrench size={16} aria-hidden /> {text.setup.verb}
+          <Wrench size={16} aria-hidden /> {text.setup.action}
         </button>
       )}
     </>
@@ -110,7 +110,7 @@ function Notes({ station }: { station: Station }) {
       <span lang="en">{message}</span>
     </Note>
   )
-  // The bar above each view explains setup mode. In it, a camera or product that is missing is no fault.
+  // The bar above each view explains setup mode. In it, a camera or recipe that is missing is no fault.
   if (inSetup(station)) return station.warning && note(station.warning)
   if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
   return station.reason && note(station.reason, text.causes[station.cause])

@@ -2,7 +2,7 @@ import type { Station } from '../../wire.gen.ts'
 import { Status } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 /** Whether good parts pass, in a word or two. */
 export function StationState({ station }: { station: Station }) {

@@ -9,12 +9,12 @@ import { Card, Loaded, Page, SideList } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { linkTo, productOf, titleOf } from './api.ts'
+import { linkTo, recipeOf, titleOf } from './api.ts'
 import { NewStation } from './dialogs.tsx'
+import { texts } from './i18n/index.ts'
 import { StationPage } from './StationPage.tsx'
 import { StationState } from './StationState.tsx'
 import './style.css'
-import { texts } from './texts.ts'
 
 /** All stations at "#stations", and one at "#stations/LINE/STATION". */
 export default function StationsPage({ route, identity }: ViewProps) {
@@ -87,7 +87,7 @@ function Overview({ stations }: { stations: Station[] }) {
           ),
         },
         { title: text.state, cell: (station) => <StationState station={station} /> },
-        { title: text.job.product, cell: (station) => productOf(station) || '–' },
+        { title: text.job.recipe, cell: (station) => recipeOf(station) || '–' },
         { title: text.job.lot, cell: ({ job }) => job?.lot || '–' },
         { title: text.cameras.title, cell: (station) => camerasOf(station).join(', ') || '–' },
         { title: text.plc.column, cell: ({ armed }) => (armed ? text.plc.announces : '–') },

@@ -6,8 +6,8 @@ import type { Station } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, linkTo, nameOf, productOf, titleOf, type StationName } from './api.ts'
-import { texts } from './texts.ts'
+import { inSetup, linkTo, nameOf, recipeOf, titleOf, type StationName } from './api.ts'
+import { texts } from './i18n/index.ts'
 
 export function NewStation(props: { stations: Station[]; onCreated(): void; onClose(): void }) {
   const { operator } = useApp()
@@ -25,7 +25,7 @@ export function NewStation(props: { stations: Station[]; onCreated(): void; onCl
   return (
     <FormDialog
       title={text.create.title}
-      submit={text.create.verb}
+      submit={text.create.action}
       onSubmit={create}
       onClose={props.onClose}
     >
@@ -55,7 +55,7 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const goesLive = inSetup(station)
-  const { title, verb, effect } = goesLive ? text.live : text.setup
+  const { title, action, effect } = goesLive ? text.live : text.setup
   const change = async (reason: string) => {
     const mode = goesLive ? 'STATION_MODE_PRODUCTION' : 'STATION_MODE_SETUP'
     const body = { ...nameOf(station), mode, reason, by: operator } as const
@@ -64,13 +64,13 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
   }
   const obstacle =
     (station.cameras.length === 0 && text.live.noCamera) ||
-    (!productOf(station) && text.live.noProduct) ||
+    (!recipeOf(station) && text.live.noRecipe) ||
     (station.stopped && text.checks.stopped) ||
     (station.reason && <span lang="en">{station.reason}</span>)
   return (
     <FormDialog
       title={title(titleOf(station))}
-      submit={verb}
+      submit={action}
       withReason
       onSubmit={change}
       onClose={onClose}
@@ -87,7 +87,7 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
 
 export function RemoveStation({ station, onChanged, onClose }: Props<StationName>) {
   const { operator } = useApp()
-  const { title, verb, effect } = useTexts(texts).remove
+  const { title, action, effect } = useTexts(texts).remove
   const remove = async () => {
     const body = { ...nameOf(station), by: operator }
     await call('POST /v1/stations/remove', { body })
@@ -95,7 +95,7 @@ export function RemoveStation({ station, onChanged, onClose }: Props<StationName
     location.hash = 'stations'
   }
   return (
-    <FormDialog title={title(titleOf(station))} submit={verb} onSubmit={remove} onClose={onClose}>
+    <FormDialog title={title(titleOf(station))} submit={action} onSubmit={remove} onClose={onClose}>
       <p>{effect}</p>
     </FormDialog>
   )

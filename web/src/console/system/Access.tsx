@@ -10,8 +10,8 @@ import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { useFormats } from './format.ts'
+import { texts } from './i18n/index.ts'
 import { NewKey, NewUser } from './NewCredential.tsx'
-import { texts } from './texts.ts'
 
 export function Access(props: ViewProps) {
   const text = useTexts(texts).access

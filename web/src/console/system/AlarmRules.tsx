@@ -15,8 +15,8 @@ import { Table, type Column } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { secondsOf } from './format.ts'
+import { texts } from './i18n/index.ts'
 import { concernsStations, keyOf, limitNames, limitsOf, rowsOf, withLimits } from './rules.ts'
-import { texts } from './texts.ts'
 
 /** A dialog keeps the revision that it was opened on, so that the node refuses to overwrite a newer one. */
 interface Editing {

@@ -13,7 +13,7 @@ import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { AlarmRules } from './AlarmRules.tsx'
 import { useFormats } from './format.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import { usePages } from './usePages.tsx'
 
 export function Alarms({ identity, operator }: ViewProps) {

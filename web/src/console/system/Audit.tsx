@@ -13,7 +13,7 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { fromLocalTime, useFormats } from './format.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import { usePages } from './usePages.tsx'
 
 /** A long log takes minutes to verify. Milliseconds. */

@@ -10,7 +10,7 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { fromLocalTime } from './format.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 type Role = keyof typeof texts.en.access.roles
 const userRoles: Role[] = ['viewer', 'reviewer', 'engineer', 'admin']

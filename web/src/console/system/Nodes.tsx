@@ -8,7 +8,7 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { formatBytes, secondsOf, useFormats } from './format.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 const pollInterval = 3000 // milliseconds
 

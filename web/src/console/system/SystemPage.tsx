@@ -6,9 +6,9 @@ import { Access } from './Access.tsx'
 import { Alarms } from './Alarms.tsx'
 import { Audit } from './Audit.tsx'
 import { Deliveries } from './Deliveries.tsx'
+import { texts } from './i18n/index.ts'
 import { Nodes } from './Nodes.tsx'
 import './style.css'
-import { texts } from './texts.ts'
 
 const tabs = {
   nodes: Nodes,

@@ -2,7 +2,7 @@ import { useState } from 'react'
 import { pageURL, type ApiURL } from '../../api/routes.ts'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 /** One page of a list that begins with the latest. The URL has a query; with another URL it begins anew. */
 export function usePages<T extends { nextPageToken: string }>(url: ApiURL<T>) {

@@ -2,8 +2,8 @@ import { useEffect, useState } from 'react'
 import { useLatest } from '../../ui/hooks.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { listFrames, type Camera } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { sampleFromFrame, type Sample } from './samples.ts'
-import { texts } from './texts.ts'
 
 const series = 20
 /** Milliseconds. */

@@ -2,9 +2,9 @@ import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
 import type { Box } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
 import { Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
-import { texts } from './texts.ts'
 
 const normalizeBox = (box: Box): Box => ({
   x1: Math.min(box.x1, box.x2),

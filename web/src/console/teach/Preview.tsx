@@ -2,8 +2,8 @@ import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
 import type { ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
 import type { Sample } from './samples.ts'
-import { texts } from './texts.ts'
 
 /** A training image, under its heatmap once it has been screened. */
 export function Preview({

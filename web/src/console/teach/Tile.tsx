@@ -1,8 +1,8 @@
 import type { ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
 import { Caption, Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
-import { texts } from './texts.ts'
 
 interface Props {
   sample: Sample

@@ -2,12 +2,12 @@ import { useMemo, useState, type FormEvent } from 'react'
 import { useRequest } from '../../ui/hooks.ts'
 import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
 import { api } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
 import { OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
 import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
 
 interface Props {
   report: GetScoresResponse
@@ -28,7 +28,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   const [reason, setReason] = useState('')
   const [accepted, setAccepted] = useState<Thresholds>()
   const [sent, setSent] = useState<Thresholds>()
-  const { busy, error, held, run } = useRequest()
+  const { busy, error, gateError, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
   const regressions = risks.flatMap((risk) =>
@@ -44,7 +44,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
     regressions.push(text.confirmedPasses(weakestConfirmed.score.toFixed(2)))
   }
   // The gate replays the images, so it may object where the recorded scores show nothing.
-  const gateObjects = held?.byRule === false && sent === draft
+  const gateObjects = gateError?.byRule === false && sent === draft
   if (gateObjects && !missesConfirmed) regressions.push(release.risk)
   const ready =
     !busy &&
@@ -159,8 +159,8 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
                 {text.accept(regressions)}
               </label>
             )}
-            {held && <Refusal recipe={report.recipe.name} held={held} message={error} />}
-            {error && !held && (
+            {gateError && <Refusal recipe={report.recipe.name} gateError={gateError} message={error} />}
+            {error && !gateError && (
               <p className="worse" role="alert">
                 {error}
               </p>

@@ -1,7 +1,7 @@
 import { href } from '../../app/route.ts'
+import { texts } from './i18n/index.ts'
 import { plottedScore, type Outcome } from './outcome.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
 
 /** The figures that must not grow unnoticed. */
 export const risks = ['missed', 'onlyByOthers', 'falseRejects', 'undecidedReleased'] as const

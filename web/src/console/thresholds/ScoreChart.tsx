@@ -1,9 +1,9 @@
 import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
 import { shortName } from '../../api/enums.ts'
+import { texts } from './i18n/index.ts'
 import { allowedRange, moveThreshold, neverReject, plottedScore, truths } from './outcome.ts'
 import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
 
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`

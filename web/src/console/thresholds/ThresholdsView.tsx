@@ -6,7 +6,7 @@ import { api } from './api.ts'
 import { Editor } from './Editor.tsx'
 import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import './style.css'
 
 interface ViewProps {

@@ -1,5 +1,5 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
-import { heldOf } from '../../api/http.ts'
+import { gateErrorOf } from '../../api/http.ts'
 import { call } from '../../api/routes.ts'
 import type { GetScoresResponse, Thresholds } from '../../wire.gen.ts'
 
@@ -38,7 +38,7 @@ export const api = {
     try {
       return await send(false)
     } catch (error) {
-      if (acceptMissed && heldOf(error)?.byRule === false) return send(true)
+      if (acceptMissed && gateErrorOf(error)?.byRule === false) return send(true)
       throw error
     }
   },

@@ -30,7 +30,7 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
     parts.filter((part) => verdict(part, to) === v),
   )
   const pass = uncalled.filter((part) => to.reviewAt >= part.floor)
-  const released = pass.filter((part) => verdict(part, current) !== 'pass')
+  const noLongerCalled = pass.filter((part) => verdict(part, current) !== 'pass')
   const good = (part: ScoredPart) => part.truth === 'TRUTH_GOOD'
   const undecided = (part: ScoredPart) => part.truth === 'TRUTH_UNDECIDED'
   return {
@@ -54,8 +54,8 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
     ),
     falseCalls: [...review, ...fail].filter(good),
     falseRejects: fail.filter(good),
-    saved: released.filter(good),
-    undecidedReleased: released.filter(undecided),
+    saved: noLongerCalled.filter(good),
+    undecidedReleased: noLongerCalled.filter(undecided),
   }
 }
 

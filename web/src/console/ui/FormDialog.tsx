@@ -3,7 +3,7 @@ import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import { maxCommentLength } from '../../ui/TextPrompt.tsx'
-import { texts } from '../texts.ts'
+import { texts } from '../i18n/index.ts'
 import { ErrorText, Field } from './layout.tsx'
 import { useTexts } from './useTexts.ts'
 

@@ -7,7 +7,7 @@ import { EditorView, keymap, lineNumbers } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { useEffect, useRef } from 'react'
 import { useLatest } from '../../ui/hooks.ts'
-import { texts } from '../texts.ts'
+import { texts } from '../i18n/index.ts'
 import { useTexts } from './useTexts.ts'
 
 export interface Problem {

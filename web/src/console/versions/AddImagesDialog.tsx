@@ -6,8 +6,8 @@ import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import type { TabProps } from './api.ts'
 import { FilePicker } from './FilePicker.tsx'
+import { texts } from './i18n/index.ts'
 import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
-import { texts } from './texts.ts'
 
 const sources = ['files', 'results'] as const
 
@@ -18,11 +18,11 @@ interface Props extends TabProps {
 }
 
 /** Adds labelled files, or results that an operator has decided, to a test set. */
-export function AddImagesDialog({ product, user, set, onAdded, onClose }: Props) {
-  const { tests: text } = useTexts(texts)
-  const { views = [], references = [] } = product.recipe ?? {}
+export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) {
+  const text = useTexts(texts).tests
+  const { views = [], references = [] } = recipe.active ?? {}
   const [source, setSource] = useState<(typeof sources)[number]>('files')
-  const [label, setLabel] = useState(set.slice(product.name.length + 1))
+  const [label, setLabel] = useState(set.slice(recipe.name.length + 1))
   const [files, setFiles] = useState({ good: [] as File[], defect: [] as File[] })
   // Where the references are named after the views, the view selects one.
   const keys = references.filter((it) => !views.includes(it))
@@ -30,7 +30,7 @@ export function AddImagesDialog({ product, user, set, onAdded, onClose }: Props)
   const [frames, setFrames] = useState(lastShift)
 
   const send = () => {
-    const name = label.trim() ? `${product.name}:${label.trim()}` : product.name
+    const name = label.trim() ? `${recipe.name}:${label.trim()}` : recipe.name
     if (source === 'results') {
       const body = { filter: toFilter(frames), by: user.by }
       return longCall('POST /v1/testsets/{name}/results', { path: { name }, body })
@@ -85,7 +85,7 @@ export function AddImagesDialog({ product, user, set, onAdded, onClose }: Props)
       ) : (
         <FramesFields value={frames} onChange={setFrames} />
       )}
-      <Field label={text.label} hint={text.labelHint(product.name)}>
+      <Field label={text.label} hint={text.labelHint(recipe.name)}>
         <input value={label} onChange={(event) => setLabel(event.target.value)} />
       </Field>
     </FormDialog>

@@ -1,4 +1,4 @@
-// Compares any two revisions or drafts of a product: model versions, YAML and reference images.
+// Compares any two revisions or drafts of a recipe: model versions, YAML and templates.
 import { memo, useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -7,10 +7,10 @@ import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, isRetirement, linkTo, modelLabels, selectorsOf } from './api.ts'
-import type { Product, TabProps } from './api.ts'
+import type { RecipeHistory, TabProps } from './api.ts'
 import { changedReferences, diffHunks, lastVersion, type ReferenceChange } from './changes.ts'
+import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
-import { texts } from './texts.ts'
 
 /** A revision's number, a draft's id, or "none". */
 type Key = string
@@ -26,31 +26,31 @@ interface Content {
 
 const rarely = 60_000
 
-function useContent(product: Product, key: Key): { content?: Content; error?: string } {
+function useContent(recipe: RecipeHistory, key: Key): { content?: Content; error?: string } {
   const isDraft = key !== 'none' && !isRevision(key)
   const draft = useResource(isDraft ? apiURL('/v1/drafts/{id}', { path: { id: key } }) : undefined)
-  const proposed = draft.value?.draft.recipes.find((it) => it.name === product.name)
+  const proposed = draft.value?.draft.recipes.find((it) => it.name === recipe.name)
   // A draft of model versions alone leaves the recipe as it is.
   let number = isRevision(key) ? Number(key) : undefined
-  if (draft.value && !proposed) number = product.revisions.find((it) => !isRetirement(it))?.number
+  if (draft.value && !proposed) number = recipe.revisions.find((it) => !isRetirement(it))?.number
   const revision = useResource(
     number
       ? apiURL('/v1/recipes/{name}/revisions/{revision}', {
-          path: { name: product.name, revision: number },
+          path: { name: recipe.name, revision: number },
         })
       : undefined,
     rarely,
   )
-  const replacedBy = isDraft ? undefined : product.revisions.findLast((it) => it.number > number!)
+  const replacedBy = isDraft ? undefined : recipe.revisions.findLast((it) => it.number > number!)
   const history = useResource(
     replacedBy && apiURL('/v1/activations', { query: { page_size: 1000 } }),
     rarely,
   )
 
   if (key === 'none') return { content: { yaml: '', templates: [], models: '' } }
-  let models: string[] | undefined = modelLabels(product.recipe?.model)
+  let models: string[] | undefined = modelLabels(recipe.active?.model)
   if (draft.value) {
-    const effect = draft.value.effects.find((it) => it.recipe === product.name)
+    const effect = draft.value.effects.find((it) => it.recipe === recipe.name)
     models = effect && modelLabels(effect.draftModel)
   } else if (replacedBy) {
     const activations = history.value?.activations
@@ -84,11 +84,11 @@ const YamlDiff = memo(function YamlDiff(props: { before: string; after: string; 
   ))
 })
 
-/** How many changed reference images are shown until the user asks for all. */
+/** How many changed templates are shown until the user asks for all. */
 const fewReferences = 3
 
 function References({ changes }: { changes: ReferenceChange[] }) {
-  const { compare: text } = useTexts(texts)
+  const text = useTexts(texts).compare
   const [all, setAll] = useState(false)
   const side = (name: string, title: string, digest?: string) => (
     <figure>
@@ -122,7 +122,7 @@ function References({ changes }: { changes: ReferenceChange[] }) {
 }
 
 function Differences({ before, after }: { before: Content; after: Content }) {
-  const { compare: text } = useTexts(texts)
+  const text = useTexts(texts).compare
   const [whole, setWhole] = useState(false)
   const references = changedReferences(before.templates, after.templates)
   const sameText = before.yaml.trimEnd() === after.yaml.trimEnd()
@@ -158,29 +158,29 @@ function Differences({ before, after }: { before: Content; after: Content }) {
 }
 
 /** Compares the parameters "from" and "to". Without them, it shows what the draft or the latest revision changes. */
-export function Comparison({ product, params, base }: TabProps & { base?: number }) {
+export function Comparison({ recipe, params, base }: TabProps & { base?: number }) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const numbers = product.revisions.filter((it) => !isRetirement(it)).map((it) => it.number)
-  const to = params.to ?? params.draft ?? `${numbers[0] ?? product.drafts[0]?.id ?? 'none'}`
+  const numbers = recipe.revisions.filter((it) => !isRetirement(it)).map((it) => it.number)
+  const to = params.to ?? params.draft ?? `${numbers[0] ?? recipe.drafts[0]?.id ?? 'none'}`
   const limit = isRevision(to) ? Number(to) - 1 : (base ?? Infinity)
   const from = params.from ?? `${numbers.find((it) => it <= limit) ?? 'none'}`
-  const before = useContent(product, from)
-  const after = useContent(product, to)
+  const before = useContent(recipe, from)
+  const after = useContent(recipe, to)
 
-  const drafts = product.drafts.filter(isOpen).map((it) => it.id)
+  const drafts = recipe.drafts.filter(isOpen).map((it) => it.id)
   const keys = [...new Set([...drafts, ...numbers.map(String), from, to])]
   const titleOf = (key: Key) => {
     if (key === 'none') return text.compare.nothing
     if (!isRevision(key)) return text.draft(key)
     const number = Number(key)
-    return number === product.revisions[0]?.number
+    return number === recipe.revisions[0]?.number
       ? text.activeRevision(number)
       : text.revision(number)
   }
   const select = (name: 'from' | 'to', label: string, value: Key) => {
     const choose = (key: Key) =>
-      location.replace(linkTo(product.name, 'revisions', { ...params, from, to, [name]: key }))
+      location.replace(linkTo(recipe.name, 'revisions', { ...params, from, to, [name]: key }))
     return (
       <Field label={label}>
         <select value={value} onChange={(event) => choose(event.target.value)}>

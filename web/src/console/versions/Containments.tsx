@@ -13,8 +13,8 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo, type TabProps, type User } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Button, FramesFields, lastShift, Stamp, toFilter, usePage } from './parts.tsx'
-import { texts } from './texts.ts'
 
 const stateOf = (it: Containment) => shortName(it.state, 'CONTAINMENT_STATE_')
 
@@ -36,12 +36,12 @@ function Scope({ of: { scope } }: { of: Containment }) {
 }
 
 function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): void }) {
-  const { product, user } = props
-  const { containment: text } = useTexts(texts)
+  const { recipe, user } = props
+  const text = useTexts(texts).containment
   const [frames, setFrames] = useState(lastShift)
   const submit = async () => {
     if (!frames.from && !frames.lot) throw new Error(text.needsRange)
-    const request = { recipe: product.name, filter: toFilter(frames), by: user.by }
+    const request = { recipe: recipe.name, filter: toFilter(frames), by: user.by }
     const { replays } = await longCall('POST /v1/replays', { body: request })
     const replayIds = replays.map((it) => it.id)
     const { id } = await longCall('POST /v1/containments', { body: { replayIds, by: user.by } })
@@ -109,7 +109,7 @@ function Items({ of }: { of: Containment }) {
 }
 
 function Details({ of, user, reload }: { of: Containment; user: User; reload(): void }) {
-  const { containment: text } = useTexts(texts)
+  const text = useTexts(texts).containment
   const [action, setAction] = useState<'apply' | 'undo'>()
   const [withUnjudged, setWithUnjudged] = useState(false)
   const state = stateOf(of)
@@ -210,7 +210,7 @@ function Details({ of, user, reload }: { of: Containment; user: User; reload(): 
 }
 
 export function Containments(props: TabProps) {
-  const { product, user, params } = props
+  const { recipe, user, params } = props
   const all = useTexts(texts)
   const text = all.containment
   const [planning, setPlanning] = useState(false)
@@ -219,10 +219,10 @@ export function Containments(props: TabProps) {
     params.id && apiURL('/v1/containments/{id}', { path: { id: params.id } }),
     1500,
   )
-  const linkOf = (id: string) => linkTo(product.name, 'containment', { id })
-  // One without recipes covers every product.
+  const linkOf = (id: string) => linkTo(recipe.name, 'containment', { id })
+  // One without recipes covers them all.
   const concerns = ({ scope }: Containment) =>
-    !scope?.recipes.length || scope.recipes.includes(product.name)
+    !scope?.recipes.length || scope.recipes.includes(recipe.name)
   const reload = () => {
     list.reload()
     shown.reload()
@@ -232,7 +232,7 @@ export function Containments(props: TabProps) {
       {id}
     </a>
   )
-  const plan = user.canChange && product.recipe && (
+  const plan = user.canChange && recipe.active && (
     <Button primary={!params.id} onClick={() => setPlanning(true)}>
       {text.plan}
     </Button>

@@ -12,12 +12,12 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, linkTo, saveDraft, type TabProps } from './api.ts'
 import { Comparison } from './Comparison.tsx'
+import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 import { Release } from './Release.tsx'
 import { ReplayList } from './Replays.tsx'
 import { ReplayView } from './ReplayView.tsx'
 import { StartReplayDialog } from './StartReplayDialog.tsx'
-import { texts } from './texts.ts'
 
 const isStale = (draft: Draft) => draft.recipes.some((it) => it.stale)
 
@@ -43,23 +43,23 @@ interface Props extends TabProps {
 }
 
 function DraftDetails({ details, ...props }: Props) {
-  const { product, user, params, reload } = props
+  const { recipe, user, params, reload } = props
   const { draft, problem } = details
   const { language } = useApp()
   const text = useTexts(texts)
   const [dialog, setDialog] = useState<'discard' | 'replay'>()
   const [warnings, setWarnings] = useState<string[]>([])
   const saving = useRequest()
-  const query = { draft: draft.id, recipe: product.name }
+  const query = { draft: draft.id, recipe: recipe.name }
   const list = useResource(user.seesReports ? apiURL('/v1/replays', { query }) : undefined, 2000)
   const replays = list.value?.replays ?? []
   const shown = params.replay ?? replays[0]?.id
   // Without a replay, the link shows the latest.
-  const replayLink = (replay?: string) => linkTo(product.name, 'revisions', { ...params, replay })
+  const replayLink = (replay?: string) => linkTo(recipe.name, 'revisions', { ...params, replay })
 
   const open = isOpen(draft)
-  const proposed = draft.recipes.find((it) => it.name === product.name)
-  const others = details.effects.map((it) => it.recipe).filter((it) => it !== product.name)
+  const proposed = draft.recipes.find((it) => it.name === recipe.name)
+  const others = details.effects.map((it) => it.recipe).filter((it) => it !== recipe.name)
   const when = (at: string | null) => (at ? formatDateTime(at, language) : '')
   const close = () => setDialog(undefined)
   const save = () => saving.run(() => saveAgain(draft, user.by).then(() => reload()))
@@ -71,7 +71,7 @@ function DraftDetails({ details, ...props }: Props) {
   const actions = user.canChange && (
     <>
       {open && proposed && !proposed.stale && (
-        <a className="button-secondary" href={path`#products/${product.name}?draft=${draft.id}`}>
+        <a className="button-secondary" href={path`#products/${recipe.name}?draft=${draft.id}`}>
           {text.drafts.edit}
         </a>
       )}
@@ -92,7 +92,7 @@ function DraftDetails({ details, ...props }: Props) {
           <span className="muted">{text.drafts.saved(draft.author, when(draft.time))}</span>
         </div>
         {others.length > 0 && <p>{text.drafts.alsoChanges(others.join(', '))}</p>}
-        {open && params.held && <p role="status">{text.drafts.held}</p>}
+        {open && params.refused && <p role="status">{text.drafts.refused}</p>}
         {draft.state === 'DRAFT_STATE_RELEASED' && (
           <Note tone="good">{text.drafts.released(draft.closedBy, when(draft.closeTime))}</Note>
         )}
@@ -130,7 +130,7 @@ function DraftDetails({ details, ...props }: Props) {
           key={shown}
           id={shown}
           user={user}
-          recipe={product.recipe}
+          recipe={recipe.active}
           reveal={Boolean(params.replay)}
           onEnded={list.reload}
         />

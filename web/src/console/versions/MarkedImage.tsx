@@ -2,7 +2,7 @@ import { useState } from 'react'
 import type { Size } from '../../viewer/geometry.ts'
 import type { Box } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 interface Props {
   /** A route that takes width and box. */

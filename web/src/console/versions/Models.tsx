@@ -1,4 +1,4 @@
-// The versions of a product's models, or of all models.
+// The versions of a recipe's models, or of all models.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
@@ -12,16 +12,16 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo, modelLabels, saveDraft, selectorsOf } from './api.ts'
-import type { Product, TabProps } from './api.ts'
+import type { RecipeHistory, TabProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Button, Stamp, throughGate } from './parts.tsx'
-import { texts } from './texts.ts'
 import { UploadDialog } from './UploadDialog.tsx'
 
-interface Props extends Omit<TabProps, 'product'> {
+interface Props extends Omit<TabProps, 'recipe'> {
   /** Only its models are shown. */
-  product?: Product
-  /** All products, if all models are shown. */
-  products?: Product[]
+  recipe?: RecipeHistory
+  /** All recipes, if all models are shown. */
+  recipes?: RecipeHistory[]
 }
 
 const labelOf = ({ name, version }: ModelRef) => `${name}@${version}`
@@ -58,9 +58,9 @@ interface Change {
 }
 
 function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
-  const { product, user, reload, onClose } = props
+  const { recipe, user, reload, onClose } = props
   const { action, model, base } = props.change
-  const { models: text } = useTexts(texts)
+  const text = useTexts(texts).models
   const submit = async (reason: string) => {
     if (action === 'remove') {
       await longCall('POST /v1/models/{name}/versions/{version}/remove', {
@@ -72,7 +72,7 @@ function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
       const version = action === 'activate' ? model.version : undefined
       const body = { version, base, by: user.by, reason }
       const change = longCall(`POST /v1/models/{name}/${action}`, { path: model, body })
-      reload(await throughGate(change, product?.name))
+      reload(await throughGate(change, recipe?.name))
     }
   }
   return (
@@ -103,7 +103,7 @@ function VersionState({ model }: { model: Model }) {
 }
 
 function ModelCard({ name, versions, ...props }: Props & { name: string; versions: Model[] }) {
-  const { product, products, user } = props
+  const { recipe, recipes, user } = props
   const all = useTexts(texts)
   const text = all.models
   const [change, setChange] = useState<Change>()
@@ -118,11 +118,11 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const activation = entries.find((it) => !is(it, 'add', 'remove'))
   const rolledBack = activation && is(activation, 'rollback')
   const previous = !rolledBack && versions.find((it) => it.ref.version === activation?.from)
-  const users = (product ? [product] : (products ?? [])).filter((it) =>
-    selectorsOf(it.recipe).some((selector) => modelOf(selector) === name),
+  const users = (recipe ? [recipe] : (recipes ?? [])).filter((it) =>
+    selectorsOf(it.active).some((selector) => modelOf(selector) === name),
   )
-  const follower = users.find((it) => selectorsOf(it.recipe).includes(name))
-  const inUse = users.flatMap((it) => modelLabels(it.recipe?.model))
+  const follower = users.find((it) => selectorsOf(it.active).includes(name))
+  const inUse = users.flatMap((it) => modelLabels(it.active?.model))
 
   const ask = (action: Change['action'], { ref }: Model) => (
     <Button
@@ -132,7 +132,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
       {text[action]}
     </Button>
   )
-  const test = ({ ref }: Model, on: Product) =>
+  const test = ({ ref }: Model, on: RecipeHistory) =>
     saving.run(async () => {
       const models = [labelOf(ref)]
       const draft = await saveDraft({ models, by: user.by, reason: text.testReason(models[0]) })
@@ -166,7 +166,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const facts = [task, inputs[0] && `${inputs[0].width} × ${inputs[0].height} px`]
   facts.push(text.classes(labels.length))
   const userNames = users.map((it) => it.name).join(', ')
-  if (products) facts.push(userNames ? text.usedBy(userNames) : text.unused)
+  if (recipes) facts.push(userNames ? text.usedBy(userNames) : text.unused)
   const reload: Props['reload'] = (done) => {
     history.reload()
     props.reload(done)
@@ -174,7 +174,7 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   return (
     <Card title={name} actions={user.canChange && previous && ask('rollback', previous)}>
       <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
-      {product && !follower && <p>{text.pinned}</p>}
+      {recipe && !follower && <p>{text.pinned}</p>}
       {activation?.warning && (
         <Note tone="warning">
           <p lang="en">{activation.warning}</p>
@@ -208,14 +208,14 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
 }
 
 export function Models(props: Props) {
-  const { product, user, params } = props
+  const { recipe, user, params } = props
   const { models: text, upload } = useTexts(texts)
   const list = useResource(apiURL('/v1/models'))
   const [uploaded, setUploaded] = useState<ModelRef>()
-  const used = product && selectorsOf(product.recipe).map(modelOf)
+  const used = recipe && selectorsOf(recipe.active).map(modelOf)
   const link = (open?: string) =>
-    product
-      ? linkTo(product.name, 'models', { upload: open })
+    recipe
+      ? linkTo(recipe.name, 'models', { upload: open })
       : `#versions?${open ? 'upload=1' : 'models'}`
   const reload: Props['reload'] = (done) => {
     list.reload()
@@ -230,7 +230,7 @@ export function Models(props: Props) {
       <ModelCard
         key={name}
         {...props}
-        product={used?.includes(name) ? product : undefined}
+        recipe={used?.includes(name) ? recipe : undefined}
         name={name}
         versions={models
           .filter((it) => it.ref.name === name)

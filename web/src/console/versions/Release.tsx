@@ -1,7 +1,7 @@
 // What the gate says of an open draft, and the release.
 import { useEffect, useState } from 'react'
 import { shortName } from '../../api/enums.ts'
-import { heldOf } from '../../api/http.ts'
+import { gateErrorOf } from '../../api/http.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import type {
   CheckDraftResponse,
@@ -14,8 +14,8 @@ import { ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { linkTo, type TabProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
-import { texts } from './texts.ts'
 
 type Text = (typeof texts)['en']['release']
 
@@ -34,7 +34,7 @@ function explain(objection: Objection, details: GetDraftResponse, text: Text): s
 }
 
 function Rule({ effect: { recipe, rule } }: { effect: DraftEffect }) {
-  const { release: text } = useTexts(texts)
+  const text = useTexts(texts).release
   if (!rule) return null
   const demands = [text.maxEscapes(rule.maxEscapes)]
   if (rule.maxFalseCalls < 1) {
@@ -55,9 +55,9 @@ interface Props extends TabProps {
   onReleased(warnings: string[]): void
 }
 
-function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(held: boolean): void }) {
+function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(wasRefused: boolean): void }) {
   const { details, user, reload } = props
-  const { release: text } = useTexts(texts)
+  const text = useTexts(texts).release
   // An override accepts what was on the screen when the dialog opened, so this must not change under the user's hand.
   const [{ objections, pendingTestSets }] = useState(props.check)
   const [waiting, setWaiting] = useState(false)
@@ -69,7 +69,7 @@ function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(held:
       const path = { id: details.draft.id }
       props.onReleased((await longCall('POST /v1/drafts/{id}/release', { path, body })).warnings)
     } catch (error) {
-      if (!heldOf(error)) throw error
+      if (!gateErrorOf(error)) throw error
       props.onClose(true)
     } finally {
       setWaiting(false)
@@ -107,8 +107,8 @@ function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(held:
 }
 
 function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
-  const { details, product, replayLink } = props
-  const { release: text } = useTexts(texts)
+  const { details, recipe, replayLink } = props
+  const text = useTexts(texts).release
   const { objections, pendingTestSets, reports, unchecked } = check
   const pending = pendingTestSets.length > 0 && <p>{text.pending(pendingTestSets.join(', '))}</p>
   const gaps = unchecked.length > 0 && (
@@ -130,13 +130,13 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
   }
   const onlyApproval =
     !pending && objections.every((it) => it.cause === 'OBJECTION_CAUSE_NO_SECOND_PERSON')
-  const linkOf = ({ recipe, report }: Objection) =>
-    recipe === product.name
+  const linkOf = ({ recipe: name, report }: Objection) =>
+    name === recipe.name
       ? replayLink(report)
-      : linkTo(recipe, 'revisions', { draft: details.draft.id, replay: report })
+      : linkTo(name, 'revisions', { draft: details.draft.id, replay: report })
   return (
     <Note tone={objections.some((it) => it.report) ? 'bad' : 'warning'}>
-      <b>{onlyApproval ? text.needsApproval : text.blocked}</b>
+      <b>{onlyApproval ? text.needsSecondPerson : text.blocked}</b>
       <ul className="versions-objections">
         {objections.map((it, i) => (
           <li key={i}>
@@ -173,9 +173,9 @@ export function Release(props: Props) {
   const needsReplay =
     Boolean(check?.pendingTestSets.length) ||
     objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
-  const close = (held: boolean) => {
+  const close = (wasRefused: boolean) => {
     setReleasing(false)
-    setRefused((was) => was || held)
+    setRefused((was) => was || wasRefused)
   }
   return (
     <>
@@ -183,7 +183,7 @@ export function Release(props: Props) {
         <Rule key={effect.recipe} effect={effect} />
       ))}
       {!user.seesReports && <p className="muted">{text.onlyAllLines}</p>}
-      {refused && objections.length > 0 && <p role="status">{text.drafts.held}</p>}
+      {refused && objections.length > 0 && <p role="status">{text.drafts.refused}</p>}
       <ErrorText error={error} />
       {check && <Answer {...props} check={check} />}
       {check && user.canChange && (

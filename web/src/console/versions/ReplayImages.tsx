@@ -21,9 +21,9 @@ import { Loaded, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { baseName, viewURL } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { MarkedImage } from './MarkedImage.tsx'
 import { Button, Choices, usePage } from './parts.tsx'
-import { texts } from './texts.ts'
 
 const nameOf = (image: ReplayImage) =>
   [image.serial || image.name, image.view].filter(Boolean).join(' · ')

@@ -19,9 +19,9 @@ import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import type { User } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
 import { ReplayImages } from './ReplayImages.tsx'
-import { texts } from './texts.ts'
 
 const tones = { running: 'warning', done: 'good', failed: 'bad', cancelled: 'neutral' } as const
 
@@ -49,7 +49,7 @@ const percent = (share: number) => (100 * share).toFixed(1)
 const milliseconds = (duration: string | null) => (1000 * parseFloat(duration ?? '0')).toFixed(1)
 
 function RateCell({ rate }: { rate: Rate }) {
-  const { report: text } = useTexts(texts)
+  const text = useTexts(texts).report
   if (rate.of === 0) return '–'
   return (
     <span className="versions-stamp">
@@ -118,7 +118,7 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
 }
 
 function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
-  const { report: text } = useTexts(texts)
+  const text = useTexts(texts).report
   const { images, missing, unjudged, changed, lost, unseen, learned } = report
   if (images === 0) return <p>{replay.testSet ? text.emptySet : text.noFrames}</p>
   const hasLearned = learned.good + learned.defective + learned.undecided > 0
@@ -145,7 +145,7 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
 }
 
 function Progress({ replay }: { replay: Replay }) {
-  const { replays: text } = useTexts(texts)
+  const text = useTexts(texts).replays
   const { done, total, listed, live } = replay
   if (live) return <p>{text.liveProgress(done)}</p>
   return (

@@ -1,4 +1,4 @@
-// The replays of a product.
+// The replays of a recipe.
 import { useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { Replay } from '../../wire.gen.ts'
@@ -6,10 +6,10 @@ import { Card, Loaded } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, isOpen, linkTo, type TabProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Button, Stamp, usePage } from './parts.tsx'
 import { ReplayStatus, ReplayView, useSourceOf } from './ReplayView.tsx'
 import { StartReplayDialog } from './StartReplayDialog.tsx'
-import { texts } from './texts.ts'
 
 export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: string): string }) {
   const text = useTexts(texts)
@@ -47,13 +47,13 @@ export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: 
   )
 }
 
-function ProductReplays(props: TabProps) {
-  const { product, user, params } = props
+function RecipeReplays(props: TabProps) {
+  const { recipe, user, params } = props
   const text = useTexts(texts)
   const [starting, setStarting] = useState(false)
-  const page = usePage(apiURL('/v1/replays', { query: { recipe: product.name, page_size: 10 } }))
-  const linkOf = (replay: string) => linkTo(product.name, 'replays', { replay })
-  const canStart = user.canChange && (product.recipe || product.drafts.some(isOpen))
+  const page = usePage(apiURL('/v1/replays', { query: { recipe: recipe.name, page_size: 10 } }))
+  const linkOf = (replay: string) => linkTo(recipe.name, 'replays', { replay })
+  const canStart = user.canChange && (recipe.active || recipe.drafts.some(isOpen))
   const start = canStart && (
     <Button primary onClick={() => setStarting(true)}>
       {text.replays.start}
@@ -72,7 +72,7 @@ function ProductReplays(props: TabProps) {
           key={params.replay}
           id={params.replay}
           user={user}
-          recipe={product.recipe}
+          recipe={recipe.active}
           reveal
           onEnded={page.reload}
         />
@@ -94,5 +94,5 @@ function ProductReplays(props: TabProps) {
 export function Replays(props: TabProps) {
   const text = useTexts(texts)
   if (!props.user.seesReports) return <p className="muted">{text.onlyAllLines}</p>
-  return <ProductReplays {...props} />
+  return <RecipeReplays {...props} />
 }

@@ -1,4 +1,4 @@
-// A product's drafts and revisions, and the changes that need no draft.
+// A recipe's drafts and revisions, and the changes that need no draft.
 import { useState } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { path } from '../../app/route.ts'
@@ -7,38 +7,38 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, isRetirement, linkTo, type Product, type TabProps } from './api.ts'
+import { isOpen, isRetirement, linkTo, type RecipeHistory, type TabProps } from './api.ts'
 import { Comparison } from './Comparison.tsx'
 import { DraftStatus, DraftView } from './DraftView.tsx'
+import { texts } from './i18n/index.ts'
 import { Button, Stamp, throughGate } from './parts.tsx'
-import { texts } from './texts.ts'
 
 /** How many revisions are listed until the user asks for all. */
 const shortList = 5
 
 /** The revision that a rollback brings back without the gate. */
-const previousOf = (product: Product) => product.revisions.slice(1).find((it) => !isRetirement(it))
+const previousOf = (recipe: RecipeHistory) => recipe.revisions.slice(1).find((it) => !isRetirement(it))
 
 interface DialogProps extends TabProps {
   onClose(): void
 }
 
-function RollbackDialog({ product, user, to, reload, onClose }: DialogProps & { to: Revision }) {
-  const { rollback: text } = useTexts(texts)
+function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { to: Revision }) {
+  const text = useTexts(texts).rollback
   // The node refuses the change if somebody else makes one while the dialog is open.
   const [{ base, isPrevious }] = useState({
-    base: product.revisions[0],
-    isPrevious: to.number === previousOf(product)?.number,
+    base: recipe.revisions[0],
+    isPrevious: to.number === previousOf(recipe)?.number,
   })
   const submit = async (reason: string) => {
     const body = { base: base.number, to: to.number, by: user.by, reason }
-    const change = longCall('POST /v1/recipes/{name}/rollback', { path: product, body })
-    reload(await throughGate(change, product.name))
+    const change = longCall('POST /v1/recipes/{name}/rollback', { path: recipe, body })
+    reload(await throughGate(change, recipe.name))
   }
   const retired = isRetirement(base)
   return (
     <FormDialog
-      title={retired ? text.bringBackTitle(product.name) : text.title(to.number)}
+      title={retired ? text.bringBackTitle(recipe.name) : text.title(to.number)}
       submit={retired ? text.bringBack : text.action}
       withReason
       onSubmit={submit}
@@ -50,17 +50,17 @@ function RollbackDialog({ product, user, to, reload, onClose }: DialogProps & { 
   )
 }
 
-function RetireDialog({ product, user, reload, onClose }: DialogProps) {
-  const { retire: text } = useTexts(texts)
-  const [base] = useState(product.revisions[0].number)
+function RetireDialog({ recipe, user, reload, onClose }: DialogProps) {
+  const text = useTexts(texts).retire
+  const [base] = useState(recipe.revisions[0].number)
   const [force, setForce] = useState(false)
   const submit = (reason: string) => {
     const body = { base, by: user.by, reason, force }
-    return longCall('POST /v1/recipes/{name}/retire', { path: product, body }).then(reload)
+    return longCall('POST /v1/recipes/{name}/retire', { path: recipe, body }).then(reload)
   }
   return (
     <FormDialog
-      title={text.title(product.name)}
+      title={text.title(recipe.name)}
       submit={text.action}
       withReason
       onSubmit={submit}
@@ -75,20 +75,20 @@ function RetireDialog({ product, user, reload, onClose }: DialogProps) {
   )
 }
 
-/** The buttons beside a product's name. */
-export function ProductActions(props: TabProps) {
-  const { product, user } = props
+/** The buttons beside a recipe's name. */
+export function RecipeActions(props: TabProps) {
+  const { recipe, user } = props
   const text = useTexts(texts)
   const [dialog, setDialog] = useState<Revision | 'retire'>()
-  const [latest] = product.revisions
+  const [latest] = recipe.revisions
   // After a rollback, the previous revision is the faulty one.
-  const previous = !latest?.rollback && previousOf(product)
+  const previous = !latest?.rollback && previousOf(recipe)
   const retired = isRetirement(latest)
   const close = () => setDialog(undefined)
   return (
     <>
-      {product.recipe && (
-        <a className="button-secondary" href={path`#products/${product.name}`}>
+      {recipe.active && (
+        <a className="button-secondary" href={path`#products/${recipe.name}`}>
           {text.openProduct}
         </a>
       )}
@@ -106,17 +106,17 @@ export function ProductActions(props: TabProps) {
   )
 }
 
-function Drafts({ product }: { product: Product }) {
+function Drafts({ recipe }: { recipe: RecipeHistory }) {
   const text = useTexts(texts)
   const [all, setAll] = useState(false)
-  const closed = product.drafts.filter((it) => !isOpen(it)).length
+  const closed = recipe.drafts.filter((it) => !isOpen(it)).length
   const toggle = closed > 0 && (
     <Button onClick={() => setAll(!all)}>
       {all ? text.drafts.onlyOpen : text.drafts.showClosed(closed)}
     </Button>
   )
   const open = ({ id }: Draft) => (
-    <a className="versions-link" href={linkTo(product.name, 'revisions', { draft: id })}>
+    <a className="versions-link" href={linkTo(recipe.name, 'revisions', { draft: id })}>
       {text.draft(id)}
     </a>
   )
@@ -124,7 +124,7 @@ function Drafts({ product }: { product: Product }) {
     <Card title={text.drafts.title} actions={toggle}>
       <Table
         label={text.drafts.title}
-        rows={product.drafts.filter((it) => all || isOpen(it))}
+        rows={recipe.drafts.filter((it) => all || isOpen(it))}
         keyOf={(it) => it.id}
         empty={text.drafts.none}
         columns={[
@@ -139,11 +139,11 @@ function Drafts({ product }: { product: Product }) {
 }
 
 function History(props: TabProps) {
-  const { product, user } = props
+  const { recipe, user } = props
   const text = useTexts(texts)
   const [all, setAll] = useState(false)
   const [target, setTarget] = useState<Revision>()
-  const { revisions } = product
+  const { revisions } = recipe
   const [latest] = revisions
   const state = (it: Revision) => {
     if (isRetirement(it)) return <Status tone="neutral">{text.retired}</Status>
@@ -153,7 +153,7 @@ function History(props: TabProps) {
     isRetirement(it) ? (
       text.revision(it.number)
     ) : (
-      <a className="versions-link" href={linkTo(product.name, 'revisions', { to: `${it.number}` })}>
+      <a className="versions-link" href={linkTo(recipe.name, 'revisions', { to: `${it.number}` })}>
         {text.revision(it.number)}
       </a>
     )
@@ -189,11 +189,11 @@ function History(props: TabProps) {
 }
 
 export function Revisions(props: TabProps) {
-  const { product, params } = props
+  const { recipe, params } = props
   if (params.draft) return <DraftView key={params.draft} id={params.draft} {...props} />
   return (
     <>
-      <Drafts product={product} />
+      <Drafts recipe={recipe} />
       <History {...props} />
       <Comparison {...props} />
     </>

@@ -6,8 +6,8 @@ import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, type TabProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
-import { texts } from './texts.ts'
 
 const sources = ['testSet', 'recorded', 'live'] as const
 const maxLiveHours = 30 * 24
@@ -19,21 +19,21 @@ interface Props extends TabProps {
   onClose(): void
 }
 
-export function StartReplayDialog({ product, user, onStarted, onClose, ...props }: Props) {
+export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }: Props) {
   const all = useTexts(texts)
   const text = all.replays
-  const drafts = product.drafts.filter(isOpen).map((it) => it.id)
+  const drafts = recipe.drafts.filter(isOpen).map((it) => it.id)
   const [draft, setDraft] = useState(props.draft ?? drafts[0] ?? '')
   const [source, setSource] = useState<(typeof sources)[number]>('testSet')
   const [chosenSet, setChosenSet] = useState<string>()
   const [frames, setFrames] = useState(lastShift)
   const [percent, setPercent] = useState('100')
   const [hours, setHours] = useState('8')
-  const sets = useResource(apiURL('/v1/testsets', { query: { recipe: product.name } })).value
-  const testSet = chosenSet ?? sets?.sets[0]?.name ?? product.name
+  const sets = useResource(apiURL('/v1/testsets', { query: { recipe: recipe.name } })).value
+  const testSet = chosenSet ?? sets?.sets[0]?.name ?? recipe.name
 
   const submit = async () => {
-    const request: StartReplayRequest = { draft, recipe: product.name, by: user.by }
+    const request: StartReplayRequest = { draft, recipe: recipe.name, by: user.by }
     if (source === 'testSet') request.testSet = testSet
     if (source === 'recorded') request.filter = toFilter(frames)
     if (source === 'live') {
@@ -69,8 +69,8 @@ export function StartReplayDialog({ product, user, onStarted, onClose, ...props 
                 {all.draft(id)}
               </option>
             ))}
-            {product.recipe && (
-              <option value="">{all.activeRevision(product.recipe.ref.revision)}</option>
+            {recipe.active && (
+              <option value="">{all.activeRevision(recipe.active.ref.revision)}</option>
             )}
           </select>
         </Field>

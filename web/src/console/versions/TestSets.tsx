@@ -1,4 +1,4 @@
-// A product's test sets: images with their truth, on which drafts are replayed.
+// A recipe's test sets: images with their truth, on which drafts are replayed.
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall, nonEmpty } from '../../api/routes.ts'
@@ -11,9 +11,9 @@ import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { AddImagesDialog } from './AddImagesDialog.tsx'
 import { baseName, go, linkTo, type TabProps } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { MarkedImage } from './MarkedImage.tsx'
 import { Button, Choices, Stamp, usePage } from './parts.tsx'
-import { texts } from './texts.ts'
 
 const kinds = {
   escape: { count: 'escapes', tone: 'bad' },
@@ -40,7 +40,7 @@ function KindStatus({ item }: { item: TestItem }) {
 function ItemDialog(props: { set: string; item: TestItem; onRemove?(): void; onClose(): void }) {
   const { set, item, onRemove, onClose } = props
   const { t } = useApp()
-  const { tests: text } = useTexts(texts)
+  const text = useTexts(texts).tests
   return (
     <Dialog title={nameOf(item)} className="versions-item" onClose={onClose}>
       <div className="button-row">
@@ -69,7 +69,7 @@ function ItemDialog(props: { set: string; item: TestItem; onRemove?(): void; onC
 }
 
 function Added({ addition }: { addition: TestSetAddition }) {
-  const { tests: text } = useTexts(texts)
+  const text = useTexts(texts).tests
   const { added, known, noTruth, missing, rejected } = addition
   const complete = noTruth + missing.length + rejected.length === 0
   return (
@@ -87,25 +87,25 @@ function Added({ addition }: { addition: TestSetAddition }) {
 }
 
 export function TestSets(props: TabProps) {
-  const { product, user, params } = props
+  const { recipe, user, params } = props
   const all = useTexts(texts)
   const text = all.tests
   const [filter, setFilter] = useState({ name: '', kind: '' })
   const [item, setItem] = useState<TestItem>()
   const [dialog, setDialog] = useState<'add' | 'remove' | 'delete'>()
   const [addition, setAddition] = useState<TestSetAddition>()
-  const name = params.set ?? product.name
+  const name = params.set ?? recipe.name
   const kind = filter.name === name ? filter.kind : ''
-  const list = useResource(apiURL('/v1/testsets', { query: { recipe: product.name } }))
+  const list = useResource(apiURL('/v1/testsets', { query: { recipe: recipe.name } }))
   const page = usePage(
     apiURL('/v1/testsets/{name}', { path: { name }, query: nonEmpty({ page_size: 30, kind }) }),
   )
 
-  const names = [...new Set([product.name, ...(list.value?.sets.map((it) => it.name) ?? [])])]
+  const names = [...new Set([recipe.name, ...(list.value?.sets.map((it) => it.name) ?? [])])]
   const set = page.value?.set
-  const own = name === product.name
+  const own = name === recipe.name
   const show = (to: string) => {
-    go(linkTo(product.name, 'tests', { set: to }))
+    go(linkTo(recipe.name, 'tests', { set: to }))
     list.reload()
     page.reload()
   }
@@ -121,9 +121,9 @@ export function TestSets(props: TabProps) {
     else await longCall('POST /v1/testsets/{name}/items/remove', { path, body: { items, ...body } })
     setAddition(undefined)
     // A set exists for as long as it has an image.
-    show(items && total(set?.counts) > 1 ? name : product.name)
+    show(items && total(set?.counts) > 1 ? name : recipe.name)
   }
-  const actions = user.canChange && product.recipe && (
+  const actions = user.canChange && recipe.active && (
     <>
       {!own && <Button onClick={() => setDialog('delete')}>{text.delete}</Button>}
       <Button primary onClick={() => setDialog('add')}>

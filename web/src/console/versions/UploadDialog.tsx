@@ -10,9 +10,9 @@ import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { YamlEditor } from '../ui/YamlEditor.tsx'
 import { FilePicker } from './FilePicker.tsx'
+import { texts } from './i18n/index.ts'
 import { graphFile, manifestFile, parseProblem, sortModelFiles, weightsFile } from './modelFiles.ts'
 import { Button } from './parts.tsx'
-import { texts } from './texts.ts'
 
 type Files = Map<string, Blob>
 
@@ -43,7 +43,7 @@ interface StepProps {
 
 function FilesStep(props: StepProps & { name?: string; onImported(it: Imported): void }) {
   const { t } = useApp()
-  const { upload: text } = useTexts(texts)
+  const text = useTexts(texts).upload
   const [chosen, setChosen] = useState<ReturnType<typeof sortModelFiles<File>>>()
   const [typedName, setTypedName] = useState(props.name)
   const [labels, setLabels] = useState('')
@@ -192,7 +192,7 @@ export function UploadDialog({
   name,
   ...props
 }: Omit<ManifestProps, 'imported'> & { name?: string }) {
-  const { upload: text } = useTexts(texts)
+  const text = useTexts(texts).upload
   const [imported, setImported] = useState<Imported>()
   return (
     <Dialog

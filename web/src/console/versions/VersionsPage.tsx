@@ -11,21 +11,21 @@ import {
   isRetirement,
   linkTo,
   modelLabels,
-  productsOf,
+  historiesOf,
   tabs,
   type Change,
-  type Product,
+  type RecipeHistory,
   type Tab,
   type TabProps,
   type User,
 } from './api.ts'
 import { Containments } from './Containments.tsx'
+import { texts } from './i18n/index.ts'
 import { Models } from './Models.tsx'
 import { Replays } from './Replays.tsx'
-import { ProductActions, Revisions } from './Revisions.tsx'
+import { RecipeActions, Revisions } from './Revisions.tsx'
 import './style.css'
 import { TestSets } from './TestSets.tsx'
-import { texts } from './texts.ts'
 
 const contents: Record<Tab, ComponentType<TabProps>> = {
   revisions: Revisions,
@@ -35,18 +35,18 @@ const contents: Record<Tab, ComponentType<TabProps>> = {
   containment: Containments,
 }
 
-function useProducts() {
+function useHistories() {
   const recipes = useResource(apiURL('/v1/recipes'))
   const revisions = useResource(apiURL('/v1/recipes/revisions'))
   const drafts = useResource(apiURL('/v1/drafts', { query: { all: true, page_size: 1000 } }))
   const [warning, setWarning] = useState<string>()
   const all = [recipes, revisions, drafts]
   return {
-    products:
+    recipes:
       recipes.value &&
       revisions.value &&
       drafts.value &&
-      productsOf(recipes.value.recipes, revisions.value.revisions, drafts.value.drafts),
+      historiesOf(recipes.value.recipes, revisions.value.revisions, drafts.value.drafts),
     error: all.find((it) => it.error)?.error,
     warning,
     reload: (change?: Change) => {
@@ -56,10 +56,10 @@ function useProducts() {
   }
 }
 
-function ProductState({ product }: { product: Product }) {
+function RecipeState({ recipe }: { recipe: RecipeHistory }) {
   const text = useTexts(texts)
-  const [latest] = product.revisions
-  const drafts = product.drafts.filter(isOpen).length
+  const [latest] = recipe.revisions
+  const drafts = recipe.drafts.filter(isOpen).length
   let state = text.notReleased
   if (latest) state = isRetirement(latest) ? text.retired : text.revision(latest.number)
   return (
@@ -70,11 +70,11 @@ function ProductState({ product }: { product: Product }) {
   )
 }
 
-/** "#versions/PRODUCT/TAB", or "#versions?models" for the models of all products. */
+/** "#versions/RECIPE/TAB", or "#versions?models" for the models of all recipes. */
 export default function VersionsPage({ route, identity, operator }: ViewProps) {
   const { t } = useApp()
   const text = useTexts(texts)
-  const { products, error, warning, reload } = useProducts()
+  const { recipes, error, warning, reload } = useHistories()
   const warningNote = warning && (
     <Note tone="warning">
       <p lang="en">{warning}</p>
@@ -89,17 +89,17 @@ export default function VersionsPage({ route, identity, operator }: ViewProps) {
   }
 
   const [named, tabName] = route.path.split('/')
-  const allModels = !named && ('models' in params || 'upload' in params || products?.length === 0)
-  const name = allModels ? undefined : named || products?.[0]?.name
+  const allModels = !named && ('models' in params || 'upload' in params || recipes?.length === 0)
+  const name = allModels ? undefined : named || recipes?.[0]?.name
   const side = (
     <SideList
-      label={text.products}
+      label={text.recipes}
       links={[
-        ...(products ?? []).map((it) => ({
+        ...(recipes ?? []).map((it) => ({
           href: linkTo(it.name),
           title: it.name,
           current: it.name === name,
-          detail: <ProductState product={it} />,
+          detail: <RecipeState recipe={it} />,
         })),
         { href: '#versions?models', title: text.allModels, current: allModels },
       ]}
@@ -108,31 +108,31 @@ export default function VersionsPage({ route, identity, operator }: ViewProps) {
   if (allModels) {
     return (
       <Page className="versions" title={text.allModels} summary={text.models.summary} side={side}>
-        {products?.length === 0 && <Note tone="neutral">{text.noProducts}</Note>}
+        {recipes?.length === 0 && <Note tone="neutral">{text.noRecipes}</Note>}
         {warningNote}
-        <Models user={user} params={params} products={products} reload={reload} />
+        <Models user={user} params={params} recipes={recipes} reload={reload} />
       </Page>
     )
   }
 
-  // A draft that was just saved, or a closed one, may be of a product that the lists lack.
-  const product =
-    products?.find((it) => it.name === name) ??
-    (products && name && params.draft ? { name, revisions: [], drafts: [] } : undefined)
-  if (!product) {
+  // A draft that was just saved, or a closed one, may be of a recipe that the lists lack.
+  const recipe =
+    recipes?.find((it) => it.name === name) ??
+    (recipes && name && params.draft ? { name, revisions: [], drafts: [] } : undefined)
+  if (!recipe) {
     return (
       <Page className="versions" title={name ?? text.title} side={side}>
         <ErrorText error={error} />
-        {!error && <p className="muted">{products ? text.unknownProduct : t.loading}</p>}
+        {!error && <p className="muted">{recipes ? text.unknownRecipe : t.loading}</p>}
       </Page>
     )
   }
 
   const tab = tabs.find((it) => it === tabName) ?? 'revisions'
   const Content = contents[tab]
-  const props = { product, user, params, reload }
-  const [latest] = product.revisions
-  const models = modelLabels(product.recipe?.model).join(', ')
+  const props = { recipe, user, params, reload }
+  const [latest] = recipe.revisions
+  const models = modelLabels(recipe.active?.model).join(', ')
   let summary = text.summary.notReleased
   if (isRetirement(latest)) summary = text.summary.retired
   else if (latest && models) summary = text.summary.activeWith(latest.number, models)
@@ -140,22 +140,22 @@ export default function VersionsPage({ route, identity, operator }: ViewProps) {
   return (
     <Page
       className="versions"
-      title={product.name}
+      title={recipe.name}
       summary={summary}
       side={side}
-      actions={<ProductActions key={product.name} {...props} />}
+      actions={<RecipeActions key={recipe.name} {...props} />}
     >
       <Tabs
         label={text.sections}
         links={tabs.map((it) => ({
-          href: linkTo(product.name, it),
+          href: linkTo(recipe.name, it),
           title: text.tabs[it],
           current: it === tab,
         }))}
       />
       <ErrorText error={error} />
       {warningNote}
-      <Content key={product.name} {...props} />
+      <Content key={recipe.name} {...props} />
     </Page>
   )
 }

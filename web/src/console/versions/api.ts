@@ -1,4 +1,4 @@
-// What the parts of the Versions page share: the product, its links, and requests that change it.
+// What the parts of the Versions page share: the recipe, its links, and requests that change it.
 import { longCall } from '../../api/routes.ts'
 import { href, type Params } from '../../app/route.ts'
 import type {
@@ -21,10 +21,10 @@ export interface User {
   seesReports: boolean
 }
 
-export interface Product {
+export interface RecipeHistory {
   name: string
   /** Absent if it is retired, or only a draft has it. */
-  recipe?: Recipe
+  active?: Recipe
   /** The latest first. */
   revisions: Revision[]
   /** The latest first, also closed ones. */
@@ -33,10 +33,10 @@ export interface Product {
 
 /** What each tab gets. */
 export interface TabProps {
-  product: Product
+  recipe: RecipeHistory
   user: User
   params: Params
-  /** Reads the products and their drafts again, and shows the warning of a change. */
+  /** Reads the recipes and their drafts again, and shows the warning of a change. */
   reload(change?: Change): void
 }
 
@@ -46,8 +46,8 @@ export type Change = Partial<Record<'revision' | 'activation', { warning: string
 export const tabs = ['revisions', 'replays', 'tests', 'models', 'containment'] as const
 export type Tab = (typeof tabs)[number]
 
-export const linkTo = (product: string, tab: Tab = 'revisions', params: Params = {}) =>
-  href(`versions/${encodeURIComponent(product)}${tab === 'revisions' ? '' : `/${tab}`}`, params)
+export const linkTo = (recipe: string, tab: Tab = 'revisions', params: Params = {}) =>
+  href(`versions/${encodeURIComponent(recipe)}${tab === 'revisions' ? '' : `/${tab}`}`, params)
 
 export function go(link: string): void {
   location.hash = link
@@ -72,21 +72,21 @@ export function selectorsOf(recipe?: Recipe): string[] {
   return [...new Set(all.map((it) => it.modelSelector).filter(Boolean))].sort()
 }
 
-/** The products by name. A draft that activates a model belongs to each product that follows the model. */
-export function productsOf(recipes: Recipe[], revisions: Revision[], drafts: Draft[]): Product[] {
+/** The recipes by name. A draft that activates a model belongs to each recipe that follows the model. */
+export function historiesOf(recipes: Recipe[], revisions: Revision[], drafts: Draft[]): RecipeHistory[] {
   const names = new Set([
     ...recipes.map((recipe) => recipe.ref.name),
     ...revisions.map((revision) => revision.name),
     ...drafts.filter(isOpen).flatMap((draft) => draft.recipes.map((recipe) => recipe.name)),
   ])
   return [...names].sort().map((name) => {
-    const recipe = recipes.find((it) => it.ref.name === name)
+    const active = recipes.find((it) => it.ref.name === name)
     const concerns = (draft: Draft) =>
       draft.recipes.some((it) => it.name === name) ||
-      draft.models.some((model) => selectorsOf(recipe).includes(model.name))
+      draft.models.some((model) => selectorsOf(active).includes(model.name))
     return {
       name,
-      recipe,
+      active,
       revisions: revisions.filter((it) => it.name === name).sort((a, b) => b.number - a.number),
       drafts: drafts.filter(concerns),
     }

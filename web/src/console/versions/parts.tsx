@@ -1,6 +1,6 @@
 // Small components that several tabs use.
 import { useState } from 'react'
-import { heldOf } from '../../api/http.ts'
+import { gateErrorOf } from '../../api/http.ts'
 import { call, pageURL, type ApiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
@@ -8,7 +8,7 @@ import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { go, linkTo } from './api.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 export function Button(props: {
   primary?: boolean
@@ -95,16 +95,16 @@ export function usePage<T extends { nextPageToken: string }>(url: ApiURL<T>, int
 }
 
 /** Waits for a change. If the gate keeps it as a draft, this opens the draft, which explains why. */
-export async function throughGate<T>(change: Promise<T>, product?: string): Promise<T | undefined> {
+export async function throughGate<T>(change: Promise<T>, recipe?: string): Promise<T | undefined> {
   try {
     return await change
   } catch (error) {
-    const draft = heldOf(error)?.draft
+    const draft = gateErrorOf(error)?.draft
     if (!draft) throw error
     const { effects } = await call('GET /v1/drafts/{id}', { path: { id: draft } })
-    const name = product ?? effects[0]?.recipe
+    const name = recipe ?? effects[0]?.recipe
     if (!name) throw error
-    go(linkTo(name, 'revisions', { draft, held: '1' }))
+    go(linkTo(name, 'revisions', { draft, refused: '1' }))
     return undefined
   }
 }
@@ -139,7 +139,7 @@ export function FramesFields(props: {
   withoutTimes?: boolean
   onChange(value: Frames): void
 }) {
-  const { frames: text } = useTexts(texts)
+  const text = useTexts(texts).frames
   const [proposedFrom] = useState(props.value.from)
   const change = (name: keyof Frames, value: string) => {
     const next = { ...props.value, [name]: value }

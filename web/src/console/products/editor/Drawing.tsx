@@ -1,10 +1,10 @@
-// The reference image with the recipe's shapes, which are drawn and changed by mouse, touch and keyboard.
+// The template with the recipe's shapes, which are drawn and changed by mouse, touch and keyboard.
 import { useMemo, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
 import { paneToImage, type Point, type Size } from '../../../viewer/geometry.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
+import { texts } from './i18n/index.ts'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
-import { texts } from './texts.ts'
 
 /** A pointer that moves less has tapped. CSS pixels. */
 const tapTolerance = 5

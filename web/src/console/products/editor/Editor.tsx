@@ -17,11 +17,11 @@ import { TrialView, useTrial } from '../try/TryPanel.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { forget, presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
+import { texts } from './i18n/index.ts'
 import { LimitsTab } from './LimitsTab.tsx'
 import { cropsOf, factsOf, keyOf, listAt, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
 import { RegionsTab } from './RegionsTab.tsx'
 import './style.css'
-import { texts } from './texts.ts'
 
 const YamlEditor = lazy(async () => ({
   default: (await import('../../ui/YamlEditor.tsx')).YamlEditor,
@@ -185,7 +185,7 @@ function Overtaken({ active }: { active: NonNullable<Props['active']> }) {
   })
   const base = useResource(url, 3600_000)
   const patch = base.value && createPatch(name, base.value.yaml, edit.yaml, '', '', { context: 1 })
-  // Only texts are merged, so the other revision must have kept the reference images.
+  // Only texts are merged, so the other revision must have kept the templates.
   const sameImages = JSON.stringify(base.value?.templates) === JSON.stringify(active.templates)
   const merged = edit.base > 0 && patch && sameImages && applyPatch(active.yaml, patch)
   const rebase = () => change(() => ({ base: active.revision, yaml: merged || edit.yaml }))

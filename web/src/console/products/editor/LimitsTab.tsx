@@ -4,8 +4,8 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
 import { useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from './controls.tsx'
+import { texts } from './i18n/index.ts'
 import { keysAt, listAt, millisecondsOf } from './recipe.ts'
-import { texts } from './texts.ts'
 
 const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
 

@@ -6,13 +6,13 @@ import type { TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { fetchImage } from '../try/Stage.tsx'
 import { useEditing } from './context.ts'
+import { texts } from './i18n/index.ts'
 import { addReference, keyOf } from './recipe.ts'
-import { texts } from './texts.ts'
 
 /** By the first two bytes: the name of a file may be wrong. */
 const extensions: Record<number, string | undefined> = { 0x8950: 'png', 0xffd8: 'jpg' }
 
-/** Sets the recipe's reference image with this key. */
+/** Sets the recipe's template with this key. */
 export function ReferenceChooser(props: { templateKey: string; onDone?(): void }) {
   const { templateKey, onDone } = props
   const text = useTexts(texts)

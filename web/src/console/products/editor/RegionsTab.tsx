@@ -11,11 +11,11 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { useBitmap } from '../try/Stage.tsx'
 import { useEditing } from './context.ts'
 import { Drawing, type ShownShape } from './Drawing.tsx'
+import { texts } from './i18n/index.ts'
 import { addShape, fieldOf, keyOf, listAt, modelOf, removeShape, setOutline } from './recipe.ts'
 import { shapeLists, shapesOf, templateOf, textAt, type Outline, type ShapeKind } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { LocatorSettings, ShapeSettings } from './ShapeSettings.tsx'
-import { texts } from './texts.ts'
 import { ToolSettings } from './ToolSettings.tsx'
 
 const modes = [
@@ -29,7 +29,7 @@ const modes = [
 const locator = 'reference'
 
 interface Props {
-  /** The keys of the reference images, and the views that lack one. */
+  /** The keys of the templates, and the views that lack one. */
   keys: string[]
   shownKey: string
   onKey(key: string): void

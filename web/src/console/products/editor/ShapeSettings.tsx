@@ -6,10 +6,10 @@ import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing } from './context.ts'
 import { ChoiceSetting, Input, NumberSetting, TextSetting } from './controls.tsx'
 import { moved, type ShownShape } from './Drawing.tsx'
+import { texts } from './i18n/index.ts'
 import { addTool, boundsOf, boxOutline, cropsOf, keysAt, listAt, modelOf } from './recipe.ts'
 import { newTools, setAlign, setPurpose, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe } from './recipe.ts'
-import { texts } from './texts.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
 /** By which a copy is moved, as a share of the image's width. */
@@ -17,7 +17,7 @@ const copyOffset = 0.03
 
 interface Props {
   shape: ShownShape
-  /** Absent without a reference image. */
+  /** Absent without a template. */
   image?: Size
   onChanged(outline: Outline, source?: string): void
   onCopy(outline: Outline, settings: Recipe): void

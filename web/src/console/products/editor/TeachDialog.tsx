@@ -10,8 +10,8 @@ import { toEdited, toForm, type TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
+import { texts } from './i18n/index.ts'
 import { cropsOf, factsOf, modelOf } from './recipe.ts'
-import { texts } from './texts.ts'
 
 const minImages = 3
 const enoughImages = 20

@@ -5,9 +5,9 @@ import { Card, Field, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NameSetting, NumberSetting, TextSetting } from './controls.tsx'
+import { texts } from './i18n/index.ts'
 import { cropsOf, freeName, keysAt, modelOf, renameTool, toolPath } from './recipe.ts'
 import { TeachDialog, withVersion } from './TeachDialog.tsx'
-import { texts } from './texts.ts'
 import { removeValue, renameKey, setValue, valueAt, type Path } from './yamlEdit.ts'
 
 export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: string }) {

@@ -21,7 +21,7 @@ interface History {
 const storageKey = 'assay.edits'
 const maxSteps = 100
 
-/** A new reference image is too large for the storage. After a reload the page asks for it again. */
+/** A new template is too large for the storage. After a reload the page asks for it again. */
 function restore(): Record<string, History | undefined> {
   try {
     return JSON.parse(sessionStorage.getItem(storageKey) ?? '{}')

@@ -100,7 +100,7 @@ export const shapesOf = (recipe: Recipe): Shape[] =>
     }),
   )
 
-/** The reference image to which a shape is limited, among those with these keys. Empty: it is on all. */
+/** The template to which a shape is limited, among those with these keys. Empty: it is on all. */
 export function templateOf(recipe: Recipe, { kind, path }: Shape, keys: string[]): string {
   const key = textAt(recipe, [...path, kind === 'region' ? 'view' : 'template'])
   return keys.includes(key) ? key : ''
@@ -175,7 +175,7 @@ export function setAlign(yaml: string, align: string): string {
   return refused.reduce((text, key) => removeValue(text, ['reference', key]), aligned)
 }
 
-/** Names a folder for the recipe's first reference image, which also fixes the size that its pixels refer to. */
+/** Names a folder for the recipe's first template, which also fixes the size that its pixels refer to. */
 export function addReference(yaml: string, { width, height }: Size): string {
   const recipe = parseRecipe(yaml)!
   if (valueAt(recipe, ['reference', 'folder'])) return yaml
@@ -280,6 +280,6 @@ export const millisecondsOf = (duration: string) =>
     0,
   )
 
-/** What a frame that shows the reference image with this key would state. */
+/** What a frame that shows the template with this key would state. */
 export const factsOf = (recipe: Recipe, key: string) =>
   listAt(recipe, ['views']).map(String).includes(key) ? { view: key } : { reference: key }

@@ -15,9 +15,9 @@ import type {
 import { Note } from '../../ui/layout.tsx'
 import { Refusal, useReleaseTexts } from '../Refusal.tsx'
 import { api } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { RateTable } from './Rates.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
-import { texts } from './texts.ts'
 
 export function Learning({
   product,
@@ -107,14 +107,14 @@ export function Learning({
           )}
         </>
       )}
-      {request.held ? (
-        <Refusal recipe={product.recipes[0]} held={request.held} message={request.error} />
+      {request.gateError ? (
+        <Refusal recipe={product.recipes[0]} gateError={request.gateError} message={request.error} />
       ) : (
         <p className="error" role="alert">
           {request.error}
         </p>
       )}
-      {report && request.held?.byRule === false && (
+      {report && request.gateError?.byRule === false && (
         <div className="choices">
           <label>
             {release.reason}

@@ -7,11 +7,11 @@ import type { ListProductsResponse, Product } from '../../../wire.gen.ts'
 import { Card, Loaded } from '../../ui/layout.tsx'
 import type { Resource } from '../../ui/useResource.ts'
 import { api } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { Learning } from './Learning.tsx'
 import { LineRates } from './Rates.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import './style.css'
-import { texts } from './texts.ts'
 
 interface Props {
   recipe: string

@@ -3,7 +3,7 @@ import { usePolled } from '../../../ui/hooks.ts'
 import type { ErrorRates, ModelRef, Rate } from '../../../wire.gen.ts'
 import { api } from './api.ts'
 import { useTexts } from '../../ui/useTexts.ts'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 /** The node reads thousands of frames for the rates. Milliseconds. */
 const pollInterval = 30_000

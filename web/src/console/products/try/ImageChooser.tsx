@@ -12,7 +12,7 @@ import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import './style.css'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 
 /** The frames must not move away under the pointer. Milliseconds. */
 const rarely = 3600_000

@@ -9,7 +9,7 @@ import type { Viewport } from '../../../viewer/useViewport.ts'
 import type { Box } from '../../../wire.gen.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import './style.css'
-import { texts } from './texts.ts'
+import { texts } from './i18n/index.ts'
 import { useAnswer } from './useAnswer.ts'
 
 const zoomStep = 1.5

@@ -10,8 +10,8 @@ import type { Defect, Judgement, RegionResult, TryImageResponse } from '../../..
 import { Table } from '../../ui/Table.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
+import { texts } from './i18n/index.ts'
 import { cornersOf, Stage, toPoints, useBitmap, useImageViewport, type Layer } from './Stage.tsx'
-import { texts } from './texts.ts'
 import { useAnswer } from './useAnswer.ts'
 
 /** The widest view that the node makes. Pixels. */

@@ -5,7 +5,7 @@ import type { EditedRecipe, TryImageRequest, TryImageResponse } from '../../../w
 /** A dropped file, or a recorded frame. A setup frame is a result too. */
 export type TestImage = { file: File } | { result: string; name?: string }
 
-/** A reference image: one that the node has, or a new file. */
+/** A template: one that the node has, or a new file. */
 export interface Template {
   name: string
   sha256?: string
@@ -31,7 +31,7 @@ export const toEdited = ({ yaml, templates, models }: Unsaved) =>
     models,
   }) satisfies EditedRecipe
 
-/** A form of a request with the new reference images, and with the files among some images. */
+/** A form of a request with the new templates, and with the files among some images. */
 export function toForm<T>(
   request: NoInfer<T>,
   templates: Template[],

@@ -2,10 +2,10 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   title: '版本',
-  products: '产品',
+  recipes: '配方',
   allModels: '全部模型',
-  noProducts: '还没有产品。请在“产品”页示教一个，或在此上传模型。',
-  unknownProduct: '没有此名称的产品。',
+  noRecipes: '还没有配方。请在“产品”页示教产品，或在此上传模型。',
+  unknownRecipe: '没有此名称的配方。',
   sections: '栏目',
   tabs: {
     revisions: '修订版',
@@ -33,8 +33,8 @@ export const zh: typeof en = {
   summary: {
     active: (n) => `当前使用修订版 ${n}。`,
     activeWith: (n, models) => `当前使用修订版 ${n}，模型为 ${models}。`,
-    retired: '此产品已停用，任何工位都不能检测它。历史记录仍然保留。',
-    notReleased: '此产品尚未发布任何修订版。',
+    retired: '此配方已停用，任何工位都不能使用它。历史记录仍然保留。',
+    notReleased: '此配方尚未发布任何修订版。',
   },
   frames: {
     from: '开始时间',
@@ -59,12 +59,12 @@ export const zh: typeof en = {
     oneStep:
       '回退一步无需回放，也无需第二人批准，但可能放过此后才确认的缺陷。' +
       '与当前修订版一同发布的模型版本也会回退。',
-    further: '回退不止一步，因此按新的更改检查。若检查不通过，更改将保存为草稿。',
+    further: '回退不止一步，因此按新的更改检查。若发布检查不通过，更改将保存为草稿。',
   },
   retire: {
     action: '停用',
     title: (name) => `停用 ${name}`,
-    effect: '停用后任何工位都不能检测此产品。其修订版、结果和测试集仍会保留，可随时恢复。',
+    effect: '停用后任何工位都不能使用此配方。其修订版、结果和测试集仍会保留，可随时恢复。',
     force: '即使最近 10 分钟内有工位用过它也停用。该工位将停止。',
   },
   drafts: {
@@ -77,9 +77,9 @@ export const zh: typeof en = {
     saved: (by, at) => `${by} 保存于 ${at}`,
     released: (by, at) => `${by} 已于 ${at} 将此草稿发布到所有工位。`,
     discarded: (by, at) => `${by} 已于 ${at} 放弃此草稿。`,
-    alsoChanges: (names) => `发布还会更改这些产品：${names}。`,
-    held: '发布检查未通过，更改已保存为此草稿。产线未作任何更改。',
-    stale: '此草稿保存后产品已有更改，因此无法发布。请打开产品，重新修改。',
+    alsoChanges: (names) => `发布还会更改这些配方：${names}。`,
+    refused: '发布检查未通过，更改已保存为此草稿。产线未作任何更改。',
+    stale: '此草稿保存后配方已有更改，因此无法发布。请打开产品，重新修改。',
     cannotJudge: '此草稿无法检测图像。',
     edit: '编辑',
     discard: '放弃',
@@ -94,7 +94,7 @@ export const zh: typeof en = {
     nothing: '无',
     model: '模型版本',
     recipe: '配方',
-    references: '参考图像',
+    references: '模板',
     same: '未更改',
     changed: '已更改',
     wholeFile: '显示整个文件',
@@ -119,7 +119,7 @@ export const zh: typeof en = {
     pending: (sets) => `测试集 ${sets} 还没有最新的回放。可以现在运行，否则发布时会先运行。`,
     unchecked: '部分已确认缺陷的图像已丢失，未作检查：',
     blocked: '此草稿目前不能发布',
-    needsApproval: '检查已通过，等待第二人发布',
+    needsSecondPerson: '检查已通过，等待第二人发布',
     seeReport: '查看回放',
     causes: {
       no_report: () => '发布规则要求先在测试集上回放此草稿。',
@@ -132,7 +132,7 @@ export const zh: typeof en = {
       calls_elsewhere: (n) => `在 ${n} 张图像中，它虽报出其他缺陷，却漏掉了已确认的缺陷。`,
       refuses_images: (n) => `它拒绝判定 ${n} 张有已确认缺陷的图像，例如因为尺寸不符。`,
       too_slow: () => '耗时超过时限，良品将无法通过。请缩短耗时，或放宽时限。',
-      drops_test_sets: () => '它将失去被替代产品的测试集。请保留配方中的“replaces”一行。',
+      drops_test_sets: () => '它将失去被替代配方的测试集。请保留配方中的“replaces”一行。',
       no_identity: () => '发布规则要求两人各用自己的账户操作。您尚未登录。',
     },
     replayFailed: '已确认缺陷的回放失败。',
@@ -161,7 +161,7 @@ export const zh: typeof en = {
       recorded: '产线检测过的图像。默认只保留少量合格工件的图像。',
       live: '草稿同时判定从现在起到达的图像，其结果仅作记录。',
     },
-    noSets: '此产品还没有测试图像。请在“测试集”中添加，或使用已记录的图像。',
+    noSets: '此配方还没有测试图像。请在“测试集”中添加，或使用已记录的图像。',
     setSize: (defective, good) => `缺陷 ${defective}，良品 ${good}`,
     onSet: (name) => `测试集 ${name}`,
     share: '工件比例（%）',
@@ -181,7 +181,7 @@ export const zh: typeof en = {
     gaps: (missing, unjudged) =>
       `比率不含未保留的图像（${missing}）和未能判定的图像（${unjudged}）。`,
     emptySet: '测试集中没有可回放的图像。',
-    noFrames: '此产品没有符合条件的图像。',
+    noFrames: '此配方没有符合条件的图像。',
     images: '图像',
     unseen: '模型未见过的图像',
     learned: '用于示教模型的图像',
@@ -218,7 +218,7 @@ export const zh: typeof en = {
     wholeImage: '整幅图像',
   },
   tests: {
-    own: '此测试集随操作员的判定自动增加。产品的每次更改都会用其中的缺陷来检查。',
+    own: '此测试集随操作员的判定自动增加。配方的每次更改都会用其中的缺陷来检查。',
     other: '此测试集只包含人工添加的图像。',
     empty: '这里还没有图像。',
     kind: '类别',
@@ -241,7 +241,7 @@ export const zh: typeof en = {
       defect: '缺陷图像',
       chosen: (n) => `已选 ${n} 张。也可将 JPEG 或 PNG 文件拖到此处。`,
       view: '视图',
-      reference: '参考图像',
+      reference: '模板',
     },
     label: '独立测试集的名称',
     labelHint: (name) => `例如“golden”。留空则加入测试集 ${name}。`,
@@ -254,15 +254,15 @@ export const zh: typeof en = {
     removeEffect: '以后的发布不再用移除的图像检查。移除缺陷图像时，审计日志会将其记为强制操作。',
   },
   models: {
-    summary: '每个模型有多个版本。除非配方指定了版本，产品都使用当前版本。',
-    none: '此产品不使用模型。',
+    summary: '每个模型有多个版本。除非配方指定了版本，否则都使用当前版本。',
+    none: '此配方不使用模型。',
     version: '版本',
     manifest: '显示模型清单',
     lastChange: '最近添加或启用',
     classes: (n) => `${n} 个类别`,
     usedBy: (names) => `用于 ${names}`,
-    unused: '没有产品使用',
-    pinned: '配方指定了此模型的版本。如需使用其他版本，请编辑产品。',
+    unused: '没有配方使用',
+    pinned: '配方指定了此模型的版本。如需使用其他版本，请编辑配方。',
     failed: '无法加载',
     loading: '加载中',
     runsOn: (devices) => `已加载到 ${devices}`,
@@ -278,10 +278,10 @@ export const zh: typeof en = {
     },
     effects: {
       activate:
-        '跟随此模型的所有产品都会切换到该版本。' +
-        '学习得到的版本会带上其建议阈值；其他版本沿用产品现有的阈值。' +
-        '系统会先加载并检查该版本，可能需要几分钟。若检查不通过，将保存为草稿。',
-      rollback: '跟随此模型的所有产品都会切换回去。与当前版本一同发布的配方也会回退。',
+        '跟随此模型的所有配方都会切换到该版本。' +
+        '学习得到的版本会带上其建议阈值；其他版本沿用配方现有的阈值。' +
+        '系统会先加载并检查该版本，可能需要几分钟。若发布检查不通过，将保存为草稿。',
+      rollback: '跟随此模型的所有配方都会切换回去。与当前版本一同发布的配方也会回退。',
       remove: '所有节点上的文件都将被删除。如需再次使用，必须重新上传。',
     },
   },
@@ -296,7 +296,7 @@ export const zh: typeof en = {
     noGraph: '其中没有 .onnx 文件。',
     several: '这些文件属于多个模型或版本。请只选择其中一个的文件。',
     name: '模型名称',
-    nameHint: '可用 a-z、0-9、- 和 _。使用已有模型的名称会为它添加新版本。',
+    nameHint: '可用 a–z、0–9、- 和 _。使用已有模型的名称会为它添加新版本。',
     labels: '类别名称（可选）',
     labelsHint: '按训练时的顺序，用英文逗号分隔。许多文件已自带类别名称。',
     read: '读取模型',
@@ -312,7 +312,7 @@ export const zh: typeof en = {
   },
   containment: {
     summary: '发生漏检并发布修正之后，围堵可以找出此前带有该缺陷的工件并将其扣留。',
-    none: '此产品没有围堵记录。',
+    none: '此配方没有围堵记录。',
     name: (id) => `围堵 ${id}`,
     scope: '范围',
     plan: '查找受影响的工件',

@@ -1,14 +1,12 @@
-// The English texts of the Versions page. They define the keys that every other language must have.
-
-const count = (n: number, one: string, many = `${one}s`) => `${n} ${n === 1 ? one : many}`
-type Cause = (n: number, testSet: string) => string
+// The English texts of the Versions page.
+import { byValue, count } from '../../../i18n/helpers.ts'
 
 export const en = {
   title: 'Versions',
-  products: 'Products',
+  recipes: 'Recipes',
   allModels: 'All models',
-  noProducts: 'There is no product yet. Teach one under Products, or upload a model here.',
-  unknownProduct: 'There is no product of this name.',
+  noRecipes: 'There is no recipe yet. Teach a product under Products, or upload a model here.',
+  unknownRecipe: 'There is no recipe of this name.',
   sections: 'Sections',
   tabs: {
     revisions: 'Revisions',
@@ -36,8 +34,8 @@ export const en = {
   summary: {
     active: (n: number) => `Revision ${n} is active.`,
     activeWith: (n: number, models: string) => `Revision ${n} is active, with ${models}.`,
-    retired: 'This product is retired. No station can inspect it. Its history is kept.',
-    notReleased: 'No revision of this product has been released.',
+    retired: 'This recipe is retired. No station can use it. Its history is kept.',
+    notReleased: 'No revision of this recipe has been released.',
   },
   frames: {
     from: 'From',
@@ -64,13 +62,13 @@ export const en = {
       'A model version that was released with the present revision goes back too.',
     further:
       'This is more than one step back, so it is checked like a new change. ' +
-      'If the check objects, the change is kept as a draft.',
+      'If the gate objects, the change is kept as a draft.',
   },
   retire: {
     action: 'Retire',
     title: (name: string) => `Retire ${name}`,
     effect:
-      'No station can inspect this product afterwards. Its revisions, results and test sets are kept, ' +
+      'No station can use this recipe afterwards. Its revisions, results and test sets are kept, ' +
       'and you can bring it back.',
     force: 'Even if a station has used it in the last 10 minutes. That station will stop.',
   },
@@ -89,10 +87,10 @@ export const en = {
     saved: (by: string, at: string) => `Saved by ${by}, ${at}`,
     released: (by: string, at: string) => `${by} released this draft to all stations on ${at}.`,
     discarded: (by: string, at: string) => `${by} discarded this draft on ${at}.`,
-    alsoChanges: (names: string) => `A release also changes these products: ${names}.`,
-    held: 'The release check refused the change, and kept it as this draft. Nothing has changed on the line.',
+    alsoChanges: (names: string) => `A release also changes these recipes: ${names}.`,
+    refused: 'The gate refused the change, and kept it as this draft. Nothing has changed on the line.',
     stale:
-      'The product has changed since this draft was saved, so the draft cannot be released. ' +
+      'The recipe has changed since this draft was saved, so the draft cannot be released. ' +
       'Open the product, and make the change again.',
     cannotJudge: 'This draft cannot inspect an image.',
     edit: 'Edit',
@@ -108,7 +106,7 @@ export const en = {
     nothing: 'Nothing',
     model: 'Model version',
     recipe: 'Recipe',
-    references: 'Reference images',
+    references: 'Templates',
     same: 'Unchanged',
     changed: 'Changed',
     wholeFile: 'Show the whole file',
@@ -135,33 +133,33 @@ export const en = {
       `There is no current replay on test set ${sets}. Run one now, or the release runs it first.`,
     unchecked: 'Some confirmed defects are not checked, because their images are gone:',
     blocked: 'This draft cannot be released as it is',
-    needsApproval: 'This draft passed its checks, and needs a second person',
+    needsSecondPerson: 'This draft passed its checks, and needs a second person',
     seeReport: 'See the replay',
-    causes: {
-      no_report: (() => 'The release rule needs a replay of this draft on a test set.') as Cause,
-      escapes: (n: number, set: string) =>
+    causes: byValue<(n: number, testSet: string) => string>({
+      no_report: () => 'The release rule needs a replay of this draft on a test set.',
+      escapes: (n, set) =>
         `It does not find ${count(n, 'defective image')} of test set ${set}. The release rule allows fewer.`,
-      false_calls: (n: number, set: string) =>
+      false_calls: (n, set) =>
         `It calls ${count(n, 'good image')} of test set ${set} defective. The release rule allows fewer.`,
-      no_defects: (() =>
-        'The release rule needs a test set with a defective image. Add one under Test sets.') as Cause,
-      no_good_images: (() =>
-        'The release rule needs good images that the model was not taught from. Add some under Test sets.') as Cause,
-      not_judged: (n: number, set: string) =>
+      no_defects: () =>
+        'The release rule needs a test set with a defective image. Add one under Test sets.',
+      no_good_images: () =>
+        'The release rule needs good images that the model was not taught from. Add some under Test sets.',
+      not_judged: (n, set) =>
         `The replay could not judge ${count(n, 'image')} of test set ${set}. Run it again.`,
-      passes_defects: ((n) =>
-        `It would pass ${count(n, 'image')} with a confirmed defect that the active revision finds.`) as Cause,
-      calls_elsewhere: ((n) =>
-        `In ${count(n, 'image')} it misses the confirmed defect, although it calls another.`) as Cause,
-      refuses_images: ((n) =>
-        `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`) as Cause,
-      too_slow: (() =>
-        'It takes longer than the budget allows, so good parts would not pass. Make it faster, or raise the budget.') as Cause,
-      drops_test_sets: (() =>
-        'It would lose the test sets of the product that it replaces. Keep the line “replaces” in the recipe.') as Cause,
-      no_identity: (() =>
-        'The release rule needs two people, each with their own account. You are not logged in.') as Cause,
-    },
+      passes_defects: (n) =>
+        `It would pass ${count(n, 'image')} with a confirmed defect that the active revision finds.`,
+      calls_elsewhere: (n) =>
+        `In ${count(n, 'image')} it misses the confirmed defect, although it calls another.`,
+      refuses_images: (n) =>
+        `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`,
+      too_slow: () =>
+        'It takes longer than the budget allows, so good parts would not pass. Make it faster, or raise the budget.',
+      drops_test_sets: () =>
+        'It would lose the test sets of the recipe that it replaces. Keep the line “replaces”.',
+      no_identity: () =>
+        'The release rule needs two people, each with their own account. You are not logged in.',
+    }),
     replayFailed: 'The replay of the confirmed defects failed.',
     isAuthor: (name: string) =>
       `A second person must release it, because you (${name}) saved it. Send them the link to this page.`,
@@ -171,7 +169,7 @@ export const en = {
     sign: 'Sign as author',
     onlyAdmin: 'Only an admin can override the release rule.',
     override: 'Override…',
-    overrideTitle: (id: string) => `Release draft ${id} despite the check`,
+    overrideTitle: (id: string) => `Release draft ${id} despite the objections`,
     overrideAction: 'Override and release',
     overridesUnseen: 'The override also covers whatever the replays that are still missing find.',
     accept: 'I accept this. The audit log marks the release as an override, with my name.',
@@ -194,11 +192,11 @@ export const en = {
       live: 'The draft also sees the images that arrive from now on. Its verdicts are only recorded.',
     },
     noSets:
-      'This product has no test images yet. Add some under Test sets, or use recorded images.',
+      'This recipe has no test images yet. Add some under Test sets, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
     onSet: (name: string) => `Test set ${name}`,
     share: 'Share of the parts, %',
-    hours: 'Duration, hours',
+    hours: 'Duration, h',
     states: { running: 'Running', done: 'Done', failed: 'Failed', cancelled: 'Cancelled' },
     progress: (done: number, total: number) => `${done} of ${total} images`,
     listing: (n: number) => `Collecting the images: ${n} so far`,
@@ -214,7 +212,7 @@ export const en = {
     gaps: (missing: number, unjudged: number) =>
       `The rates leave out images that are not kept (${missing}) or could not be judged (${unjudged}).`,
     emptySet: 'The test set has no image to replay.',
-    noFrames: 'There is no matching image of this product.',
+    noFrames: 'There is no matching image of this recipe.',
     images: 'Images',
     unseen: 'Images that are new to the model',
     learned: 'Images that the model was taught from',
@@ -252,7 +250,7 @@ export const en = {
     wholeImage: 'Whole image',
   },
   tests: {
-    own: 'This set grows with the operators’ decisions. Every change of the product is checked on its defects.',
+    own: 'This set grows with the operators’ decisions. Every change of the recipe is checked on its defects.',
     other: 'This set holds only the images that people have added.',
     empty: 'There is no image here yet.',
     kind: 'Kind',
@@ -275,7 +273,7 @@ export const en = {
       defect: 'Defective images',
       chosen: (n: number) => `${n} chosen. You can also drop JPEG or PNG files here.`,
       view: 'View',
-      reference: 'Reference image',
+      reference: 'Template',
     },
     label: 'Name of a separate set',
     labelHint: (name: string) => `For example “golden”. Empty: the images go into the set ${name}.`,
@@ -291,15 +289,15 @@ export const en = {
   },
   models: {
     summary:
-      'Each model has versions. Products use the active one, unless their recipe names another.',
-    none: 'This product uses no model.',
+      'Each model has versions. Recipes use the active one, unless they name another.',
+    none: 'This recipe uses no model.',
     version: 'Version',
     manifest: 'Show the manifest',
     lastChange: 'Last added or activated by',
     classes: (n: number) => count(n, 'class', 'classes'),
     usedBy: (names: string) => `used by ${names}`,
-    unused: 'used by no product',
-    pinned: 'The recipe names a version of this model. To use another, edit the product.',
+    unused: 'used by no recipe',
+    pinned: 'The recipe names a version of this model. To use another, edit the recipe.',
     failed: 'Cannot load',
     loading: 'Loading',
     runsOn: (devices: string) => `Loaded on ${devices}`,
@@ -315,11 +313,11 @@ export const en = {
     },
     effects: {
       activate:
-        'Every product that follows this model switches to this version. ' +
-        'A learned version brings its proposed thresholds. With any other, the product keeps its own. ' +
-        'The version is loaded and checked first, which can take minutes. If the check objects, it is kept as a draft.',
+        'Every recipe that follows this model switches to this version. ' +
+        'A learned version brings its proposed thresholds. With any other, the recipe keeps its own. ' +
+        'The version is loaded and checked first, which can take minutes. If the gate objects, it is kept as a draft.',
       rollback:
-        'Every product that follows this model switches back. ' +
+        'Every recipe that follows this model switches back. ' +
         'A recipe that was released together with the present version goes back too.',
       remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
     },
@@ -335,7 +333,7 @@ export const en = {
     noGraph: 'There is no .onnx file among these.',
     several: 'These files are of several models or versions. Choose those of one.',
     name: 'Model name',
-    nameHint: 'Use a-z, 0-9, - and _. The name of an existing model gives it a new version.',
+    nameHint: 'Use a–z, 0–9, - and _. The name of an existing model gives it a new version.',
     labels: 'Class names (optional)',
     labelsHint:
       'In the order of the training, separated by commas. Many files contain them already.',
@@ -356,7 +354,7 @@ export const en = {
     summary:
       'Use this when a defect has escaped and you have released a correction. ' +
       'A containment finds the earlier parts with that defect, and holds them.',
-    none: 'This product has no containment.',
+    none: 'This recipe has no containment.',
     name: (id: string) => `Containment ${id}`,
     scope: 'Covers',
     plan: 'Find affected parts',

@@ -1,0 +1,86 @@
+// The English texts of the Learning tab.
+export const en = {
+  version: (v: string) => `Version ${v}`,
+  good: 'Good',
+  working: 'Working. The line has priority, so this takes longer on a busy node.',
+  model: 'Model',
+  activeVersion: 'Active version',
+  trainingImages: 'Training images',
+  recipes: 'Recipe',
+  latestVerdicts: 'Latest verdicts',
+  noFrames: (recipe: string) => `No frame has arrived for the recipe “${recipe}” yet.`,
+  learning: 'Learning',
+  learn: 'Learn from today’s decisions',
+  decisions: (good: number, bad: number) =>
+    `Decided since this version was made: ${good} good, ${bad} defective.`,
+  retractedNow: (n: number) =>
+    `Training images whose decision no longer stands: ${n}. Learn again to remove them.`,
+  outcome: {
+    better: 'The new version is better',
+    trade_off: 'The new version misses held-out defects that are found today',
+    extended: 'The new version has new images, classes or another grade',
+    corrected: 'The new version drops retracted decisions',
+    not_better: 'Not proposed: it is not better',
+    loses_defects: 'Not proposed: confirmed defects would pass',
+    too_few: 'Nothing is new',
+  },
+  next: {
+    better: 'Next: activate it.',
+    trade_off: 'Weigh the missed defects against the rest before you activate it.',
+    extended: 'It is not measurably better.',
+    corrected: 'Next: activate it, because the active version may pass such defects.',
+    not_better:
+      'Next: decide more parts and learn again. A kind of false call needs several examples.',
+    loses_defects:
+      'Next: check the decisions below, and those on good parts that look like them. ' +
+      'If all are right, confirm more such defects.',
+    too_few: 'Next: decide parts in the review queue.',
+  },
+  expected: 'Expected, from all held-out images',
+  rate: 'Rate',
+  interval: '95 % interval',
+  seen: 'Seen',
+  falseCallRate: 'False calls, of good parts',
+  escapeRate: 'Escapes, of defective parts',
+  unknown: 'unknown',
+  onTheLine: 'Measured on the line',
+  lineBasis: (called: number, calls: number, passed: number, checks: number) =>
+    `Called frames: ${called}, decided: ${calls}. Passed frames: ${passed}, decided spot checks: ${checks}.`,
+  checksWait: (n: number) => `Spot checks that wait for review: ${n}.`,
+  noSpotChecks:
+    'Nobody sees the parts that pass. To measure the rates, add spot_check: 1/50 to the recipe.',
+  threshold: (score: string) =>
+    `Its threshold, ${score} in training, is built in: on the line this version calls a defect from a score of 0.5.`,
+  hasClassifier: 'It has a classifier.',
+  namesClasses: (names: string) => `It names these classes: ${names}.`,
+  change: (recipe: string, rule: string, to: string, from: string) =>
+    `Activation changes recipe ${recipe}, ${rule}: ${to}, was ${from}.`,
+  doubtful:
+    'The model contradicts these labels. Open each, correct the wrong ones, and learn again.',
+  doubtfulImage: 'A label that the model contradicts',
+  defective: 'Defective',
+  measure: 'Measure',
+  active: (v: string) => `Version ${v} (active)`,
+  candidate: 'Candidate',
+  outOf: (n: number, total: number) => `${n} of ${total}`,
+  falseCalls: 'False calls on new good parts, held out',
+  missed: 'New defects missed, held out',
+  found: 'All confirmed defects found',
+  passedCalled: 'Calls on parts that had passed',
+  callRate: 'Estimated calls without a defect',
+  added: (good: number, bad: number, operator: string) =>
+    `Learned: ${good} good, ${bad} defective.${operator && ` Decided by ${operator}.`}`,
+  unused: (disputed: number, unusable: number, retracted: number) =>
+    `Not used: ${disputed} disputed, ${unusable} without a usable image, ${retracted} retracted.`,
+  noDefects:
+    'No confirmed defect was found, so nothing shows that this version finds defects. Try a known bad part first.',
+  outliers: (n: number) =>
+    `Outliers learned as good: ${n}. Frames like these would pass. ` +
+    'If one shows an empty fixture or a bad part, withdraw its decision and learn again.',
+  outlier: 'An outlier that was learned as good',
+  lost: 'A confirmed defect that would pass',
+  activate: (v: string) => `Activate version ${v}`,
+  activated: (v: string) => `Version ${v} is active.`,
+  nothingTaught: 'No model of this recipe was taught, so none can learn from decisions.',
+  onlyEngineers: 'An engineer with access to all lines can let this recipe’s models learn from decisions.',
+}

@@ -1,0 +1,160 @@
+// The English texts of the Stations page.
+import { byValue } from '../../../i18n/helpers.ts'
+
+export const en = {
+  title: 'Stations',
+  summary: 'A station is a place on a line where cameras inspect parts.',
+  all: 'All stations',
+  none: 'There is no station yet.',
+  noneForEngineer: 'There is no station yet. Create one, and add a camera to it.',
+  line: 'Line',
+  station: 'Station',
+  state: 'State',
+  states: {
+    production: 'In production',
+    setup: 'Setup mode',
+    stopped: 'Stopped',
+    noCamera: 'No camera',
+    notReady: 'Not ready',
+  },
+  noCamera: 'No camera is connected, so no part passes.',
+  causes: byValue({
+    CAMERA: 'No part passes until the cameras work.',
+    RECIPE: 'No part passes until the recipe is ready.',
+    NODE: 'No part passes until the node can record.',
+  }),
+  create: {
+    title: 'New station',
+    action: 'Create station',
+    lineHint: 'For example line-1.',
+    stationHint: 'For example final-check. The PLC and the MES use both names.',
+    startsInSetup:
+      'It starts in setup mode. You can aim its cameras and teach a product before any part counts.',
+  },
+  remove: {
+    title: (name: string) => `Remove ${name}?`,
+    action: 'Remove station',
+    effect:
+      'Only a station that has never inspected a part can be removed. ' +
+      'If a camera still uses its name, it comes back, in production.',
+  },
+  setup: {
+    title: (name: string) => `Switch ${name} to setup mode?`,
+    action: 'Switch to setup',
+    effect:
+      'No part will pass this station. The PLC is told NG, and the interlock also refuses the parts that have passed before. ' +
+      'Stop the line first.',
+    since: (time: string, by: string, reason: string) =>
+      `since ${time}, by ${by}${reason && `: ${reason}`}`,
+  },
+  live: {
+    title: (name: string) => `Go live at ${name}?`,
+    action: 'Go live',
+    effect: 'From now on each frame is a part. Good parts pass, and all count in the yield.',
+    since: (time: string, by: string, reason: string) => `live since ${time}, by ${by}: ${reason}`,
+    notYet: 'Good parts cannot pass yet.',
+    noCamera: 'No camera is connected.',
+    noRecipe: 'The station has no recipe.',
+  },
+  job: {
+    title: 'Recipe and lot',
+    change: 'Set recipe and lot',
+    save: 'Save',
+    recipe: 'Recipe',
+    noRecipe: 'None',
+    end: 'None: end the job order',
+    teachFirst: 'There is no recipe yet. Teach a product on the Products page.',
+    lot: 'Lot',
+    workOrder: 'Work order',
+    expected: 'Planned parts',
+    setBy: 'Set by',
+    inProduction:
+      'The station is in production. This applies from its next image, until you or the MES change it.',
+  },
+  cameras: {
+    title: 'Cameras',
+    others:
+      'These cameras send frames through a program of their own, so they have no live image here.',
+    othersLabel: 'Cameras without an agent',
+    name: 'Camera',
+    state: 'State',
+    connected: 'Connected',
+    fault: 'Fault',
+    view: 'View',
+    computer: 'Computer',
+  },
+  frames: {
+    title: 'Setup frames',
+    none: 'No frame has arrived yet.',
+    kept: (n: number, hours: number) =>
+      `Setup frames are not reviewed, counted or delivered. The last ${n} frames of each camera are kept for ${hours} hours.`,
+    verdicts: 'Each shows the verdict that it would get in production.',
+    teach: 'Teach a product',
+    image: 'The setup frame',
+  },
+  checks: {
+    title: 'Checks with master parts',
+    stopped: 'A check with master parts has stopped this station.',
+    remedy: 'Check lens, light and recipe. Then run all master parts again, which ends the stop.',
+    suspect: (from: string, to: string) =>
+      `The parts from ${from} to ${to} may have been judged wrongly.`,
+    suspectRemedy: 'They are refused until an engineer holds or frees them.',
+    hold: {
+      title: 'Hold the suspect parts',
+      action: 'Hold',
+      effect: 'The parts enter the review queue. Each stays refused until an operator decides it.',
+    },
+    free: {
+      title: 'Free the suspect parts',
+      action: 'Free',
+      effect:
+        'Do this only if the station has judged them correctly, as when a master part was dusty. ' +
+        'The audit log marks it as an override.',
+    },
+    notInSetup: 'Master parts prove nothing in setup mode. Run them after going live.',
+    check: 'Check',
+    phases: byValue({ good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' }),
+    lastGood: 'Last good check',
+    awaited: 'Master parts to run',
+    resume: 'Resume without a check',
+    resumeAction: 'Resume',
+    override:
+      'Do this only if a master part is lost or damaged. The audit log marks it as an override. ' +
+      'Suspect parts, and those that were inspected during the stop, stay refused.',
+  },
+  plc: {
+    title: 'PLC handshake',
+    column: 'PLC',
+    announces: 'Announces parts',
+    none: 'No PLC announces this station’s parts. To connect one, add the station to the section “plc” of the node’s configuration.',
+    steps:
+      'The PLC announces a part, the station is armed, the image arrives, and the PLC gets its answer.',
+    stepsInSetup:
+      'You can try the handshake in setup mode. The answer is always NG, and nothing is recorded.',
+    address: 'Controller',
+    lastWrite: 'Last write',
+    ago: (age: string) => `${age} ago`,
+    ready: 'Ready signal',
+    on: 'On',
+    off: 'Off',
+    holder: 'Served by node',
+    heartbeatStopped: 'The PLC’s heartbeat has stopped. Check that it runs and is connected.',
+    selection: 'Selected by the PLC',
+    selectionReady: 'Ready',
+    defect: (code: string, value: number) => `Worst defect: ${code} (register value ${value})`,
+    tools: (bits: string) => `Failed tools: bit no. ${bits}`,
+    readSerial: (serial: string) => `Read from the image: ${serial}`,
+    requests: 'The last requests',
+    noRequest: 'No part has been announced yet.',
+    requested: 'Announced',
+    number: 'Number',
+    serial: 'Serial',
+    armed: 'Armed after',
+    image: 'Image after',
+    answer: 'Answer',
+    notArmedYet: 'Not armed yet',
+    noImageYet: 'Waits for the image',
+    judging: 'Being inspected',
+    workedInSetup: 'The handshake worked. No part passes in setup mode.',
+  },
+}
