@@ -13,8 +13,8 @@ type Challenge struct {
 	Every           time.Duration // from a good check until the next one is due; 0: never by time
 	AfterChangeover bool          // a job order for another lot, work order, product or recipe makes a check due
 	AfterRelease    bool          // so does a new revision of the recipe, or a new active version of its models
-	// Grace is how long a station may inspect products while a check is due. It adds up until a good check or a
-	// waiver: see GraceClock. Only a product makes a station overdue, so an idle one never is.
+	// Grace is how long a station may inspect parts while a check is due. It adds up until a good check or a
+	// waiver: see GraceClock. Only a part makes a station overdue, so an idle one never is.
 	Grace       time.Duration
 	StopOverdue bool     // an overdue check stops the station, besides its alarm
 	Masters     []Master // at least one is bad

@@ -91,8 +91,8 @@ type RunStart struct {
 // Start returns the time of the run's first frame.
 func (p *Part) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
 
-// GraceClock adds up the time in which a station has made a recipe's products while its check was due. It runs from
-// the first product until a job order for another recipe.
+// GraceClock adds up the time in which a station has made a recipe's parts while its check was due. It runs from
+// the first part until a job order for another recipe.
 type GraceClock struct {
 	Used    time.Duration `json:"used"` // up to At
 	At      Instant       `json:"at"`
@@ -108,7 +108,7 @@ func (g *GraceClock) usedBy(at Instant) time.Duration {
 }
 
 func (g *GraceClock) start(at Instant) {
-	if !g.Running && at >= g.At { // an earlier product is of a lot that is counted already
+	if !g.Running && at >= g.At { // an earlier part is of a lot that is counted already
 		*g = GraceClock{Used: g.Used, At: at, Running: true}
 	}
 }
@@ -133,7 +133,7 @@ type ChallengeState struct {
 	Marks CheckMarks `json:"marks,omitempty"`
 
 	Grace   GraceClock `json:"grace,omitzero"`
-	Overdue Instant    `json:"overdue,omitempty"` // the first product beyond the grace; 0: none
+	Overdue Instant    `json:"overdue,omitempty"` // the first part beyond the grace; 0: none
 }
 
 // checked returns when the last good check began, or a check was waived. 0: never.
@@ -222,8 +222,8 @@ func (s *ChallengeState) nextCheck(r *ChallengeRule, at Instant) (good CheckMark
 	return good, awaited
 }
 
-// NoteProduct notes that the station has inspected a product, whose image was taken at an instant.
-func (s *ChallengeState) NoteProduct(r *ChallengeRule, taken Instant) {
+// NotePart notes that the station has inspected a part, whose image was taken at an instant.
+func (s *ChallengeState) NotePart(r *ChallengeRule, taken Instant) {
 	cause, since := s.Due(r, taken)
 	if cause == "" || cause == DueFailure || cause == DueMove {
 		return
@@ -349,7 +349,7 @@ func (s *ChallengeState) FollowRule(r *ChallengeRule, now Instant) {
 	}
 }
 
-// Refuses says why the station must not pass a product that was taken at an instant and is judged now by a recipe. It
+// Refuses says why the station must not pass a part that was taken at an instant and is judged now by a recipe. It
 // returns "" if it may.
 func (s *ChallengeState) Refuses(recipe string, taken Instant) string {
 	for _, kind := range [...]ChallengeEventKind{ChallengeWrong, ChallengeMoved, ChallengeOverdue} {
@@ -386,8 +386,8 @@ type ChallengePhase string
 // The phases, from the best to the worst.
 const (
 	PhaseGood    ChallengePhase = "good"    // no check is due
-	PhaseDue     ChallengePhase = "due"     // products still pass
-	PhaseOverdue ChallengePhase = "overdue" // the station has inspected products beyond the grace, or DueMove
+	PhaseDue     ChallengePhase = "due"     // parts still pass
+	PhaseOverdue ChallengePhase = "overdue" // the station has inspected parts beyond the grace, or DueMove
 	PhaseFailed  ChallengePhase = "failed"
 )
 

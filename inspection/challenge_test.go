@@ -19,7 +19,7 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 	s := inspection.ChallengeState{Recipe: "a"}
 	product := func(at, left time.Duration) {
 		t.Helper()
-		s.NoteProduct(rule, minute(at))
+		s.NotePart(rule, minute(at))
 		if got := s.Status(rule, minute(at)); got.GraceLeft != left*time.Minute || got.Stopped != (left == 0) {
 			t.Fatalf("minute %d: got %+v, want %d minutes left", at, got, left)
 		}

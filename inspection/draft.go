@@ -20,7 +20,7 @@ const (
 	DraftDiscarded DraftState = "discarded"
 )
 
-// Draft is a proposed change of what judges: recipe revisions, model versions to activate, or both. It is live nowhere
+// Draft is a proposed change of what judges: recipe revisions, model versions to activate, or both. It is active nowhere
 // until it is released, and its content never changes (ADR 0074).
 type Draft struct {
 	ID      string        // see NewDraft

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Mode says whether a station's frames are those of products. The values are stored. See ADR 0080.
+// Mode says whether a station's frames count as parts. The values are stored. See ADR 0080.
 type Mode string
 
 // The modes. A station that was never switched is in production.
@@ -88,7 +88,7 @@ type Taken uint8
 const (
 	TakenInProduction Taken = iota
 	TakenInSetup
-	// TakenAtSwitch means that it may be either. The frame counts as a product's, and cannot pass.
+	// TakenAtSwitch means that it may be either. The frame counts as a part's, and cannot pass.
 	TakenAtSwitch
 )
 

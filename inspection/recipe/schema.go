@@ -66,7 +66,7 @@ type Schema struct {
 	SpotCheck string `yaml:"spot_check"`
 	// What the page calls a part, by language tag, such as `{en: board, zh-CN: 板}`. Default: part.
 	Noun map[string]string `yaml:"noun"`
-	// What a report must show before the next change goes live. Default: no rule.
+	// What a report must show before the next change is released. Default: no rule.
 	Release releaseKeys `yaml:"release"`
 	// The name of an earlier recipe. This one inherits its release rule and its test sets. Default: none.
 	Replaces string `yaml:"replaces"`
@@ -246,7 +246,7 @@ type challengeKeys struct {
 	Every time.Duration `yaml:"every"`
 	// Events after which a check is due. Give this key, `every`, or both. Values: `changeover`, `release`.
 	After []string `yaml:"after"`
-	// How long products may be inspected while a check is due, from the first one. It adds up over changeovers. Values:
+	// How long parts may be inspected while a check is due, from the first one. It adds up over changeovers. Values:
 	// 0s to 24h. Default: 15m, or a tenth of `every` if less.
 	Grace time.Duration `yaml:"grace"`
 	// `stop`: an overdue check stops the station, besides its alarm. Values: `alarm`, `stop`. Default: `alarm`.

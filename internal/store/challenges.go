@@ -254,7 +254,7 @@ func (s *Store) Stopped(f *inspection.Frame) (why string) {
 			return "the image was taken before a failed check with master parts: measure the part again"
 		}
 	}
-	own.NoteProduct(rule, taken)
+	own.NotePart(rule, taken)
 	return own.Refuses(f.Recipe, taken)
 }
 

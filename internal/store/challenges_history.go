@@ -70,7 +70,7 @@ func (t *Tx) saveCheck(c *checkState) error {
 			cmp.Or(was.Overdue, was.StoppedAt(moved)), cmp.Or(c.Overdue, c.StoppedAt(moved))),
 	)
 	if err == nil && c.Overdue != 0 && was.Overdue == 0 {
-		err = t.addChallengeEvent(c.event(inspection.ChallengeOverdue, "products were inspected beyond the grace"))
+		err = t.addChallengeEvent(c.event(inspection.ChallengeOverdue, "parts were inspected beyond the grace"))
 	}
 	if err != nil {
 		return fmt.Errorf("write the state of a challenge: %w", err)

@@ -19,10 +19,10 @@ type checkTracker struct {
 	command checkRecord                 // a waiver or a free, for the journal
 }
 
-// checkNote is a changed run of a master, or a new frame of a product whose recipe has a challenge.
+// checkNote is a changed run of a master, or a new frame of another part whose recipe has a challenge.
 type checkNote struct {
 	at     challengeStation
-	master int64 // n of the run; 0: it is a product
+	master int64 // n of the run; 0: it is no master
 
 	frame    *inspection.Frame
 	taken    inspection.Instant
@@ -144,7 +144,7 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 		if note.master != 0 {
 			err = t.checkMaster(set, note)
 		} else {
-			err = t.checkProduct(set, note)
+			err = t.countAgainstGrace(set, note)
 		}
 		if err != nil {
 			return err
@@ -153,12 +153,12 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 	return nil
 }
 
-// checkProduct counts a product against the grace. It also records a stop that the frame's node did not know yet.
-func (t *Tx) checkProduct(set *checkSet, note checkNote) error {
+// countAgainstGrace counts a part against the grace. It also records a stop that the frame's node did not know yet.
+func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
 	f := note.frame
 	if rule := set.byRecipe[f.Recipe]; rule != nil {
 		c := set.state(note.at, f.Recipe, inspection.RunStart{Taken: note.taken, Received: note.received})
-		c.NoteProduct(rule, note.taken)
+		c.NotePart(rule, note.taken)
 		if err := t.saveCheck(c); err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ func DraftsCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drafts",
 		Short: "List, show and discard changes that are not live yet",
-		Long: "List the open drafts, the latest first. A draft is a change of recipes or model versions that is live\n" +
+		Long: "List the open drafts, the latest first. A draft is a change of recipes or model versions that is active\n" +
 			"nowhere. 'assay recipes apply --draft' saves one, and so does each change that the gate refuses.\n" +
 			"See docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Args: cli.Args(0, 0, "none"),

@@ -45,8 +45,8 @@ func releaseCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.ReleaseDraftRequest{}
 	cmd := &cobra.Command{
 		Use:   "release DRAFT",
-		Short: "Make a draft live on all nodes",
-		Long: "Make a draft live on all nodes: all its recipes and model versions, or nothing. DRAFT is an id from\n" +
+		Short: "Make a draft active on all nodes",
+		Long: "Make a draft active on all nodes: all its recipes and model versions, or nothing. DRAFT is an id from\n" +
 			"'assay drafts', a recipe file, or MODEL@VERSION.\n\n" +
 			"It is refused if it would pass a confirmed defect, or if the active revision has a release rule and\n" +
 			"no report of 'assay replay' meets it. See docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,

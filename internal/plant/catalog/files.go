@@ -101,7 +101,7 @@ func (c *Catalog) scan() {
 	if err == nil {
 		c.plant.RefuseIfRestored(valid)
 	}
-	for name, old := range before { // an edit that was taken back must not go live later
+	for name, old := range before { // an edit that was taken back must not be released later
 		if old.attempt != nil && old.attempt != next[name].attempt {
 			old.attempt.cancel()
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Gate decides whether a change may go live. release.Gate implements it, and documents the methods.
+// Gate decides whether a change may be released. release.Gate implements it, and documents the methods.
 type Gate interface {
 	Applies(ctx context.Context, effects []inspection.DraftEffect) (bool, error)
 	Check(
@@ -66,7 +66,7 @@ func (r *release) beginWaiting() {
 	}
 }
 
-// Release makes a draft live on all nodes, all of it or nothing, and waits until it judges on this one. It returns the
+// Release makes a draft active on all nodes, all of it or nothing, and waits until it judges on this one. It returns the
 // revisions of recipes and activations that it has added: none, if all was active already.
 //
 // The error is an *inspection.GateError if the gate objects. Others wrap ErrStale if a recipe has changed since the

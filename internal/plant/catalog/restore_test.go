@@ -48,7 +48,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 			staysADraft := func() {
 				s.waitFor("the file is decided", func() bool { return len(s.warnings()) > 0 || s.history() > 1 })
 				if s.history() > 1 {
-					t.Fatal("the refused file went live")
+					t.Fatal("the refused file was released")
 				}
 				s.waitForWarning("its edit is kept as draft")
 			}

@@ -222,7 +222,7 @@ func (o *oracle) noteRun(r *run) {
 	}
 	if due := s.due[s.recipe]; due != nil && r.recipe == s.recipe {
 		if !s.hasLateMaster && r.isShipped {
-			due.noteProduct(r.taken)
+			due.notePart(r.taken)
 		}
 		r.isOverdue = due.isOverdue
 	}
@@ -234,7 +234,7 @@ func (o *oracle) noteRun(r *run) {
 	s.unchecked = append(s.unchecked, r)
 }
 
-func (d *dueCheck) noteProduct(taken time.Time) {
+func (d *dueCheck) notePart(taken time.Time) {
 	used := d.used
 	if d.since.IsZero() {
 		d.since = time.Now()

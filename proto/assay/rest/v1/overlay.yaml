@@ -187,7 +187,7 @@ tags:
     description: For editing a recipe. Nothing here changes what judges on the line.
   - name: Drafts
     services: [DraftService]
-    description: Changes of recipes and model versions that are live nowhere yet.
+    description: Changes of recipes and model versions that are active nowhere yet.
   - name: TestSets
     services: [TestSetService]
     description: >-
