@@ -414,17 +414,17 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Record repair
-  /v1/releases:
+  /v1/parts/free:
     post:
       tags:
         - Parts
       description: Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was not restored, NOT_FOUND for a serial without a run.
-      operationId: releaseParts
+      operationId: freeParts
       requestBody:
         content:
           application/json:
             schema:
-              $ref: '#/components/schemas/ReleasePartsRequest'
+              $ref: '#/components/schemas/FreePartsRequest'
         required: true
       responses:
         "200":
@@ -432,7 +432,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/ReleasePartsResponse'
+                $ref: '#/components/schemas/FreePartsResponse'
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -455,7 +455,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "507":
           $ref: '#/components/responses/DiskFull'
-      summary: Release parts
+      summary: Free parts
   /v1/deliveries:
     get:
       tags:
@@ -1760,7 +1760,7 @@ paths:
       tags:
         - Review
       description: Ends the caller's own claim.
-      operationId: releaseClaim
+      operationId: removeClaim
       parameters:
         - name: id
           in: path
@@ -1780,7 +1780,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/ReleaseClaimResponse'
+                $ref: '#/components/schemas/RemoveClaimResponse'
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -1797,7 +1797,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "507":
           $ref: '#/components/responses/DiskFull'
-      summary: Release claim
+      summary: Remove claim
   /v1/bulk-decisions/{id}:
     post:
       tags:
@@ -9510,6 +9510,24 @@ components:
         - camera
         - session
         - seq
+    FreePartsRequest:
+      type: object
+      properties:
+        serials:
+          type: array
+          items:
+            type: string
+          description: At most 1000. Give either these or all.
+        all:
+          type: boolean
+        reason:
+          type: string
+          description: How it is known that the parts did not fail after the backup. Required; recorded with the caller's name.
+      required:
+        - reason
+    FreePartsResponse:
+      type: object
+      properties: {}
     FreeSuspectsRequest:
       type: object
       properties:
@@ -10418,7 +10436,7 @@ components:
         spotCheck:
           type: boolean
           description: The frame passed, and is in the random sample that operators review. The part is not held.
-      description: One inspector's assessment of a frame.
+      description: One inspector's verdict on a frame, with its evidence.
       required:
         - role
         - verdict
@@ -12570,9 +12588,6 @@ components:
         - crop
         - verdict
         - score
-    ReleaseClaimResponse:
-      type: object
-      properties: {}
     ReleaseDraftRequest:
       type: object
       properties:
@@ -12607,24 +12622,6 @@ components:
         - recipes
         - models
         - warnings
-    ReleasePartsRequest:
-      type: object
-      properties:
-        serials:
-          type: array
-          items:
-            type: string
-          description: At most 1000. Give either these or all.
-        all:
-          type: boolean
-        reason:
-          type: string
-          description: How it is known that the parts did not fail after the backup. Required; recorded with the caller's name.
-      required:
-        - reason
-    ReleasePartsResponse:
-      type: object
-      properties: {}
     ReleaseRule:
       type: object
       properties:
@@ -12652,6 +12649,9 @@ components:
           type: string
           description: Why, for the audit log. Optional.
     RemoveAccountResponse:
+      type: object
+      properties: {}
+    RemoveClaimResponse:
       type: object
       properties: {}
     RemoveModelRequest:
@@ -15267,7 +15267,7 @@ tags:
   - name: Trials
     description: For editing a recipe. Nothing here changes what judges on the line.
   - name: Drafts
-    description: Changes of recipes and model versions that are live nowhere yet.
+    description: Changes of recipes and model versions that are active nowhere yet.
   - name: TestSets
     description: Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
   - name: Products

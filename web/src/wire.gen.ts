@@ -124,7 +124,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/releases": {
+    "/v1/parts/free": {
         parameters: {
             query?: never;
             header?: never;
@@ -134,10 +134,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Release parts
+         * Free parts
          * @description Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION where the node was not restored, NOT_FOUND for a serial without a run.
          */
-        post: operations["releaseParts"];
+        post: operations["freeParts"];
         delete?: never;
         options?: never;
         head?: never;
@@ -540,10 +540,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Release claim
+         * Remove claim
          * @description Ends the caller's own claim.
          */
-        post: operations["releaseClaim"];
+        post: operations["removeClaim"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4092,6 +4092,14 @@ export interface components {
              */
             seq: string;
         };
+        FreePartsRequest: {
+            /** @description At most 1000. Give either these or all. */
+            serials?: string[];
+            all?: boolean;
+            /** @description How it is known that the parts did not fail after the backup. Required; recorded with the caller's name. */
+            reason: string;
+        };
+        FreePartsResponse: Record<string, never>;
         FreeSuspectsRequest: {
             line?: string;
             station?: string;
@@ -4532,7 +4540,7 @@ export interface components {
             /** @description The order named no recipe, and kept that of the order before it. */
             recipeKept: boolean;
         };
-        /** @description One inspector's assessment of a frame. */
+        /** @description One inspector's verdict on a frame, with its evidence. */
         Judgement: {
             role: components["schemas"]["Role"];
             verdict: components["schemas"]["Verdict"];
@@ -5699,7 +5707,6 @@ export interface components {
              */
             score: number;
         };
-        ReleaseClaimResponse: Record<string, never>;
         ReleaseDraftRequest: {
             /** @description The name of the caller's credential takes its place. */
             by?: string;
@@ -5716,14 +5723,6 @@ export interface components {
             /** @description Names the nodes that have not got the release, or were not ready for a version. */
             warnings: string[];
         };
-        ReleasePartsRequest: {
-            /** @description At most 1000. Give either these or all. */
-            serials?: string[];
-            all?: boolean;
-            /** @description How it is known that the parts did not fail after the backup. Required; recorded with the caller's name. */
-            reason: string;
-        };
-        ReleasePartsResponse: Record<string, never>;
         /** @description A recipe's release key. */
         ReleaseRule: {
             /** Format: int32 */
@@ -5742,6 +5741,7 @@ export interface components {
             reason?: string;
         };
         RemoveAccountResponse: Record<string, never>;
+        RemoveClaimResponse: Record<string, never>;
         RemoveModelRequest: {
             /** @description The requester's name, for the audit log. */
             by?: string;
@@ -7340,6 +7340,8 @@ export type FoundDevice = components['schemas']['FoundDevice'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
+export type FreePartsRequest = components['schemas']['FreePartsRequest'];
+export type FreePartsResponse = components['schemas']['FreePartsResponse'];
 export type FreeSuspectsRequest = components['schemas']['FreeSuspectsRequest'];
 export type FreeSuspectsResponse = components['schemas']['FreeSuspectsResponse'];
 export type GetAlarmRulesResponse = components['schemas']['GetAlarmRulesResponse'];
@@ -7462,14 +7464,12 @@ export type RedeliverResponse = components['schemas']['RedeliverResponse'];
 export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
 export type RegionResult = components['schemas']['RegionResult'];
-export type ReleaseClaimResponse = components['schemas']['ReleaseClaimResponse'];
 export type ReleaseDraftRequest = components['schemas']['ReleaseDraftRequest'];
 export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse'];
-export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
-export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
 export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
 export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
+export type RemoveClaimResponse = components['schemas']['RemoveClaimResponse'];
 export type RemoveModelRequest = components['schemas']['RemoveModelRequest'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type RemoveStationRequest = components['schemas']['RemoveStationRequest'];
@@ -7862,7 +7862,7 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    releaseParts: {
+    freeParts: {
         parameters: {
             query?: never;
             header?: never;
@@ -7871,7 +7871,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["ReleasePartsRequest"];
+                "application/json": components["schemas"]["FreePartsRequest"];
             };
         };
         responses: {
@@ -7881,7 +7881,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ReleasePartsResponse"];
+                    "application/json": components["schemas"]["FreePartsResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -8843,7 +8843,7 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    releaseClaim: {
+    removeClaim: {
         parameters: {
             query?: never;
             header?: never;
@@ -8865,7 +8865,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ReleaseClaimResponse"];
+                    "application/json": components["schemas"]["RemoveClaimResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

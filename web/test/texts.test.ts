@@ -35,7 +35,7 @@ const rules: Record<Language, Record<string, RegExp>> = {
   en: {
     'no empty text, and no stray space': /^$|^\s|\s$|\s\s/,
     'typographic quotes and ellipsis, and no exclamation': /['"!]|\.\.\./,
-    'a space before %': /\S%/,
+    'a space before %': /[\d>]%/,
     'sentence case': /^[A-Z][a-z]+( [A-Z][a-z]+)+$/,
     'the last of several sentences ends too': /[a-z]\. [A-Z].*[a-z]$/,
     'a unit follows a comma': / in (pixels|seconds)$|\((px|ms|s)\)$/,
@@ -51,7 +51,7 @@ const rules: Record<Language, Record<string, RegExp>> = {
   zh: {
     'no empty text, and no stray space': /^$|^\s|\s$|\s\s/,
     'typographic quotes and ellipsis, and no exclamation': /['"!！]|\.\.\./,
-    'a space before %': /\S%/,
+    'a space before %': /[\d>]%/,
     'full-width punctuation': /\p{sc=Han}[,.:;?()]|[,:;?()]\p{sc=Han}/u,
     'a space beside Latin letters and digits': /\p{sc=Han}\w|\w\p{sc=Han}/u,
     'no English sentence': /^[A-Z][a-z]+ [a-z]+ [a-z]+/,

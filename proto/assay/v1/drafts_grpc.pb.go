@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Changes of recipes and model versions that are live nowhere yet. See docs/how-to/release.md.
+// Changes of recipes and model versions that are active nowhere yet. See docs/how-to/release.md.
 //
 // Any call that changes what judges may be refused by the gate with FAILED_PRECONDITION. The change is then kept as a
 // draft, which the message names.
@@ -127,7 +127,7 @@ func (c *draftServiceClient) ReleaseDraft(ctx context.Context, in *ReleaseDraftR
 // All implementations must embed UnimplementedDraftServiceServer
 // for forward compatibility.
 //
-// Changes of recipes and model versions that are live nowhere yet. See docs/how-to/release.md.
+// Changes of recipes and model versions that are active nowhere yet. See docs/how-to/release.md.
 //
 // Any call that changes what judges may be refused by the gate with FAILED_PRECONDITION. The change is then kept as a
 // draft, which the message names.

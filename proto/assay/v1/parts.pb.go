@@ -2304,7 +2304,7 @@ func (x *UnitResult) GetClasses() []string {
 	return nil
 }
 
-type ReleasePartsRequest struct {
+type FreePartsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// At most 1000. Give either these or all.
 	Serials []string `protobuf:"bytes,1,rep,name=serials,proto3" json:"serials,omitempty"`
@@ -2315,20 +2315,20 @@ type ReleasePartsRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReleasePartsRequest) Reset() {
-	*x = ReleasePartsRequest{}
+func (x *FreePartsRequest) Reset() {
+	*x = FreePartsRequest{}
 	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReleasePartsRequest) String() string {
+func (x *FreePartsRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReleasePartsRequest) ProtoMessage() {}
+func (*FreePartsRequest) ProtoMessage() {}
 
-func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
+func (x *FreePartsRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -2340,52 +2340,52 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
-func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use FreePartsRequest.ProtoReflect.Descriptor instead.
+func (*FreePartsRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
-func (x *ReleasePartsRequest) GetSerials() []string {
+func (x *FreePartsRequest) GetSerials() []string {
 	if x != nil {
 		return x.Serials
 	}
 	return nil
 }
 
-func (x *ReleasePartsRequest) GetAll() bool {
+func (x *FreePartsRequest) GetAll() bool {
 	if x != nil {
 		return x.All
 	}
 	return false
 }
 
-func (x *ReleasePartsRequest) GetReason() string {
+func (x *FreePartsRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
 	return ""
 }
 
-type ReleasePartsResponse struct {
+type FreePartsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReleasePartsResponse) Reset() {
-	*x = ReleasePartsResponse{}
+func (x *FreePartsResponse) Reset() {
+	*x = FreePartsResponse{}
 	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReleasePartsResponse) String() string {
+func (x *FreePartsResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReleasePartsResponse) ProtoMessage() {}
+func (*FreePartsResponse) ProtoMessage() {}
 
-func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
+func (x *FreePartsResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -2397,8 +2397,8 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
-func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use FreePartsResponse.ProtoReflect.Descriptor instead.
+func (*FreePartsResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
@@ -2928,12 +2928,12 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"UnitResult\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\bR\x04good\x12\x18\n" +
-	"\aclasses\x18\x03 \x03(\tR\aclasses\"Y\n" +
-	"\x13ReleasePartsRequest\x12\x18\n" +
+	"\aclasses\x18\x03 \x03(\tR\aclasses\"V\n" +
+	"\x10FreePartsRequest\x12\x18\n" +
 	"\aserials\x18\x01 \x03(\tR\aserials\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x16\n" +
-	"\x14ReleasePartsResponse\"\x17\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x13\n" +
+	"\x11FreePartsResponse\"\x17\n" +
 	"\x15ListDeliveriesRequest\"L\n" +
 	"\x16ListDeliveriesResponse\x122\n" +
 	"\n" +
@@ -2962,7 +2962,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
 	"\x11FINDING_KIND_HELD\x10\x03\x12\x1a\n" +
-	"\x16FINDING_KIND_CONTAINED\x10\x042\xcb\t\n" +
+	"\x16FINDING_KIND_CONTAINED\x10\x042\xc4\t\n" +
 	"\vPartService\x12^\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\"\x1e\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/parts/{id}\x12_\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\"\x19\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\v\x12\t/v1/parts\x12S\n" +
@@ -2973,8 +2973,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\b\x04\x10\x01\x18\x01\x12n\n" +
 	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\"(\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/parts/{id}/serial\x12\x9b\x01\n" +
 	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\".\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/parts/{id}/dispositions\x12m\n" +
-	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\"\x1e\x8a\xb5\x18\x04\b\x06\x10\x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/repairs\x12l\n" +
-	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\"\x1d\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x11:\x01*\"\f/v1/releases\x12q\n" +
+	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\"\x1e\x8a\xb5\x18\x04\b\x06\x10\x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/repairs\x12e\n" +
+	"\tFreeParts\x12\x1a.assay.v1.FreePartsRequest\x1a\x1b.assay.v1.FreePartsResponse\"\x1f\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x13:\x01*\"\x0e/v1/parts/free\x12q\n" +
 	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\"\x1c\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/deliveries\x12o\n" +
 	"\tRedeliver\x12\x1a.assay.v1.RedeliverRequest\x1a\x1b.assay.v1.RedeliverResponse\")\x8a\xb5\x18\x02\b\a\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/v1/deliveries/redeliverB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -3020,8 +3020,8 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*CheckInterlockResponse)(nil),         // 24: assay.v1.CheckInterlockResponse
 	(*PartFindings)(nil),                   // 25: assay.v1.PartFindings
 	(*UnitResult)(nil),                     // 26: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),            // 27: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),           // 28: assay.v1.ReleasePartsResponse
+	(*FreePartsRequest)(nil),               // 27: assay.v1.FreePartsRequest
+	(*FreePartsResponse)(nil),              // 28: assay.v1.FreePartsResponse
 	(*ListDeliveriesRequest)(nil),          // 29: assay.v1.ListDeliveriesRequest
 	(*ListDeliveriesResponse)(nil),         // 30: assay.v1.ListDeliveriesResponse
 	(*Delivery)(nil),                       // 31: assay.v1.Delivery
@@ -3087,7 +3087,7 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	19, // 47: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
 	21, // 48: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
 	8,  // 49: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	27, // 50: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	27, // 50: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
 	29, // 51: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
 	33, // 52: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
 	13, // 53: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
@@ -3098,7 +3098,7 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	20, // 58: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
 	22, // 59: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
 	9,  // 60: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	28, // 61: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	28, // 61: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
 	30, // 62: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
 	34, // 63: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
 	53, // [53:64] is the sub-list for method output_type

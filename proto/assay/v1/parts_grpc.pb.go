@@ -27,7 +27,7 @@ const (
 	PartService_SetSerial_FullMethodName              = "/assay.v1.PartService/SetSerial"
 	PartService_RecordPartDispositions_FullMethodName = "/assay.v1.PartService/RecordPartDispositions"
 	PartService_RecordRepair_FullMethodName           = "/assay.v1.PartService/RecordRepair"
-	PartService_ReleaseParts_FullMethodName           = "/assay.v1.PartService/ReleaseParts"
+	PartService_FreeParts_FullMethodName              = "/assay.v1.PartService/FreeParts"
 	PartService_ListDeliveries_FullMethodName         = "/assay.v1.PartService/ListDeliveries"
 	PartService_Redeliver_FullMethodName              = "/assay.v1.PartService/Redeliver"
 )
@@ -63,7 +63,7 @@ type PartServiceClient interface {
 	RecordRepair(ctx context.Context, in *RecordRepairRequest, opts ...grpc.CallOption) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
-	ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error)
+	FreeParts(ctx context.Context, in *FreePartsRequest, opts ...grpc.CallOption) (*FreePartsResponse, error)
 	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
 	// Resends parts to a consumer. NOT_FOUND for an unknown name.
@@ -167,10 +167,10 @@ func (c *partServiceClient) RecordRepair(ctx context.Context, in *RecordRepairRe
 	return out, nil
 }
 
-func (c *partServiceClient) ReleaseParts(ctx context.Context, in *ReleasePartsRequest, opts ...grpc.CallOption) (*ReleasePartsResponse, error) {
+func (c *partServiceClient) FreeParts(ctx context.Context, in *FreePartsRequest, opts ...grpc.CallOption) (*FreePartsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ReleasePartsResponse)
-	err := c.cc.Invoke(ctx, PartService_ReleaseParts_FullMethodName, in, out, cOpts...)
+	out := new(FreePartsResponse)
+	err := c.cc.Invoke(ctx, PartService_FreeParts_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +228,7 @@ type PartServiceServer interface {
 	RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error)
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
-	ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error)
+	FreeParts(context.Context, *FreePartsRequest) (*FreePartsResponse, error)
 	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
 	// Resends parts to a consumer. NOT_FOUND for an unknown name.
@@ -267,8 +267,8 @@ func (UnimplementedPartServiceServer) RecordPartDispositions(context.Context, *R
 func (UnimplementedPartServiceServer) RecordRepair(context.Context, *RecordRepairRequest) (*RecordRepairResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordRepair not implemented")
 }
-func (UnimplementedPartServiceServer) ReleaseParts(context.Context, *ReleasePartsRequest) (*ReleasePartsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ReleaseParts not implemented")
+func (UnimplementedPartServiceServer) FreeParts(context.Context, *FreePartsRequest) (*FreePartsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FreeParts not implemented")
 }
 func (UnimplementedPartServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
@@ -434,20 +434,20 @@ func _PartService_RecordRepair_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
-func _PartService_ReleaseParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ReleasePartsRequest)
+func _PartService_FreeParts_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FreePartsRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PartServiceServer).ReleaseParts(ctx, in)
+		return srv.(PartServiceServer).FreeParts(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: PartService_ReleaseParts_FullMethodName,
+		FullMethod: PartService_FreeParts_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).ReleaseParts(ctx, req.(*ReleasePartsRequest))
+		return srv.(PartServiceServer).FreeParts(ctx, req.(*FreePartsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -524,8 +524,8 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _PartService_RecordRepair_Handler,
 		},
 		{
-			MethodName: "ReleaseParts",
-			Handler:    _PartService_ReleaseParts_Handler,
+			MethodName: "FreeParts",
+			Handler:    _PartService_FreeParts_Handler,
 		},
 		{
 			MethodName: "ListDeliveries",

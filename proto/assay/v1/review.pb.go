@@ -86,26 +86,26 @@ func (x *ClaimRequest) GetClient() string {
 	return ""
 }
 
-type ReleaseClaimResponse struct {
+type RemoveClaimResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReleaseClaimResponse) Reset() {
-	*x = ReleaseClaimResponse{}
+func (x *RemoveClaimResponse) Reset() {
+	*x = RemoveClaimResponse{}
 	mi := &file_assay_v1_review_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReleaseClaimResponse) String() string {
+func (x *RemoveClaimResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReleaseClaimResponse) ProtoMessage() {}
+func (*RemoveClaimResponse) ProtoMessage() {}
 
-func (x *ReleaseClaimResponse) ProtoReflect() protoreflect.Message {
+func (x *RemoveClaimResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_review_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -117,8 +117,8 @@ func (x *ReleaseClaimResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReleaseClaimResponse.ProtoReflect.Descriptor instead.
-func (*ReleaseClaimResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoveClaimResponse.ProtoReflect.Descriptor instead.
+func (*RemoveClaimResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_review_proto_rawDescGZIP(), []int{1}
 }
 
@@ -575,8 +575,8 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\fClaimRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
-	"\x06client\x18\x03 \x01(\tR\x06client\"\x16\n" +
-	"\x14ReleaseClaimResponse\"I\n" +
+	"\x06client\x18\x03 \x01(\tR\x06client\"\x15\n" +
+	"\x13RemoveClaimResponse\"I\n" +
 	"\x1bWithdrawBulkDecisionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\"\x92\x01\n" +
@@ -607,10 +607,10 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\vQueueStatus\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x05R\x04open\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x05R\x04held\x12'\n" +
-	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims2\x85\x04\n" +
+	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims2\x83\x04\n" +
 	"\rReviewService\x12f\n" +
-	"\vClaimResult\x12\x16.assay.v1.ClaimRequest\x1a\x17.assay.v1.ClaimResponse\"&\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x18\x1a\x16/v1/results/{id}/claim\x12x\n" +
-	"\fReleaseClaim\x12\x16.assay.v1.ClaimRequest\x1a\x1e.assay.v1.ReleaseClaimResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/claim/remove\x12\x7f\n" +
+	"\vClaimResult\x12\x16.assay.v1.ClaimRequest\x1a\x17.assay.v1.ClaimResponse\"&\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x18\x1a\x16/v1/results/{id}/claim\x12v\n" +
+	"\vRemoveClaim\x12\x16.assay.v1.ClaimRequest\x1a\x1d.assay.v1.RemoveClaimResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/claim/remove\x12\x7f\n" +
 	"\x12RecordBulkDecision\x12\x1d.assay.v1.BulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"*\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/bulk-decisions/{id}\x12\x90\x01\n" +
 	"\x14WithdrawBulkDecision\x12%.assay.v1.WithdrawBulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"1\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/bulk-decisions/{id}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -629,7 +629,7 @@ func file_assay_v1_review_proto_rawDescGZIP() []byte {
 var file_assay_v1_review_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_review_proto_goTypes = []any{
 	(*ClaimRequest)(nil),                // 0: assay.v1.ClaimRequest
-	(*ReleaseClaimResponse)(nil),        // 1: assay.v1.ReleaseClaimResponse
+	(*RemoveClaimResponse)(nil),         // 1: assay.v1.RemoveClaimResponse
 	(*WithdrawBulkDecisionRequest)(nil), // 2: assay.v1.WithdrawBulkDecisionRequest
 	(*Claim)(nil),                       // 3: assay.v1.Claim
 	(*ClaimResponse)(nil),               // 4: assay.v1.ClaimResponse
@@ -649,11 +649,11 @@ var file_assay_v1_review_proto_depIdxs = []int32{
 	6,  // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
 	3,  // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
 	0,  // 6: assay.v1.ReviewService.ClaimResult:input_type -> assay.v1.ClaimRequest
-	0,  // 7: assay.v1.ReviewService.ReleaseClaim:input_type -> assay.v1.ClaimRequest
+	0,  // 7: assay.v1.ReviewService.RemoveClaim:input_type -> assay.v1.ClaimRequest
 	5,  // 8: assay.v1.ReviewService.RecordBulkDecision:input_type -> assay.v1.BulkDecisionRequest
 	2,  // 9: assay.v1.ReviewService.WithdrawBulkDecision:input_type -> assay.v1.WithdrawBulkDecisionRequest
 	4,  // 10: assay.v1.ReviewService.ClaimResult:output_type -> assay.v1.ClaimResponse
-	1,  // 11: assay.v1.ReviewService.ReleaseClaim:output_type -> assay.v1.ReleaseClaimResponse
+	1,  // 11: assay.v1.ReviewService.RemoveClaim:output_type -> assay.v1.RemoveClaimResponse
 	7,  // 12: assay.v1.ReviewService.RecordBulkDecision:output_type -> assay.v1.BulkDecisionResponse
 	7,  // 13: assay.v1.ReviewService.WithdrawBulkDecision:output_type -> assay.v1.BulkDecisionResponse
 	10, // [10:14] is the sub-list for method output_type

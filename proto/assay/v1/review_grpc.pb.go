@@ -20,7 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	ReviewService_ClaimResult_FullMethodName          = "/assay.v1.ReviewService/ClaimResult"
-	ReviewService_ReleaseClaim_FullMethodName         = "/assay.v1.ReviewService/ReleaseClaim"
+	ReviewService_RemoveClaim_FullMethodName          = "/assay.v1.ReviewService/RemoveClaim"
 	ReviewService_RecordBulkDecision_FullMethodName   = "/assay.v1.ReviewService/RecordBulkDecision"
 	ReviewService_WithdrawBulkDecision_FullMethodName = "/assay.v1.ReviewService/WithdrawBulkDecision"
 )
@@ -34,7 +34,7 @@ type ReviewServiceClient interface {
 	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.
 	ClaimResult(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ClaimResponse, error)
 	// Ends the caller's own claim.
-	ReleaseClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ReleaseClaimResponse, error)
+	RemoveClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*RemoveClaimResponse, error)
 	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
 	RecordBulkDecision(ctx context.Context, in *BulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
 	// Withdraws all dispositions of a bulk decision. Only its author may.
@@ -59,10 +59,10 @@ func (c *reviewServiceClient) ClaimResult(ctx context.Context, in *ClaimRequest,
 	return out, nil
 }
 
-func (c *reviewServiceClient) ReleaseClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ReleaseClaimResponse, error) {
+func (c *reviewServiceClient) RemoveClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*RemoveClaimResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ReleaseClaimResponse)
-	err := c.cc.Invoke(ctx, ReviewService_ReleaseClaim_FullMethodName, in, out, cOpts...)
+	out := new(RemoveClaimResponse)
+	err := c.cc.Invoke(ctx, ReviewService_RemoveClaim_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ type ReviewServiceServer interface {
 	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.
 	ClaimResult(context.Context, *ClaimRequest) (*ClaimResponse, error)
 	// Ends the caller's own claim.
-	ReleaseClaim(context.Context, *ClaimRequest) (*ReleaseClaimResponse, error)
+	RemoveClaim(context.Context, *ClaimRequest) (*RemoveClaimResponse, error)
 	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
 	RecordBulkDecision(context.Context, *BulkDecisionRequest) (*BulkDecisionResponse, error)
 	// Withdraws all dispositions of a bulk decision. Only its author may.
@@ -116,8 +116,8 @@ type UnimplementedReviewServiceServer struct{}
 func (UnimplementedReviewServiceServer) ClaimResult(context.Context, *ClaimRequest) (*ClaimResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ClaimResult not implemented")
 }
-func (UnimplementedReviewServiceServer) ReleaseClaim(context.Context, *ClaimRequest) (*ReleaseClaimResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ReleaseClaim not implemented")
+func (UnimplementedReviewServiceServer) RemoveClaim(context.Context, *ClaimRequest) (*RemoveClaimResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveClaim not implemented")
 }
 func (UnimplementedReviewServiceServer) RecordBulkDecision(context.Context, *BulkDecisionRequest) (*BulkDecisionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordBulkDecision not implemented")
@@ -164,20 +164,20 @@ func _ReviewService_ClaimResult_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ReviewService_ReleaseClaim_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+func _ReviewService_RemoveClaim_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ClaimRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(ReviewServiceServer).ReleaseClaim(ctx, in)
+		return srv.(ReviewServiceServer).RemoveClaim(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: ReviewService_ReleaseClaim_FullMethodName,
+		FullMethod: ReviewService_RemoveClaim_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ReviewServiceServer).ReleaseClaim(ctx, req.(*ClaimRequest))
+		return srv.(ReviewServiceServer).RemoveClaim(ctx, req.(*ClaimRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -230,8 +230,8 @@ var ReviewService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ReviewService_ClaimResult_Handler,
 		},
 		{
-			MethodName: "ReleaseClaim",
-			Handler:    _ReviewService_ReleaseClaim_Handler,
+			MethodName: "RemoveClaim",
+			Handler:    _ReviewService_RemoveClaim_Handler,
 		},
 		{
 			MethodName: "RecordBulkDecision",

@@ -1506,7 +1506,7 @@ func (x *RecipeRef) GetDigest() string {
 	return ""
 }
 
-// One inspector's assessment of a frame.
+// One inspector's verdict on a frame, with its evidence.
 type Judgement struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Role    Role                   `protobuf:"varint,1,opt,name=role,proto3,enum=assay.v1.Role" json:"role,omitempty"`

@@ -15,7 +15,8 @@ export class RefusedError extends Error {
   }
 }
 
-export const gateErrorOf = (error: unknown) => (error instanceof RefusedError ? error.gateError : undefined)
+export const gateErrorOf = (error: unknown) =>
+  error instanceof RefusedError ? error.gateError : undefined
 
 /** The node requires a login. */
 export class UnauthenticatedError extends Error {}

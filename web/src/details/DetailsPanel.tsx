@@ -35,7 +35,11 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
     open && holds.length === 0 && defects.length > 0 && !defects.includes(undefined)
   return (
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
-    <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t.verdicts[item.verdict])}>
+    <aside
+      className="details-panel"
+      tabIndex={0}
+      aria-label={t.verdictReason(t.verdicts[item.verdict])}
+    >
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
       {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
       {item.result.master && <StatusHint>{t.masterHint}</StatusHint>}

@@ -57,7 +57,12 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
       />
       <span className="grow muted">{unsentCount ? t.sending(unsentCount) : ''}</span>
       <NoticeLine />
-      <MinorButton shortcut="E" label={t.decisionKinds.escape} disabled={disabled} onClick={run('drawMissed')} />
+      <MinorButton
+        shortcut="E"
+        label={t.decisionKinds.escape}
+        disabled={disabled}
+        onClick={run('drawMissed')}
+      />
       <MinorButton shortcut="N" label={t.note} disabled={disabled} onClick={run('note')} />
       <MinorButton shortcut="U" label={t.undo} onClick={run('undo')} />
       <MinorButton shortcut="?" label={t.help} onClick={run('help')} />

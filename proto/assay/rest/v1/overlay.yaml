@@ -256,7 +256,7 @@ operations:
     responses:
       "404": *notFound
       "409": { description: "The id is that of a different repair, or a rule refuses it.", content: *error }
-  releaseParts:
+  freeParts:
     responses:
       "404": *notFound
       "409": { description: The node was not restored., content: *error }

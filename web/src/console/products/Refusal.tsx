@@ -25,7 +25,10 @@ export function Refusal({
       <p className="muted" lang="en">
         {message}
       </p>
-      <a className="button-secondary" href={href(path`versions/${recipe}`, { draft: gateError.draft })}>
+      <a
+        className="button-secondary"
+        href={href(path`versions/${recipe}`, { draft: gateError.draft })}
+      >
         {text.review}
       </a>
     </div>

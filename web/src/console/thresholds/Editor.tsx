@@ -159,7 +159,9 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
                 {text.accept(regressions)}
               </label>
             )}
-            {gateError && <Refusal recipe={report.recipe.name} gateError={gateError} message={error} />}
+            {gateError && (
+              <Refusal recipe={report.recipe.name} gateError={gateError} message={error} />
+            )}
             {error && !gateError && (
               <p className="worse" role="alert">
                 {error}

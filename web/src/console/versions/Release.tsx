@@ -55,7 +55,9 @@ interface Props extends TabProps {
   onReleased(warnings: string[]): void
 }
 
-function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(wasRefused: boolean): void }) {
+function ReleaseDialog(
+  props: Props & { check: CheckDraftResponse; onClose(wasRefused: boolean): void },
+) {
   const { details, user, reload } = props
   const text = useTexts(texts).release
   // An override accepts what was on the screen when the dialog opened, so this must not change under the user's hand.

@@ -17,7 +17,8 @@ import { Button, Stamp, throughGate } from './parts.tsx'
 const shortList = 5
 
 /** The revision that a rollback brings back without the gate. */
-const previousOf = (recipe: RecipeHistory) => recipe.revisions.slice(1).find((it) => !isRetirement(it))
+const previousOf = (recipe: RecipeHistory) =>
+  recipe.revisions.slice(1).find((it) => !isRetirement(it))
 
 interface DialogProps extends TabProps {
   onClose(): void

@@ -73,7 +73,11 @@ export function selectorsOf(recipe?: Recipe): string[] {
 }
 
 /** The recipes by name. A draft that activates a model belongs to each recipe that follows the model. */
-export function historiesOf(recipes: Recipe[], revisions: Revision[], drafts: Draft[]): RecipeHistory[] {
+export function historiesOf(
+  recipes: Recipe[],
+  revisions: Revision[],
+  drafts: Draft[],
+): RecipeHistory[] {
   const names = new Set([
     ...recipes.map((recipe) => recipe.ref.name),
     ...revisions.map((revision) => revision.name),

@@ -96,9 +96,7 @@ export const zh: typeof en = {
   waitingForAgent: '正在等待采集程序…',
   searching: (host) => `正在 ${host} 上搜索相机…`,
   found: (n, host) =>
-    n
-      ? `在 ${host} 上找到 ${n} 台相机。`
-      : `在 ${host} 上未找到其他相机。请检查电源、线缆和子网。`,
+    n ? `在 ${host} 上找到 ${n} 台相机。` : `在 ${host} 上未找到其他相机。请检查电源、线缆和子网。`,
   searchAgain: '重新搜索',
   busy: '正被其他程序使用',
   byAddress: '按地址添加 GigE Vision 相机',

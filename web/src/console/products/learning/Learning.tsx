@@ -108,7 +108,11 @@ export function Learning({
         </>
       )}
       {request.gateError ? (
-        <Refusal recipe={product.recipes[0]} gateError={request.gateError} message={request.error} />
+        <Refusal
+          recipe={product.recipes[0]}
+          gateError={request.gateError}
+          message={request.error}
+        />
       ) : (
         <p className="error" role="alert">
           {request.error}

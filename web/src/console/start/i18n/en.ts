@@ -48,7 +48,8 @@ export const en = {
   thresholdCaution:
     'One bad part is little evidence. Once operators have confirmed five, the product’s page proposes a better threshold.',
   thresholdsElsewhere: 'This recipe’s thresholds are set on the product’s page.',
-  isItBad: (score: string) => `This part scores ${score}. If it is bad, set the threshold below that.`,
+  isItBad: (score: string) =>
+    `This part scores ${score}. If it is bad, set the threshold below that.`,
   rejectAt: 'Reject at',
   release: 'Release this threshold',
 

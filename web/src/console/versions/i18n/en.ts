@@ -88,7 +88,8 @@ export const en = {
     released: (by: string, at: string) => `${by} released this draft to all stations on ${at}.`,
     discarded: (by: string, at: string) => `${by} discarded this draft on ${at}.`,
     alsoChanges: (names: string) => `A release also changes these recipes: ${names}.`,
-    refused: 'The gate refused the change, and kept it as this draft. Nothing has changed on the line.',
+    refused:
+      'The gate refused the change, and kept it as this draft. Nothing has changed on the line.',
     stale:
       'The recipe has changed since this draft was saved, so the draft cannot be released. ' +
       'Open the product, and make the change again.',
@@ -191,8 +192,7 @@ export const en = {
       recorded: 'What the line has inspected. By default, few images of passed parts are kept.',
       live: 'The draft also sees the images that arrive from now on. Its verdicts are only recorded.',
     },
-    noSets:
-      'This recipe has no test images yet. Add some under Test sets, or use recorded images.',
+    noSets: 'This recipe has no test images yet. Add some under Test sets, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
     onSet: (name: string) => `Test set ${name}`,
     share: 'Share of the parts, %',
@@ -288,8 +288,7 @@ export const en = {
       'For a defective image, the audit log marks this as an override.',
   },
   models: {
-    summary:
-      'Each model has versions. Recipes use the active one, unless they name another.',
+    summary: 'Each model has versions. Recipes use the active one, unless they name another.',
     none: 'This recipe uses no model.',
     version: 'Version',
     manifest: 'Show the manifest',

@@ -82,5 +82,6 @@ export const en = {
   activate: (v: string) => `Activate version ${v}`,
   activated: (v: string) => `Version ${v} is active.`,
   nothingTaught: 'No model of this recipe was taught, so none can learn from decisions.',
-  onlyEngineers: 'An engineer with access to all lines can let this recipe’s models learn from decisions.',
+  onlyEngineers:
+    'An engineer with access to all lines can let this recipe’s models learn from decisions.',
 }
