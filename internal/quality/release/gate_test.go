@@ -202,9 +202,9 @@ func TestGateObjects(t *testing.T) {
 		result, err := p.check(t, c.rule, bob, inspection.ReleaseRequest{})
 		refusal, refused := errors.AsType[*inspection.GateError](err)
 		switch {
-		case held && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
+		case refused && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
 			t.Errorf("%s: got %q, want a reason without serials, which other lines may read", name, refusal.Why())
-		case c.want != "" && (!held || !strings.Contains(err.Error(), c.want)):
+		case c.want != "" && (!refused || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
 		case c.want == "" && (err != nil || len(result.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
 			t.Errorf("%s: got %+v, %v after %d replays; want one report, kept", name, result, err, len(p.replays))
