@@ -139,9 +139,8 @@ func (p *plant) cpuOfAPart(ctx context.Context, length time.Duration) (float64, 
 	before := treeCPU(p.database.PID())
 	out, err := c.RunClosedLoop(ctx, length, o)
 	used := treeCPU(p.database.PID()) - before
-	if err == nil && slices.ContainsFunc(out, func(o loadgen.Outcome) bool {
-		return !o.Recorded
-	}) {
+	unrecorded := func(o loadgen.Outcome) bool { return !o.Recorded }
+	if err == nil && slices.ContainsFunc(out, unrecorded) {
 		err = fmt.Errorf("a part was not recorded: %s", reasons(out))
 	}
 	return ms(used) / float64(len(out)), err
@@ -250,9 +249,8 @@ func (p *plant) runLine(ctx context.Context, node int, rate float64, length time
 		}
 	}
 	out, err := p.lines[node].RunOpenLoop(ctx, table, stayingOptions())
-	if err == nil && slices.ContainsFunc(out, func(o loadgen.Outcome) bool {
-		return !o.Judged || !o.Recorded
-	}) {
+	unfinished := func(o loadgen.Outcome) bool { return !o.Judged || !o.Recorded }
+	if err == nil && slices.ContainsFunc(out, unfinished) {
 		err = fmt.Errorf("a frame at node %d was not judged and recorded: %s", node+1, reasons(out))
 	}
 	return out, err

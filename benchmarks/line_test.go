@@ -270,8 +270,7 @@ func commitTimes(b *testing.B, conn *grpc.ClientConn) map[string]time.Time {
 		must(b, err)
 		for _, m := range page.GetResults() {
 			r := proto.ToResult(m)
-			if !strings.HasPrefix(r.Frame.Serial, "warm-") &&
-				r.Recorded.After(commits[r.Frame.Serial]) {
+			if !strings.HasPrefix(r.Frame.Serial, "warm-") && r.Recorded.After(commits[r.Frame.Serial]) {
 				commits[r.Frame.Serial] = r.Recorded
 			}
 		}

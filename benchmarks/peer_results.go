@@ -84,9 +84,8 @@ type PeerRow struct {
 
 // column returns the column of that name, or an empty one.
 func (r *PeerRow) column(name string) PeerColumn {
-	if i := slices.IndexFunc(r.Columns, func(c PeerColumn) bool {
-		return c.Name == name
-	}); i >= 0 {
+	hasName := func(c PeerColumn) bool { return c.Name == name }
+	if i := slices.IndexFunc(r.Columns, hasName); i >= 0 {
 		return r.Columns[i]
 	}
 	return PeerColumn{}

@@ -45,9 +45,8 @@ func (c Config) Validate() error {
 			inspection.ErrInvalid, c.Pairs, c.Unit)
 	}
 	for _, id := range c.Only {
-		if !slices.ContainsFunc(benchmarks(), func(b benchmark) bool {
-			return strings.EqualFold(b.id, id)
-		}) {
+		hasID := func(b benchmark) bool { return strings.EqualFold(b.id, id) }
+		if !slices.ContainsFunc(benchmarks(), hasID) {
 			return fmt.Errorf("%w: there is no benchmark %q", inspection.ErrInvalid, id)
 		}
 	}

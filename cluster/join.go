@@ -190,9 +190,8 @@ func (m *Membership) pendingJoinFailures() map[string]joinFailure {
 	left := map[string]joinFailure{}
 	for _, address := range seeds {
 		failure, failed := m.joinFailures[address]
-		if failed && !slices.ContainsFunc(failure.addrs, func(at netip.AddrPort) bool {
-			return slices.Contains(here, at)
-		}) {
+		isHere := func(at netip.AddrPort) bool { return slices.Contains(here, at) }
+		if failed && !slices.ContainsFunc(failure.addrs, isHere) {
 			failure.node = m.nodes[address]
 			left[address] = failure
 		}

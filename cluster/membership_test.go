@@ -180,8 +180,7 @@ func TestJoinRejectsDuplicateName(t *testing.T) {
 	copied.Listen = "127.0.0.2:0"
 	other = newNode(t, copied)
 	err = other.Join(t.Context(), "127.0.0.2:1", "127.0.0.2:2")
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "node.data_dir") {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "node.data_dir") {
 		t.Errorf("on a copy of its data: got %v, want it to name node.data_dir", err)
 	}
 	_ = other.Close(t.Context())

@@ -113,8 +113,7 @@ func TestFrameUsesOneThreadWhileOthersAreQueued(t *testing.T) {
 		synctest.Wait()
 		s := newParallelFake(20*ms, 11*ms)
 		err = b.Do(context.Background(), s, TaskOptions{}, &fakeTask{number: 2})
-		if err != nil ||
-			s.parallelRuns != 0 {
+		if err != nil || s.parallelRuns != 0 {
 			t.Errorf("got %v and %d runs by all threads, want none while another sample waits", err, s.parallelRuns)
 		}
 		waits.Wait()
@@ -157,10 +156,11 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 				return b.RunBackground(ctx, parallel, f)
 			}
 			ran := 0
-			if err := run(t.Context(), func() error {
+			fail := func() error {
 				ran++
 				return errBad
-			}); !errors.Is(err, errBad) || ran != 1 {
+			}
+			if err := run(t.Context(), fail); !errors.Is(err, errBad) || ran != 1 {
 				t.Errorf("parallel %v: ran %d times and got %v, want once and its error", parallel, ran, err)
 			}
 			if err := run(t.Context(), func() error { panic("oh") }); err == nil {
@@ -178,10 +178,11 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 					parallel, err, ended)
 			}
 			cancel()
-			if err := run(ctx, func() error {
+			mustNotRun := func() error {
 				t.Error("ran")
 				return nil
-			}); !errors.Is(err, context.DeadlineExceeded) {
+			}
+			if err := run(ctx, mustNotRun); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("parallel %v: given up before: got %v, want the context's error", parallel, err)
 			}
 		}
@@ -200,10 +201,11 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 			})
 		}()
 		synctest.Wait()
-		if err := b.RunBackground(t.Context(), true, func() error {
+		mustNotOverlap := func() error {
 			t.Error("ran beside another")
 			return nil
-		}); !errors.Is(err, plan.ErrBusy) {
+		}
+		if err := b.RunBackground(t.Context(), true, mustNotOverlap); !errors.Is(err, plan.ErrBusy) {
 			t.Errorf("beside another: got %v, want ErrBusy", err)
 		}
 		close(held)

@@ -290,8 +290,7 @@ func TestBatcherSkipsExpiredAndCancelledTasks(t *testing.T) {
 		start := time.Now()
 		past := &fakeTask{number: 1}
 		err = b.Do(context.Background(), s, TaskOptions{Deadline: start}, past)
-		if !errors.Is(err, inspection.ErrDeadline) ||
-			past.fills > 0 {
+		if !errors.Is(err, inspection.ErrDeadline) || past.fills > 0 {
 			t.Errorf("a deadline that is now: got %v after %d fills, want ErrDeadline", err, past.fills)
 		}
 		soon := &fakeTask{number: 2}

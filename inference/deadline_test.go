@@ -49,8 +49,7 @@ func TestInfeasibleTaskFailsEarly(t *testing.T) {
 					task,
 				)
 				took := time.Since(start)
-				if !errors.Is(err, inspection.ErrDeadline) || took != c.answeredAfter ||
-					task.fills > 0 {
+				if !errors.Is(err, inspection.ErrDeadline) || took != c.answeredAfter || task.fills > 0 {
 					t.Errorf("%s: got %v after %v and %d fills, want ErrDeadline after %v",
 						c.name, err, took, task.fills, c.answeredAfter)
 				}

@@ -85,10 +85,11 @@ func (r simulatedRuntime) Open(ctx context.Context, m *models.Model, o OpenOptio
 	s := &echoSession{device: d, graph: o.Variant, sizes: m.Manifest.BatchSizes}
 	batch, _ := s.Lease(1)
 	defer batch.Release()
-	if err := o.Warm(ctx, 1, func() error {
+	runBatch := func() error {
 		_, err := batch.Run()
 		return err
-	}); err != nil {
+	}
+	if err := o.Warm(ctx, 1, runBatch); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil

@@ -188,8 +188,7 @@ func TestEngineDetectsOpenTrace(t *testing.T) {
 	}
 	f, tm := bad.Facts, bad.Timings
 	if f == nil || f.Width != 640 || f.Height != 640 || f.Mean < 50 || f.Contrast < 50 || f.Sharpness < 50 ||
-		f.Aligned ||
-		f.Repeated {
+		f.Aligned || f.Repeated {
 		t.Errorf("got facts %+v", f)
 	}
 	if tm.Decode <= 0 || tm.ComputeInput <= 0 || tm.ComputeInfer <= 0 || tm.ComputeOutput <= 0 || tm.Queue < 0 {
@@ -319,8 +318,7 @@ func TestInstancesAreReferenceCounted(t *testing.T) {
 	loaded()
 	states := e.Models()
 	if len(states) != 1 || states[0].State != inference.StateReady || states[0].Device != "cpu" ||
-		len(states[0].Recipes) != 2 ||
-		len(states[0].BatchSizes) == 0 {
+		len(states[0].Recipes) != 2 || len(states[0].BatchSizes) == 0 {
 		t.Fatalf("got models %+v, want one, ready on the cpu for two recipes", states)
 	}
 	good := asJPEG(t, board(false))

@@ -250,10 +250,11 @@ func (e *Engine) runGoldenBatch(
 		if i > 0 {
 			threads = e.threads
 		}
-		if err := e.runWarmUp(ctx, r.device, threads, func() error {
+		warmUp := func() error {
 			outs, err = run()
 			return err
-		}); err != nil {
+		}
+		if err := e.runWarmUp(ctx, r.device, threads, warmUp); err != nil {
 			return err
 		}
 		for at := range size {

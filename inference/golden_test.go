@@ -152,8 +152,7 @@ func TestGoldenRecordRoundTrip(t *testing.T) {
 	}
 	p := toGoldenRecord(a, 0.3)
 	if len(p.Expect) != 2 || p.Expect[0].Score != 0.9123 || p.Expect[0].Box[0] != 10.12 || p.Expect[1].Score != 0.3 ||
-		p.Low != -0.5 ||
-		p.High != 7 {
+		p.Low != -0.5 || p.High != 7 {
 		t.Fatalf("got %+v", p)
 	}
 	heat, err := readHeatmap(p.Heatmap)

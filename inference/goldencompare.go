@@ -61,8 +61,8 @@ const maxHeatmapSide = 8192
 
 func readHeatmap(data []byte) (*image.Gray, error) {
 	header, err := png.DecodeConfig(bytes.NewReader(data))
-	if err != nil || header.ColorModel != color.GrayModel || header.Width > maxHeatmapSide ||
-		header.Height > maxHeatmapSide {
+	tooLarge := header.Width > maxHeatmapSide || header.Height > maxHeatmapSide
+	if err != nil || header.ColorModel != color.GrayModel || tooLarge {
 		return nil, fmt.Errorf("%w: want an 8-bit grey PNG of at most %d px a side: record the golden set again",
 			inspection.ErrInvalid, maxHeatmapSide)
 	}

@@ -190,10 +190,11 @@ func (e *Engine) openGraph(
 		usable:   d.context(),
 		lastRuns: map[int]time.Duration{},
 	}
-	if err := d.watch(openTimeout, func() (err error) {
+	open := func() (err error) {
 		watched.Session, err = e.runtime.Open(ctx, m, o)
 		return err
-	}); err != nil {
+	}
+	if err := d.watch(openTimeout, open); err != nil {
 		return nil, err
 	}
 	return newReplica(d, variant, watched), nil

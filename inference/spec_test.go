@@ -50,8 +50,7 @@ labels: [a]
 		),
 	)
 	if err != nil || !got[0].Uint8 || got[0].Colour != imaging.Gray || got[0].Resize != imaging.ResizeNone ||
-		!got[0].Center ||
-		got[0].ChannelsLast {
+		!got[0].Center || got[0].ChannelsLast {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	got, err = specsOf(

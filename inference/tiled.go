@@ -146,9 +146,8 @@ func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 				if at >= len(f.grid.Tiles) {
 					return
 				}
-				if err := inspection.CatchPanic(func() error {
-					return f.runTile(ctx, at)
-				}); err != nil {
+				runTile := func() error { return f.runTile(ctx, at) }
+				if err := inspection.CatchPanic(runTile); err != nil {
 					once.Do(func() { failed = err })
 					cancel()
 				}

@@ -124,8 +124,7 @@ func TestUnfinishedToolNeverPasses(t *testing.T) {
 	for name, values := range map[string][]byte{"good": {0, 0, 0, poison}, "review": {0, 0, spot, poison}} {
 		job.Frame.Image = fourRegionsWith(new(int), values...)
 		j, err := e.Inspect(t.Context(), job)
-		if !errors.Is(err, errBad) ||
-			!strings.Contains(err.Error(), "region d") {
+		if !errors.Is(err, errBad) || !strings.Contains(err.Error(), "region d") {
 			t.Errorf("%s otherwise: got %v, %v; want the error that gives the fallback", name, j.Verdict, err)
 		}
 	}

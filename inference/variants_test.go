@@ -99,8 +99,7 @@ func TestVariantFailingGoldenSetIsSkipped(t *testing.T) {
 func TestVariantFailingInLargestBatchIsSkipped(t *testing.T) {
 	o := &goldenRuntime{wrong: []string{"default 4"}, ran: map[string]int{}}
 	_, _, err := holdGoldenModel(t, o, PlanningConfig{Budget: time.Minute}, "int8")
-	if err != nil ||
-		o.opened[len(o.opened)-1] != "int8" {
+	if err != nil || o.opened[len(o.opened)-1] != "int8" {
 		t.Errorf("got %v after %v, want int8 to run", err, o.opened)
 	}
 }
@@ -145,15 +144,13 @@ func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
 		t.Errorf("the second start says %q of its graphs, want that int8 is not used", s.RejectedVariants)
 	}
 	p, err := e.Profile(t.Context(), goldenModel, "", true)
-	if err != nil || len(p.Plan.Refused) != 1 ||
-		p.Plan.Choice.Throughput.Variant == "int8" {
+	if err != nil || len(p.Plan.Refused) != 1 || p.Plan.Choice.Throughput.Variant == "int8" {
 		t.Errorf("measured again: got %+v, %v; want int8 left out", p.Plan, err)
 	}
 
 	other := &goldenRuntime{wrong: []string{"default", "half"}, ran: map[string]int{}}
 	_, log, err := holdGoldenModel(t, other, kept, "int8", "half")
-	if err != nil || other.opened[len(other.opened)-1] != "int8" ||
-		!strings.Contains(log.String(), "profiled again") {
+	if err != nil || other.opened[len(other.opened)-1] != "int8" || !strings.Contains(log.String(), "profiled again") {
 		t.Errorf("the kept graph became wrong: got %v after %v; want int8, and the log to say so:\n%s",
 			err, other.opened, log)
 	}

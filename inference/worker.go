@@ -165,9 +165,8 @@ func (w *worker) fill(batch Batch, size int, requests []*request) []*request {
 		}
 		slots := slotsOf(batch, size, len(filled))
 		start := time.Now()
-		if err := w.guard(func() error {
-			return req.task.Fill(w.id, slots)
-		}); err != nil {
+		fillSlots := func() error { return req.task.Fill(w.id, slots) }
+		if err := w.guard(fillSlots); err != nil {
 			w.finish(req, err)
 			continue
 		}
@@ -215,8 +214,9 @@ func (w *worker) runBatch(batch Batch, size int, requests []*request) (outs []de
 	start := time.Now()
 	ranParallel := false
 	err = w.guard(func() error {
-		if parallel, ok := batch.(ParallelBatch); ok && w.startedAlone &&
-			w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields()) {
+		parallel, ok := batch.(ParallelBatch)
+		mayRunParallel := ok && w.startedAlone
+		if mayRunParallel && w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields()) {
 			ranParallel = true
 			defer w.batcher.releaseAllThreads()
 			w.batcher.beginParallel(requests[0].session)

@@ -25,9 +25,10 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 			ErrStale, d.Kind, d.Revision, revision, latest,
 		)
 	}
-	if !slices.ContainsFunc(recorded, func(other Disposition) bool {
+	conflicts := func(other Disposition) bool {
 		return other.Operator != d.Operator && (d.Kind == Withdrawn || d.Softens(other))
-	}) {
+	}
+	if !slices.ContainsFunc(recorded, conflicts) {
 		return nil
 	}
 	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
@@ -48,9 +49,8 @@ func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) erro
 		if other.Operator == d.Operator {
 			continue
 		}
-		if !remains[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool {
-			return a.Softens(other)
-		}) {
+		softens := func(a Disposition) bool { return a.Softens(other) }
+		if !remains[other.ID] || slices.ContainsFunc(added, softens) {
 			return fmt.Errorf(
 				"%w: %s states no revision and would overrule %s by %s: "+
 					"show that to the person, and send the revision that was shown",

@@ -244,9 +244,8 @@ func (p *Part) FindingsAgainst(serial string) (standing []StandingFinding) {
 			continue
 		}
 		verdict := Review
-		if slices.ContainsFunc(p.Views, func(v ViewTally) bool {
-			return v.View == f.View && v.Frames[Fail] > 0
-		}) {
+		failsView := func(v ViewTally) bool { return v.View == f.View && v.Frames[Fail] > 0 }
+		if slices.ContainsFunc(p.Views, failsView) {
 			verdict = Fail
 		}
 		standing = append(standing, StandingFinding{

@@ -45,8 +45,7 @@ func TestNewHeatmap(t *testing.T) {
 		t.Errorf("got %v, want %v", g.Pix, want)
 	}
 	flat, err := NewHeatmap(2, 1, []float32{7, 7}, area, encodePNG)
-	if err != nil || flat.Low != 7 || flat.High != 7 ||
-		!slices.Equal(grey(t, flat).Pix, []uint8{0, 0}) {
+	if err != nil || flat.Low != 7 || flat.High != 7 || !slices.Equal(grey(t, flat).Pix, []uint8{0, 0}) {
 		t.Errorf("a flat map: got %+v, %v, want grey 0 that stands for 7", flat, err)
 	}
 }
@@ -123,8 +122,7 @@ func TestHeatmapKeepsItsRange(t *testing.T) {
 		), int(
 			(float64(top/w)+0.5)*float64(gh)/float64(h),
 		)
-		if m.Low < m.High &&
-			g.GrayAt(x, y).Y != 255 {
+		if m.Low < m.High && g.GrayAt(x, y).Y != 255 {
 			t.Fatalf("the highest value is at %d, %d of %dx%d: got grey %d at %d, %d, want 255",
 				top%w, top/w, w, h, g.GrayAt(x, y).Y, x, y)
 		}

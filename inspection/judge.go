@@ -258,9 +258,8 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 		return
 	}
 	d, callable := c.locate(*topDefect)
-	if !callable || slices.ContainsFunc(c.called, func(other Defect) bool {
-		return other.Box.encloses(d.Box)
-	}) {
+	encloses := func(other Defect) bool { return other.Box.encloses(d.Box) }
+	if !callable || slices.ContainsFunc(c.called, encloses) {
 		return
 	}
 	rule, _ := c.tool.Rule(d.Class)

@@ -248,10 +248,8 @@ func (c *evaluation) call(d Defect, note string) {
 // unless the frame fails anyway. On a panel it always does: the omitted defect may be in a unit that would otherwise be
 // good.
 func (c *evaluation) checkTruncation(truncationScore float64) {
-	if truncationScore <= 0 ||
-		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
-			return d.Verdict == Fail
-		}) {
+	fails := func(d Defect) bool { return d.Verdict == Fail }
+	if truncationScore <= 0 || len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, fails) {
 		return
 	}
 	for _, class := range slices.Sorted(maps.Keys(c.tool.Classes)) {

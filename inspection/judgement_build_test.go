@@ -125,8 +125,7 @@ func TestRuleReasonsAreUndetermined(t *testing.T) {
 		}
 		r := boardRecipe()
 		got := RuleJudgement(jobOf(r), reason, "x", "n", epoch)
-		if got.Verdict != Undetermined ||
-			got.Source != SourceRule {
+		if got.Verdict != Undetermined || got.Source != SourceRule {
 			t.Errorf("%s: got %v of %v, want UNDETERMINED of rule", reason, got.Verdict, got.Source)
 		}
 	}

@@ -11,10 +11,11 @@ func SuppressAcrossClasses[T any](all []T, limit float64, classAndBox func(T) (c
 	kept := all[:0]
 	for _, x := range all {
 		class, box := classAndBox(x)
-		if !slices.ContainsFunc(kept, func(k T) bool {
+		suppresses := func(k T) bool {
 			other, otherBox := classAndBox(k)
 			return other != class && otherBox.Overlap(box) > limit
-		}) {
+		}
+		if !slices.ContainsFunc(kept, suppresses) {
 			kept = append(kept, x)
 		}
 	}

@@ -33,8 +33,7 @@ func TestJudgeNeverSuppressesCalledDefects(t *testing.T) {
 			CrossClassIoU: 0.45,
 		})
 		if got.Verdict != c.want || got.Reason != ReasonDefect || len(got.Defects) != 1 ||
-			got.Defects[0].Class != c.called ||
-			!got.Defects[0].Called {
+			got.Defects[0].Class != c.called || !got.Defects[0].Called {
 			t.Errorf("%s: got %v %s %+v, want %v for one %s",
 				c.name, got.Verdict, got.Reason, got.Defects, c.want, c.called)
 		}
@@ -53,9 +52,8 @@ func TestJudgeDoesNotPassATruncatedCandidateList(t *testing.T) {
 			Candidates:      []Candidate{{Class: "logo", Score: 0.9, Box: Box{0, 0, 9, 9}}},
 			TruncationScore: c.unlisted,
 		})
-		if got.Verdict != c.want ||
-			c.want != Pass &&
-				(got.Reason != ReasonModelOutput || !strings.Contains(got.Detail, "scratch may be missing")) {
+		if got.Verdict != c.want || c.want != Pass &&
+			(got.Reason != ReasonModelOutput || !strings.Contains(got.Detail, "scratch may be missing")) {
 			t.Errorf("full down to %v: got %v %s %q, want %v", c.unlisted, got.Verdict, got.Reason, got.Detail, c.want)
 		}
 	}

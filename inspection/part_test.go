@@ -51,8 +51,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 			t.Fatalf("missing %v, want %v", p.Missing(), missing)
 		}
 		other := partFromFrames(spec, rapid.Permutation(frames).Draw(t, "order"))
-		if other.Verdict != p.Verdict ||
-			other.Complete != p.Complete {
+		if other.Verdict != p.Verdict || other.Complete != p.Complete {
 			t.Fatalf("got %v, in another order %v", p.Verdict, other.Verdict)
 		}
 		if len(frames) == 0 {
@@ -66,8 +65,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		frames[i].Frames[to] = 1
 		p.Change(was.View, was.Verdict(), was.View, to)
 		want := partFromFrames(spec, frames)
-		if p.Verdict != want.Verdict || p.Complete != want.Complete ||
-			p.Frames() != want.Frames() {
+		if p.Verdict != want.Verdict || p.Complete != want.Complete || p.Frames() != want.Frames() {
 			t.Fatalf("judged again: got %v, want %v", p.Verdict, want.Verdict)
 		}
 	})

@@ -84,9 +84,8 @@ func (r *Rework) Retested() bool {
 // AddRepair adds a repair to the deciding run. It returns false for a duplicate, ErrExists if the id belongs to a
 // different repair, and ErrRefused if the list is full.
 func (p *Part) AddRepair(r Repair) (added bool, err error) {
-	if i := slices.IndexFunc(p.Repairs, func(known Repair) bool {
-		return known.ID == r.ID
-	}); i >= 0 {
+	sameID := func(known Repair) bool { return known.ID == r.ID }
+	if i := slices.IndexFunc(p.Repairs, sameID); i >= 0 {
 		if known := p.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
 			return false, fmt.Errorf("%w: repair %q has different content: give every repair its own id",
 				ErrExists, r.ID)
@@ -105,9 +104,8 @@ func (p *Part) AddRepair(r Repair) (added bool, err error) {
 // InheritRepairs copies the latest repairs from the previous deciding run.
 func (p *Part) InheritRepairs(previous *Part) {
 	for _, r := range previous.Repairs[max(0, len(previous.Repairs)-maxRepairs/2):] {
-		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool {
-			return known.ID == r.ID
-		}) {
+		sameID := func(known Repair) bool { return known.ID == r.ID }
+		if !slices.ContainsFunc(p.Repairs, sameID) {
 			p.Repairs = append(slices.Clip(p.Repairs), r)
 		}
 	}

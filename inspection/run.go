@@ -126,9 +126,8 @@ func (o *RunOrder) StartTimes() (taken, received Instant) {
 	taken = math.MaxInt64
 	received = math.MaxInt64
 	for _, s := range o.Sources {
-		if !slices.ContainsFunc(o.Sources, func(n RunSource) bool {
-			return n.sameSide(s) && n.Earliest > s.Earliest
-		}) {
+		isNewer := func(n RunSource) bool { return n.sameSide(s) && n.Earliest > s.Earliest }
+		if !slices.ContainsFunc(o.Sources, isNewer) {
 			taken = min(taken, s.Earliest)
 			received = min(received, s.Received)
 		}

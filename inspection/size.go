@@ -72,8 +72,8 @@ var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_-]*$`)
 // SizeHint returns the instruction for adding these sizes, by view, to the recipe's YAML.
 func (r *Recipe) SizeHint(sizes map[string]Size) string {
 	l := r.Image
-	if l.Size == nil && l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil &&
-		!l.RefuseRepeated {
+	anyQuality := l.MinMean == nil && l.MaxMean == nil && l.MinContrast == nil && l.MinSharpness == nil
+	if l.Size == nil && anyQuality && !l.RefuseRepeated {
 		return "write image: {" + sizeLine(sizes) + "}"
 	}
 	return "write " + sizeLine(sizes) + " into its image"

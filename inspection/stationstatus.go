@@ -115,9 +115,8 @@ func (s Station) checkCameras() (StopCause, string) {
 	for _, c := range cameras {
 		recipe := s.recipe(cmp.Or(c.Recipe, s.Order.Recipe)).Recipe
 		for _, view := range recipe.PartSpec().Views {
-			if !slices.ContainsFunc(cameras, func(c CameraConn) bool {
-				return c.View == "" || c.View == view
-			}) {
+			showsView := func(c CameraConn) bool { return c.View == "" || c.View == view }
+			if !slices.ContainsFunc(cameras, showsView) {
 				return CauseCamera, fmt.Sprintf("recipe %q requires view %q, and no camera of that view is connected: "+
 					"start its client, and check its settings", recipe.Name, view)
 			}
@@ -130,12 +129,11 @@ func (s Station) checkCameras() (StopCause, string) {
 func (s Station) checkRecipes() (StopCause, string) {
 	for _, c := range s.Cameras.Local {
 		name := cmp.Or(c.Recipe, s.Order.Recipe)
+		isReady := func(r RecipeStatus) bool { return r.Ready }
 		switch {
 		case name != "" && !s.recipe(name).Ready:
 			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
-		case !slices.ContainsFunc(s.Recipes, func(r RecipeStatus) bool {
-			return r.Ready
-		}): // without a name, its frames may select any recipe
+		case !slices.ContainsFunc(s.Recipes, isReady): // without a name, its frames may select any recipe
 			return CauseRecipe, "no recipe is ready: see 'assay recipes'"
 		}
 	}

@@ -69,9 +69,8 @@ func (s Signature) Check(inputs []Tensor) error {
 
 // FindTensor returns the first tensor of a name.
 func FindTensor(tensors []Tensor, name string) (Tensor, bool) {
-	if i := slices.IndexFunc(tensors, func(t Tensor) bool {
-		return t.Name == name
-	}); i >= 0 {
+	hasName := func(t Tensor) bool { return t.Name == name }
+	if i := slices.IndexFunc(tensors, hasName); i >= 0 {
 		return tensors[i], true
 	}
 	return Tensor{}, false

@@ -102,8 +102,8 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if j.Role.Counts() && !r.concernsAllUnits(d) &&
-				r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
+			isLocal := j.Role.Counts() && !r.concernsAllUnits(d)
+			if isLocal && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

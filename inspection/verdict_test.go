@@ -32,8 +32,7 @@ func TestStrictnessOrder(t *testing.T) {
 		}
 	}
 	bad := Verdict(4)
-	if bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) ||
-		!bad.StricterThan(Review) {
+	if bad.StricterThan(Undetermined) || Undetermined.StricterThan(bad) || !bad.StricterThan(Review) {
 		t.Error("a value that is no verdict does not count as UNDETERMINED")
 	}
 }

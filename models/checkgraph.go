@@ -118,8 +118,8 @@ func domainName(domain string) string {
 func checkOperators(m *onnx.Model) error {
 	var names []string
 	for _, o := range m.Operators {
-		if slices.Contains(m.Functions, o) || standardOperators[o.String()] ||
-			o.Domain == "com.microsoft" && slices.Contains(contribOperators, o.Name) {
+		isContrib := o.Domain == "com.microsoft" && slices.Contains(contribOperators, o.Name)
+		if slices.Contains(m.Functions, o) || standardOperators[o.String()] || isContrib {
 			continue
 		}
 		names = append(names, fmt.Sprintf("%.60q", o.String()))

@@ -168,8 +168,7 @@ func TestCheckGraphRejectsInvalidGraphs(t *testing.T) {
 		}
 	}
 	err := CheckGraphSize(MaxGraphBytes + 1)
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		CheckGraphSize(MaxGraphBytes) != nil {
+	if !errors.Is(err, inspection.ErrInvalid) || CheckGraphSize(MaxGraphBytes) != nil {
 		t.Errorf("one byte above MaxGraph: got %v, want ErrInvalid; MaxGraph itself: none", err)
 	}
 }

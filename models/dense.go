@@ -142,8 +142,8 @@ func isDenseDecoder(decoder string) bool {
 
 // validateTask checks that the decoder suits the task.
 func (d *manifestParser) validateTask(m *Manifest) {
-	if !oneOf(d, "task", m.Task, TaskDetect, TaskClassify, TaskAnomaly, TaskSegment) ||
-		!slices.Contains(decoders(), m.Output.Decoder) {
+	knownTask := oneOf(d, "task", m.Task, TaskDetect, TaskClassify, TaskAnomaly, TaskSegment)
+	if !knownTask || !slices.Contains(decoders(), m.Output.Decoder) {
 		return
 	}
 	suitable := decodersOf(m.Task)

@@ -182,11 +182,8 @@ func (d *manifestParser) validateGoldenCandidate(field string, m *Manifest, c Go
 	if !(c.Score >= m.Golden.ReportAt && c.Score <= 1) {
 		d.errorf(field+".score", "%v: want a score from golden.report_at, %v, to 1", c.Score, m.Golden.ReportAt)
 	}
-	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, func(v float64) bool {
-		return !finite(v)
-	}) ||
-		c.Box[0] >= c.Box[2] ||
-		c.Box[1] >= c.Box[3] {
+	notFinite := func(v float64) bool { return !finite(v) }
+	if len(c.Box) != 4 || slices.ContainsFunc(c.Box, notFinite) || c.Box[0] >= c.Box[2] || c.Box[1] >= c.Box[3] {
 		d.errorf(field+".box", "%v: want [x1, y1, x2, y2] with x1 < x2 and y1 < y2, px of the image", c.Box)
 	}
 }

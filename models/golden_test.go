@@ -119,8 +119,7 @@ func TestDigestCoversGoldenSet(t *testing.T) {
 	}
 	fsys["pair/1/golden/a.png"].Data = make([]byte, MaxGoldenFileBytes+1)
 	_, err = open(t, Root{"here", fsys}).Get("pair", "")
-	if err == nil ||
-		!strings.Contains(err.Error(), "more than the 8388608") {
+	if err == nil || !strings.Contains(err.Error(), "more than the 8388608") {
 		t.Errorf("an image of %d bytes: got %v, want a refusal", MaxGoldenFileBytes+1, err)
 	}
 	delete(fsys, "pair/1/golden/a.png")

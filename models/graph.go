@@ -333,9 +333,8 @@ func (c *graphCheck) axis(want Axis, kind string, t TensorInfo, i int) {
 // disagreement: samples are then run one by one.
 func (c *graphCheck) batch(m Manifest, t TensorInfo) {
 	n := t.Shape[0]
-	if n > 1 && slices.ContainsFunc(m.BatchSizes, func(b int) bool {
-		return int64(b) != n
-	}) {
+	differs := func(b int) bool { return int64(b) != n }
+	if n > 1 && slices.ContainsFunc(m.BatchSizes, differs) {
 		c.errorf("batch_sizes", "the manifest says %v, the graph's input %q has a fixed batch of %d: write [%d]",
 			m.BatchSizes, t.Name, n, n)
 	}

@@ -140,11 +140,10 @@ func (in Input) skippedResize(file *onnx.Model) (p onnx.Preprocessing, fed onnx.
 func (m Manifest) Adapt(graph []byte, file *onnx.Model) (adapted []byte, inputs []string, err error) {
 	for _, in := range m.Inputs {
 		p, fed, skips := in.skippedResize(file)
+		sameName := func(t onnx.Tensor) bool { return t.Name == in.Name }
 		if skips {
 			graph, err = onnx.SkipResize(graph, p, fed)
-		} else if i := slices.IndexFunc(file.Inputs, func(t onnx.Tensor) bool {
-			return t.Name == in.Name
-		}); i >= 0 {
+		} else if i := slices.IndexFunc(file.Inputs, sameName); i >= 0 {
 			fed = file.Inputs[i]
 		}
 		name := in.Name

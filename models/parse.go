@@ -103,8 +103,8 @@ func (d *manifestParser) read(n *yaml.Node, v reflect.Value, field string) {
 		return
 	}
 	d.lines[field] = n.Line
-	if n.Kind == yaml.ScalarNode && n.Value == Placeholder &&
-		n.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) == 0 {
+	unquoted := n.Style&(yaml.DoubleQuotedStyle|yaml.SingleQuotedStyle) == 0
+	if n.Kind == yaml.ScalarNode && n.Value == Placeholder && unquoted {
 		d.errorAt(n.Line, field, "%s: state it; the comment beside it says what it may be", Placeholder)
 		return
 	}

@@ -118,8 +118,7 @@ func TestRepositoryBrokenVersionHidesNone(t *testing.T) {
 	}
 	// The newest version is damaged: judging with an older one in its place would be a silent change of model.
 	_, err := r.Get("pair", "")
-	if !errors.Is(err, inspection.ErrUnknownModel) ||
-		!strings.Contains(err.Error(), "pair@2 is broken") {
+	if !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), "pair@2 is broken") {
 		t.Errorf("Get(pair): got %v, want an error that says that version 2 is broken", err)
 	}
 	if m, err := r.Get("pair", "1"); err != nil || m.Ref.Version != "1" {
@@ -137,8 +136,7 @@ func TestRepositoryUnknown(t *testing.T) {
 		{"pair", "9", `pair has no version "9"; it has 1`},
 	} {
 		_, err := r.Get(c.name, c.version)
-		if !errors.Is(err, inspection.ErrUnknownModel) ||
-			!strings.Contains(err.Error(), c.want) {
+		if !errors.Is(err, inspection.ErrUnknownModel) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("Get(%s, %q): got %v, want ErrUnknownModel with %s", c.name, c.version, err, c.want)
 		}
 	}
@@ -146,8 +144,7 @@ func TestRepositoryUnknown(t *testing.T) {
 		t.Errorf("no roots: got %v, want ErrUnknownModel", err)
 	}
 	_, err := Open(Dir(filepath.Join(t.TempDir(), "nowhere")))
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "nowhere") {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "nowhere") {
 		t.Errorf("missing folder: got %v, want ErrInvalid that names it", err)
 	}
 }

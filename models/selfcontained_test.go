@@ -43,8 +43,7 @@ func TestReadSelfContained(t *testing.T) {
 			"second graph to merge": append(field(modelGraphField, nil), field(modelGraphField, field(graphInitializerField, tensor))...),
 		} {
 			_, err := ReadSelfContained(append(graph, rest...))
-			if !errors.Is(err, inspection.ErrInvalid) ||
-				!strings.Contains(err.Error(), "lie in other files") {
+			if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "lie in other files") {
 				t.Errorf("%s in %s: got %v, want ErrInvalid for tensors elsewhere", what, name, err)
 			}
 		}

@@ -26,9 +26,8 @@ func (d *manifestParser) validate(m *Manifest) {
 	for i := range m.Inputs {
 		field := fmt.Sprintf("inputs[%d]", i)
 		d.validateInput(field, m.Task, &m.Inputs[i])
-		if slices.ContainsFunc(m.Inputs[:i], func(in Input) bool {
-			return in.Name == m.Inputs[i].Name
-		}) {
+		sameName := func(in Input) bool { return in.Name == m.Inputs[i].Name }
+		if slices.ContainsFunc(m.Inputs[:i], sameName) {
 			d.errorf(field+".name", "%q is named twice: give each input of the graph one entry", m.Inputs[i].Name)
 		}
 		if in := m.Inputs[i]; in.Decode != m.Inputs[0].Decode {
@@ -186,14 +185,12 @@ func (d *manifestParser) validateValues(field string, in *Input) {
 func (d *manifestParser) validateConstant(i int, m *Manifest) {
 	field := fmt.Sprintf("constants[%d]", i)
 	c := m.Constants[i]
+	namesInput := func(in Input) bool { return in.Name == c.Name }
+	namesConstant := func(o Constant) bool { return o.Name == c.Name }
 	switch {
 	case c.Name == "":
 		d.errorf(field+".name", "required: write the graph's input name")
-	case slices.ContainsFunc(m.Inputs, func(in Input) bool {
-		return in.Name == c.Name
-	}) || slices.ContainsFunc(m.Constants[:i], func(o Constant) bool {
-		return o.Name == c.Name
-	}):
+	case slices.ContainsFunc(m.Inputs, namesInput) || slices.ContainsFunc(m.Constants[:i], namesConstant):
 		d.errorf(field+".name", "%q is named twice: give each input of the graph one entry", c.Name)
 	}
 	if !oneOf(d, field+".type", c.Type, Float32, Float64, Int64, Int32, Uint8, Bool) {

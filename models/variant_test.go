@@ -32,8 +32,7 @@ func TestVariantGraph(t *testing.T) {
 		}
 	}
 	_, err = m.VariantGraph("int4")
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "it has default, int8") {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "it has default, int8") {
 		t.Errorf("a variant that is not listed: got %v, want ErrInvalid that names the others", err)
 	}
 	fsys["pair/1/model.int8.onnx"].Data = []byte("Bytes")

@@ -232,9 +232,8 @@ func (r *Router) stateOf(m *cluster.Member, all []cluster.Member) *peerState {
 	p := r.peers[m.ID]
 	if p == nil {
 		for id := range r.peers {
-			if !slices.ContainsFunc(all, func(m cluster.Member) bool {
-				return m.ID == id
-			}) {
+			hasID := func(m cluster.Member) bool { return m.ID == id }
+			if !slices.ContainsFunc(all, hasID) {
 				_ = r.removePeer(id) // it is gone
 			}
 		}

@@ -104,9 +104,10 @@ func (s *housingScore) add(p assembly.Part, j inspection.Judgement, serial strin
 	s.addPose(p, *j.Facts.Pose)
 
 	region := p.FaultyRegion()
-	if j.Verdict == inspection.Fail && slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool {
+	failsRegion := func(d inspection.Defect) bool {
 		return d.Verdict == inspection.Fail && d.Region == region && liesIn(d.Box, p, region)
-	}) {
+	}
+	if j.Verdict == inspection.Fail && slices.ContainsFunc(j.Called(), failsRegion) {
 		row.found++
 	} else if p.Fault != assembly.Good {
 		fail("got %s, want FAIL in %s", j.Verdict, region)

@@ -163,9 +163,8 @@ func (d *decoder) collect() {
 
 func (d *decoder) emit() {
 	current := pendingPacket{int64(d.frame.pts), noPTS}
-	if i := slices.IndexFunc(d.pending, func(e pendingPacket) bool {
-		return e.id == current.id
-	}); i >= 0 {
+	isCurrent := func(e pendingPacket) bool { return e.id == current.id }
+	if i := slices.IndexFunc(d.pending, isCurrent); i >= 0 {
 		current = d.pending[i]
 		d.pending = slices.Delete(d.pending, i, i+1)
 	}

@@ -268,8 +268,8 @@ func captureTime(b C.struct_v4l2_buffer) time.Time {
 	now := time.Now()
 	stamp := time.Duration(b.timestamp.tv_sec)*time.Second + time.Duration(b.timestamp.tv_usec)*time.Microsecond
 	var uptime unix.Timespec
-	if stamp == 0 || b.flags&C.V4L2_BUF_FLAG_TIMESTAMP_MASK != C.V4L2_BUF_FLAG_TIMESTAMP_MONOTONIC ||
-		unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
+	otherClock := b.flags&C.V4L2_BUF_FLAG_TIMESTAMP_MASK != C.V4L2_BUF_FLAG_TIMESTAMP_MONOTONIC
+	if stamp == 0 || otherClock || unix.ClockGettime(unix.CLOCK_MONOTONIC, &uptime) != nil {
 		return now
 	}
 	return now.Add(stamp - time.Duration(uptime.Nano()))

@@ -106,9 +106,8 @@ func (g goldenFlags) readImages() ([]teach.GoldenImage, error) {
 	var out []teach.GoldenImage
 	for i, file := range g.images {
 		p := teach.GoldenImage{Name: imageName(file)}
-		if slices.ContainsFunc(out, func(o teach.GoldenImage) bool {
-			return o.Name == p.Name
-		}) {
+		sameName := func(o teach.GoldenImage) bool { return o.Name == p.Name }
+		if slices.ContainsFunc(out, sameName) {
 			return nil, fmt.Errorf("%w: two images are called %s: rename one", usage.Err, p.Name)
 		}
 		var err error

@@ -134,9 +134,10 @@ func TestMapDecodersMatchPythonReference(t *testing.T) {
 			switch h, w := got.Heatmap, c.Heatmap; {
 			case (h == nil) != (w == nil):
 				t.Errorf("got heatmap %v, want %v", h, w)
-			case h != nil && (h.Width != w.Width || h.Height != w.Height || !slices.Equal(h.Values, w.Values) ||
-				!sameBox(h.Area, box(w.Area[0], w.Area[1], w.Area[2], w.Area[3]), 1e-9)):
+			case h != nil && (h.Width != w.Width || h.Height != w.Height || !slices.Equal(h.Values, w.Values)):
 				t.Errorf("got heatmap %+v, want %+v", h, w)
+			case h != nil && !sameBox(h.Area, box(w.Area[0], w.Area[1], w.Area[2], w.Area[3]), 1e-9):
+				t.Errorf("got area %+v, want %+v", h.Area, w.Area)
 			}
 		})
 	}
@@ -288,8 +289,7 @@ func TestTooManyRegionsIsAnError(t *testing.T) {
 	}
 	p := inspection.Placement{ScaleX: 64. / side, ScaleY: 32. / side, Width: side, Height: side}
 	got, err := d.Decode(outs, 0, p)
-	if !errors.Is(err, inspection.ErrModelOutput) ||
-		!strings.Contains(err.Error(), "output.min_region") {
+	if !errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), "output.min_region") {
 		t.Errorf("got %d candidates, %v, want ErrModelOutput with a remedy", len(got.Candidates), err)
 	}
 	clear(outs[0].Data[200*side:]) // 100 x 101: still too many; another row less is enough
@@ -534,8 +534,7 @@ func TestMapDecodersRejectNonFiniteValues(t *testing.T) {
 				read = read || name == damaged.Name
 			}
 			got, err := d.Decode(outs, 1, identityPlacement)
-			if read &&
-				(!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
+			if read && (!errors.Is(err, inspection.ErrModelOutput) || got.Candidates != nil || got.Heatmap != nil) {
 				t.Fatalf("got %+v, %v, want ErrModelOutput", got, err)
 			}
 			if _, err := d.Decode(outs, 0, identityPlacement); err != nil {

@@ -214,8 +214,7 @@ func TestDecodersRejectNonFiniteValues(t *testing.T) {
 				rapid.SampledFrom([]float64{math.NaN(), math.Inf(1), math.Inf(-1)}).Draw(t, "what"),
 			)
 			got, err := d.Decode(outs, 1, identityPlacement)
-			if !errors.Is(err, inspection.ErrModelOutput) ||
-				got != nil {
+			if !errors.Is(err, inspection.ErrModelOutput) || got != nil {
 				t.Fatalf("got %v, %v, want ErrModelOutput", got, err)
 			}
 			if _, err := d.Decode(outs, 0, identityPlacement); err != nil {

@@ -201,13 +201,14 @@ func TestFillLetterboxes(t *testing.T) {
 			top = 16
 		}
 		place, err := w.Fill(dst, spec, p, nil, Shift{})
-		if want := (inspection.Placement{
+		want := inspection.Placement{
 			ScaleX:  0.32,
 			ScaleY:  0.32,
 			OffsetY: float64(top),
 			Width:   200,
 			Height:  100,
-		}); err != nil || place != want {
+		}
+		if err != nil || place != want {
 			t.Fatalf("got %+v, %v; want %+v", place, err, want)
 		}
 		for i, v := range floats(dst) {
@@ -374,8 +375,7 @@ func TestFillRejectsInvalidArguments(t *testing.T) {
 	}
 	_, err = w.NewTemplate(inspection.Template{Key: "bad", Format: inspection.FormatPNG, Data: []byte("no image")},
 		pairSpec, true)
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		errors.Is(err, inspection.ErrImage) {
+	if !errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) {
 		t.Errorf("a broken template: got %v, want ErrInvalid and not ErrImage", err)
 	}
 }

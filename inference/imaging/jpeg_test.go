@@ -88,8 +88,7 @@ func TestDecodeToleratesUSBCameraPadding(t *testing.T) {
 		{"before the end", beforeEnd(bytes.Repeat([]byte{0xFF, 0}, 9)), true},
 	} {
 		err := w.Decode(jpegImage(c.data), BGR, p)
-		if err != nil || p.Padded() != c.padded ||
-			!bytes.Equal(p.Bytes(), q.Bytes()) {
+		if err != nil || p.Padded() != c.padded || !bytes.Equal(p.Bytes(), q.Bytes()) {
 			t.Errorf("%s: got %v, padded %v; want the same pixels, and %v", c.name, err, p.Padded(), c.padded)
 		}
 	}
@@ -158,8 +157,7 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 						t.Fatalf("%s, orientation %d: %v", name, o, err)
 					}
 					facts, err := w.Measure(p)
-					if err != nil || facts.Width != upright.Width ||
-						facts.Height != upright.Height {
+					if err != nil || facts.Width != upright.Width || facts.Height != upright.Height {
 						t.Errorf("%s, orientation %d: got facts %+v, %v; want %d x %d px",
 							name, o, facts, err, upright.Width, upright.Height)
 					}
@@ -185,8 +183,7 @@ func TestDecodeFollowsTheOrientationTag(t *testing.T) {
 // firstMisplaced compares an upright image with the stored one.
 func firstMisplaced(upright, stored *Image, o inspection.Orientation) (image.Point, bool) {
 	w, h := o.Size(stored.w, stored.h)
-	if w != upright.w || h != upright.h || upright.c != stored.c ||
-		upright.rgb != stored.rgb {
+	if w != upright.w || h != upright.h || upright.c != stored.c || upright.rgb != stored.rgb {
 		return image.Point{}, false
 	}
 	for y := range upright.h {

@@ -57,8 +57,8 @@ func readPNGHeader(data []byte) (Header, error) {
 	if len(data) < len(pngSignature) || string(data[:len(pngSignature)]) != pngSignature {
 		return Header{}, fmt.Errorf("%w: no PNG begins with these bytes", inspection.ErrImage)
 	}
-	if len(data) < pngHeaderSize || binary.BigEndian.Uint32(data[pngIHDRLength:]) != pngIHDRDataSize ||
-		string(data[pngIHDRType:pngIHDRWidth]) != pngChunkHeader {
+	badLength := len(data) < pngHeaderSize || binary.BigEndian.Uint32(data[pngIHDRLength:]) != pngIHDRDataSize
+	if badLength || string(data[pngIHDRType:pngIHDRWidth]) != pngChunkHeader {
 		return Header{}, fmt.Errorf("%w: PNG has no header chunk", inspection.ErrImage)
 	}
 	if crc32.ChecksumIEEE(data[pngIHDRType:pngIHDRCRC]) != binary.BigEndian.Uint32(data[pngIHDRCRC:]) {

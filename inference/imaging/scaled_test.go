@@ -220,8 +220,7 @@ func TestScaledDecodeReportsFrameSize(t *testing.T) {
 	}
 	// What is not a JPEG is decoded in full.
 	err = w.DecodeFor(pngImage(encodePNG(t, photo(640, 480))), []Spec{spec}, false, p)
-	if err != nil ||
-		p.Width() != 640 {
+	if err != nil || p.Width() != 640 {
 		t.Errorf("a PNG: decoded %d px wide, %v; want 640", p.Width(), err)
 	}
 	if err := w.DecodeFor(im, nil, false, p); !errors.Is(err, inspection.ErrInvalid) {
@@ -268,8 +267,7 @@ func TestScaledDecodeRefusesTruncationAtEveryPercent(t *testing.T) {
 				short := im
 				short.Data = inspection.NewBuffer(nil, data[:n])
 				err := w.DecodeFor(short, specs, false, p)
-				if !errors.Is(err, inspection.ErrImage) ||
-					len(p.Bytes()) != 0 {
+				if !errors.Is(err, inspection.ErrImage) || len(p.Bytes()) != 0 {
 					t.Errorf("%s at %s cut to %d of %d bytes: got %v and %d bytes of pixels, want ErrImage and none",
 						name, scale, n, len(data), err, len(p.Bytes()))
 				}

@@ -47,8 +47,8 @@ func (l *Locator) choose(matches []match, frame image.Point) (match, error) {
 		if err := l.objection(best, m, frame); err != nil {
 			return match{}, err
 		}
-		if l.equivalent(best, m) && m.score > best.score-minLead && l.fault(m, frame) == nil &&
-			turnBetween(m.angle, 0) < turnBetween(chosen.angle, 0) {
+		asGood := l.equivalent(best, m) && m.score > best.score-minLead
+		if asGood && l.fault(m, frame) == nil && turnBetween(m.angle, 0) < turnBetween(chosen.angle, 0) {
 			chosen = m
 		}
 	}

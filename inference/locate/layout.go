@@ -217,10 +217,11 @@ func (s *survey) commonArea() (layout, error) {
 			X2: centre.X + share*w,
 			Y2: centre.Y + share*h,
 		}
-		if slices.ContainsFunc(s.sights, func(sight sight) bool {
+		leavesFrame := func(sight sight) bool {
 			f := s.sample.frames[sight.image]
 			return !inFrame(inspection.BoxArea(box), s.poseOf(sight, 0), image.Pt(f.Width(), f.Height()))
-		}) {
+		}
+		if slices.ContainsFunc(s.sights, leavesFrame) {
 			continue
 		}
 		size := image.Pt(int(room*box.W()), int(room*box.H()))

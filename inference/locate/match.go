@@ -79,10 +79,11 @@ func (s *shape) distinct(matches []match, level, n int) []match {
 		if len(kept) == n {
 			break
 		}
-		if !slices.ContainsFunc(kept, func(k match) bool {
+		isNear := func(k match) bool {
 			return k.mirrored == m.mirrored && math.Abs(k.at.X-m.at.X) < limit && math.Abs(k.at.Y-m.at.Y) < limit &&
 				s.radius*turnBetween(k.angle, m.angle) < limit
-		}) {
+		}
+		if !slices.ContainsFunc(kept, isNear) {
 			kept = append(kept, m)
 		}
 	}

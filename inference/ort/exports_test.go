@@ -106,8 +106,7 @@ func TestScalarOutputIsRejected(t *testing.T) {
 	} {
 		m := export(t, graph, "x", 2, 2, "output: {decoder: yolov8, tensors: {output: a_score}}")
 		s, err := newRuntime(t, Config{}).Open(t.Context(), m, inference.OpenOptions{MaxLeases: 1})
-		if !errors.Is(err, inspection.ErrInvalid) ||
-			!strings.Contains(err.Error(), want) {
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, %v; want ErrInvalid with %s", graph, s, err, want)
 		}
 	}
@@ -127,9 +126,9 @@ func TestSqueezedOutputFailsOnlyThatRun(t *testing.T) {
 			copy(unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(slab))), 16),
 				slices.Concat(make([]float32, dark), pixels[dark:]))
 			outs, err := b.Run()
+			const why = `output "scores" has 0 axes, the decoder detections asks for 1 or 2`
 			switch {
-			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) ||
-				!strings.Contains(err.Error(), `output "scores" has 0 axes, the decoder detections asks for 1 or 2`)):
+			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), why)):
 				t.Errorf("one row: got %v, %v; want ErrModelOutput that names scores", outs, err)
 			case dark > 1 && (err != nil || outs[0].Shape[0] != int64(dark)):
 				t.Errorf("%d rows: got %v, %v", dark, outs, err)
@@ -220,8 +219,7 @@ func TestBatchSupportProbe(t *testing.T) {
 			sample := []float32{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 			outs := run(t, b, slices.Repeat([][]float32{sample}, size)...)
 			got := part(outs[0], size-1)
-			if !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) ||
-				!slices.Equal(got, sample) {
+			if !slices.Equal(outs[0].Shape, []int64{int64(size), 6, 2}) || !slices.Equal(got, sample) {
 				t.Errorf("got %v %v, want the image", outs[0].Shape, got)
 			}
 			if _, err := s.Lease(16); !errors.Is(err, inspection.ErrInvalid) {
@@ -313,8 +311,7 @@ func TestBatchInconsistency(t *testing.T) {
 		"labels differ": {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
 	} {
 		got := rows.batchInconsistency(c.two, c.alone)
-		if (got == "") != (c.want == "") ||
-			!strings.HasPrefix(got, c.want) {
+		if (got == "") != (c.want == "") || !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -79,8 +79,7 @@ func TestOneLibraryPerProcess(t *testing.T) {
 	_ = first.Close()
 	open(t, second, shipped(t)) // the first one's end is not the second one's
 	_, err := New(Config{Library: "/other/libonnxruntime.so"}, slog.New(slog.DiscardHandler))
-	if !errors.Is(err, inspection.ErrUnavailable) ||
-		!strings.Contains(err.Error(), first.Library()) {
+	if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), first.Library()) {
 		t.Errorf("another library: got %v, want ErrUnavailable that names the loaded one", err)
 	}
 }

@@ -126,9 +126,8 @@ func (r *Runtime) openVINODevices() []device {
 	if !ok {
 		return []device{unusableProvider(provider.OpenVINO, library+" does not load: "+remedy)}
 	}
-	if !slices.ContainsFunc(devices, func(d device) bool {
-		return d.selector != openVINOCPU
-	}) {
+	isAccelerator := func(d device) bool { return d.selector != openVINOCPU }
+	if !slices.ContainsFunc(devices, isAccelerator) {
 		problem := cmp.Or(r.host.accessProblem(), "OpenVINO finds no Intel GPU or NPU: for a GPU, install "+
 			"intel-opencl-icd; for the processor, list openvino:CPU")
 		devices = append(devices, unusableProvider(provider.OpenVINO, problem))

@@ -131,8 +131,7 @@ func TestOpenVariant(t *testing.T) {
 	_ = s.Close()
 	for _, variant := range []string{"noise", "int8"} {
 		_, err := r.Open(context.Background(), m, inference.OpenOptions{Variant: variant})
-		if !errors.Is(err, inspection.ErrInvalid) ||
-			!strings.Contains(err.Error(), "graph "+variant) {
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "graph "+variant) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
 		}
 	}

@@ -229,9 +229,8 @@ func fillUnknownShapes(outputs, declared []models.TensorInfo) {
 			continue
 		}
 		outputs[i].Shape = nil
-		if at := slices.IndexFunc(declared, func(t models.TensorInfo) bool {
-			return t.Name == o.Name
-		}); at >= 0 {
+		sameName := func(t models.TensorInfo) bool { return t.Name == o.Name }
+		if at := slices.IndexFunc(declared, sameName); at >= 0 {
 			outputs[i].Shape = declared[at].Shape
 		}
 	}

@@ -182,8 +182,8 @@ func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, er
 func (t *tensors) fixedShapes() []onnx.Shape {
 	shapes := make([]onnx.Shape, len(t.outputs))
 	for i, o := range t.outputs {
-		if t.session.dynamic[o.Name] || !shapeMatches(t.session.declared[o.Name], o.Shape) ||
-			onnx.Shape(o.Shape).FlattenedSize() <= 0 {
+		mayVary := t.session.dynamic[o.Name] || !shapeMatches(t.session.declared[o.Name], o.Shape)
+		if mayVary || onnx.Shape(o.Shape).FlattenedSize() <= 0 {
 			continue
 		}
 		shapes[i] = o.Shape

@@ -193,8 +193,7 @@ func (g Grid) mergeClass(all []detection, pairs *int) ([]inspection.Candidate, e
 		for _, j := range overlaps[i] {
 			w := all[j]
 			bothWhole := s.cutBorders|w.cutBorders == 0
-			if j < i && !dropped[j] && bothWhole && iou(s.Box, w.Box) >= duplicateIoU &&
-				!masksDiffer(s, w) {
+			if j < i && !dropped[j] && bothWhole && iou(s.Box, w.Box) >= duplicateIoU && !masksDiffer(s, w) {
 				dropped[i] = true
 				resolved[endpointKey{j, s.tileIndex}] = true
 				all[j].absorb(s)

@@ -138,9 +138,10 @@ func TestMergeInvariants(t *testing.T) {
 					!slices.ContainsFunc(got, func(k inspection.Candidate) bool { return reflect.DeepEqual(k, c) }) {
 					t.Fatalf("%v lies in one tile alone, and is not among %v", c, got)
 				}
-				if !slices.ContainsFunc(got, func(k inspection.Candidate) bool {
+				covers := func(k inspection.Candidate) bool {
 					return k.Class == c.Class && k.Score >= c.Score && intersectionArea(k.Box, c.Box) > 0
-				}) {
+				}
+				if !slices.ContainsFunc(got, covers) {
 					t.Fatalf("nothing stands for %v among %v", c, got)
 				}
 			}

@@ -84,8 +84,7 @@ func joinSeams(all []detection, overlaps [][]int, dropped []bool, resolved map[e
 	for _, l := range edges {
 		for _, p := range [...]endpointKey{{l.a, all[l.b].tileIndex}, {l.b, all[l.a].tileIndex}} {
 			at := s.endpoint(p.detection, p.tile)
-			if all[p.detection].cutBorders != 0 && at.partner < 0 &&
-				!at.searched {
+			if all[p.detection].cutBorders != 0 && at.partner < 0 && !at.searched {
 				at.searched = true
 				s.search++
 				s.visitsLeft = maxAugmentVisits
@@ -208,8 +207,8 @@ func (s *seamMatcher) joinBestOverlap(i int) {
 	best := map[image.Rectangle]int{}
 	most := map[image.Rectangle]float64{}
 	for _, j := range s.overlaps[i] {
-		if !s.canMatch(i, j) || unmatchedBorders&touchedBorders(s.all[i].tile, s.all[j].Box) == 0 ||
-			!continues(s.all[i], s.all[j]) {
+		apart := !s.canMatch(i, j) || unmatchedBorders&touchedBorders(s.all[i].tile, s.all[j].Box) == 0
+		if apart || !continues(s.all[i], s.all[j]) {
 			continue
 		}
 		tile := s.all[j].tile
@@ -252,8 +251,8 @@ func wouldLoseLocation(a, b detection) bool {
 // it to each tile. The result is infinite if it exceeds the maxBend tolerance, or if neither detection is cut and one
 // tile saw both.
 func lineFitError(a, b detection) float64 {
-	if wouldLoseLocation(a, b) ||
-		a.cutBorders|b.cutBorders == 0 && (insideTile(a.Box, b.tile) || insideTile(b.Box, a.tile)) {
+	neitherCut := a.cutBorders|b.cutBorders == 0
+	if wouldLoseLocation(a, b) || neitherCut && (insideTile(a.Box, b.tile) || insideTile(b.Box, a.tile)) {
 		return math.Inf(1)
 	}
 	all := boundingBox(a.Box, b.Box)

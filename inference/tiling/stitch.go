@@ -40,8 +40,8 @@ func NewStitcher(g Grid) *Stitcher {
 func (h *Stitcher) Add(at int, m *decode.Map) error {
 	tile := h.grid.Tiles[at]
 	b := m.Area
-	if m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0) ||
-		area(intersect(b, box(tile.Sub(tile.Min)))) == 0 {
+	malformed := m.Width < 1 || m.Height < 1 || len(m.Values) != m.Width*m.Height || !(b.W() > 0 && b.H() > 0)
+	if malformed || area(intersect(b, box(tile.Sub(tile.Min)))) == 0 {
 		return fmt.Errorf("%w: a map of %d x %d cells with %d values over %v for a tile of %d x %d px",
 			inspection.ErrModelOutput, m.Width, m.Height, len(m.Values), b, tile.Dx(), tile.Dy())
 	}

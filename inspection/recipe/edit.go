@@ -51,8 +51,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 	rule.RejectAt = to.RejectAt
 	rules[class] = rule
 	got := read("the recipe", edited)
-	if len(got.errs) > 0 || got.folder != want.folder ||
-		!reflect.DeepEqual(got.recipe, want.recipe) {
+	if len(got.errs) > 0 || got.folder != want.folder || !reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}
 	return edited, nil

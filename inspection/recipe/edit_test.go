@@ -74,8 +74,7 @@ func FuzzSetThresholds(f *testing.F) {
 			return
 		}
 		r, err := recipe.Parse("", text, nil)
-		if err != nil || r.Classes["划痕"].ReviewAt != review ||
-			r.Classes["划痕"].RejectAt != reject {
+		if err != nil || r.Classes["划痕"].ReviewAt != review || r.Classes["划痕"].RejectAt != reject {
 			t.Errorf("got %q, %v", text, err)
 		}
 	})

@@ -642,8 +642,7 @@ func validRecipe(t *testing.T, r *inspection.Recipe) {
 		t.Fatalf("something is missing in %+v", r)
 	}
 	if !r.Fallback.FallbackVerdict() || !(r.ReportAt >= 0 && r.ReportAt <= 1) || r.MaxCandidates < 0 ||
-		r.MaxDefects < 0 ||
-		r.Keep.PassEvery < 0 {
+		r.MaxDefects < 0 || r.Keep.PassEvery < 0 {
 		t.Fatalf("something is out of range in %+v", r)
 	}
 	for label, c := range r.Classes {

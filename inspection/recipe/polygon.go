@@ -50,8 +50,9 @@ func cross(a, b, c inspection.Point) float64 {
 
 // segmentsIntersect reports whether ab and cd share a point, by a bounding-box test and orientation tests.
 func segmentsIntersect(a, b, c, d inspection.Point) bool {
-	if max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
-		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y) {
+	apartInX := max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X)
+	apartInY := max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y)
+	if apartInX || apartInY {
 		return false
 	}
 	return !sameSide(cross(a, b, c), cross(a, b, d)) && !sameSide(cross(c, d, a), cross(c, d, b))

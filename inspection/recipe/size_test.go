@@ -37,8 +37,7 @@ func TestParseSize(t *testing.T) {
 		"{tpo: 640}": "did you mean top",
 	} {
 		_, err := Parse("x", []byte(minimal+"views: [top, side]\nimage: {size: "+text+"}\n"), nil)
-		if err == nil ||
-			!strings.Contains(err.Error(), want) {
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}

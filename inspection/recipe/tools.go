@@ -91,8 +91,9 @@ func (d *recipeParser) model(o object) (s inspection.ModelSelector) {
 		return s
 	}
 	name, version, pinned := strings.Cut(text, "@")
-	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`+inspection.ModelSeparator) ||
-		strings.Contains(version, "@") || strings.HasPrefix(text, ".") {
+	incomplete := name == "" || (pinned && version == "")
+	hasSeparator := strings.ContainsAny(text, `/\`+inspection.ModelSeparator) || strings.Contains(version, "@")
+	if incomplete || hasSeparator || strings.HasPrefix(text, ".") {
 		d.fail(o.at("model"), o.name("model"), "write name or name@version", "%q is not a model name", text)
 		return s
 	}

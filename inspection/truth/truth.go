@@ -125,8 +125,8 @@ func decide(
 		out.By = onFrame
 	}
 	for _, s := range uncancelled {
-		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement &&
-			s.DefectID == d.ID {
+		decidesDefect := s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall
+		if decidesDefect && s.Judgement == judgement && s.DefectID == d.ID {
 			out.Decision = s.Kind
 			out.By = s
 		}

@@ -92,8 +92,9 @@ func (a *App) OpenStream(
 	waiting.Stop()
 	reason := a.diagnoseRecipe(ctx, cfg.Addrs, cfg.Recipe)
 	// a camera's credential may not ask for recipes
-	if available := s.Recipes(); err == nil && reason == nil && cfg.Recipe != "" &&
-		!slices.Contains(available, cfg.Recipe) {
+	available := s.Recipes()
+	isUnknown := cfg.Recipe != "" && !slices.Contains(available, cfg.Recipe)
+	if err == nil && reason == nil && isUnknown {
 		reason = fmt.Errorf("%w: the node does not have %q; it has: %s",
 			inspection.ErrUnknownRecipe, cfg.Recipe, OrDash(strings.Join(available, ", ")))
 	}
@@ -105,8 +106,8 @@ func (a *App) OpenStream(
 	case err != nil:
 		_ = CloseStream(ctx, s, 0)
 		var answer interface{ GRPCStatus() *status.Status }
-		if errors.As(err, &answer) &&
-			slices.Contains([]codes.Code{codes.PermissionDenied, codes.Unauthenticated}, answer.GRPCStatus().Code()) {
+		denials := []codes.Code{codes.PermissionDenied, codes.Unauthenticated}
+		if errors.As(err, &answer) && slices.Contains(denials, answer.GRPCStatus().Code()) {
 			return nil, fmt.Errorf("stream: %s", answer.GRPCStatus().Message())
 		}
 		return nil, fmt.Errorf(

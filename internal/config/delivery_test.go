@@ -30,12 +30,13 @@ func TestWebhookCAFile(t *testing.T) {
 	}
 	for name, want := range map[string]string{"pem": "", "windows": "", "der": "as PEM", "missing": "ca_file"} {
 		var err error
-		switch d := (Delivery{Webhooks: List[Webhook]{{
+		settings := Delivery{Webhooks: List[Webhook]{{
 			Consumer:   Consumer{Name: "mes"},
 			URL:        "https://mes",
 			SecretFile: filepath.Join(dir, "secret"),
 			CAFile:     filepath.Join(dir, name),
-		}}}).Destinations()[0].(type) {
+		}}}
+		switch d := settings.Destinations()[0].(type) {
 		case delivery.Webhook:
 			_, err = cert.Verify(x509.VerifyOptions{Roots: d.RootCAs})
 		case delivery.Unavailable:

@@ -63,8 +63,7 @@ func TestEmptyListOverridesTheFile(t *testing.T) {
 func TestMalformedListIsRefused(t *testing.T) {
 	for _, set := range []string{"parts.no_read=[a, b", "parts.no_read=[{a: b}]", "alarms.rules=no_frames"} {
 		_, err := Preview(nil, "", nil, []string{set})
-		if err == nil ||
-			!strings.Contains(err.Error(), "is not a list") {
+		if err == nil || !strings.Contains(err.Error(), "is not a list") {
 			t.Errorf("%s: got %v, want a refusal", set, err)
 		}
 	}

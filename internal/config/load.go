@@ -108,9 +108,8 @@ func checkUnderscores(environ []string) error {
 	for _, key := range fieldKeys(reflect.TypeFor[Config](), "") {
 		meant := envName(key)
 		typo := strings.ReplaceAll(meant, "__", "_")
-		if slices.ContainsFunc(environ, func(v string) bool {
-			return strings.HasPrefix(v, typo+"=")
-		}) {
+		setsTypo := func(v string) bool { return strings.HasPrefix(v, typo+"=") }
+		if slices.ContainsFunc(environ, setsTypo) {
 			return fmt.Errorf("%s in the environment is not a setting: write %s, with two underscores", typo, meant)
 		}
 	}

@@ -166,9 +166,8 @@ func (f *graphFacts) recognise() ([]hypothesis, error) {
 	var best []hypothesis
 	for _, c := range fit {
 		c.requested = o.Decoder != ""
-		if c.rank == rank && !slices.ContainsFunc(best, func(b hypothesis) bool {
-			return b.decoder == c.decoder
-		}) {
+		sameDecoder := func(b hypothesis) bool { return b.decoder == c.decoder }
+		if c.rank == rank && !slices.ContainsFunc(best, sameDecoder) {
 			best = append(best, c)
 		}
 	}
@@ -504,9 +503,8 @@ func (p *Proposal) merge(other *Proposal) {
 		}
 	}
 	for j, fd := range other.Fields {
-		if slices.ContainsFunc(p.Fields, func(f Field) bool {
-			return f.Path == fd.Path
-		}) {
+		samePath := func(f Field) bool { return f.Path == fd.Path }
+		if slices.ContainsFunc(p.Fields, samePath) {
 			continue
 		}
 		fd = unknown(fd.Path, fmt.Sprintf("%s for %s; remove it for %s", fd.choice(), b, a))

@@ -235,8 +235,7 @@ func twoOutputRule(f *graphFacts) []hypothesis {
 		}
 	}
 	ts, ok := f.outputsNamed("scores", "boxes")
-	if ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 &&
-		hasShape(ts[1], 0, 0, 4) {
+	if ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 && hasShape(ts[1], 0, 0, 4) {
 		return []hypothesis{ssdHypothesis(f, rankName, ts[0], ts[1])}
 	}
 	if len(f.outputs) != 2 {

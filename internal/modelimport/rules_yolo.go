@@ -229,9 +229,8 @@ func (u ultralyticsMetadata) isYOLO() bool {
 // yoloxRule knows YOLOX by its names: input images, output output, and one row for each cell.
 func yoloxRule(f *graphFacts) []hypothesis {
 	r, ok := f.rowsOutput()
-	if !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images" || r.Name != "output" ||
-		r.b < 6 ||
-		r.grid == "" {
+	otherFamily := !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images"
+	if otherFamily || r.Name != "output" || r.b < 6 || r.grid == "" {
 		return nil
 	}
 	why := fmt.Sprintf("the input is images, the output %s has one row for each cell of strides %s",
@@ -282,9 +281,8 @@ func (f *graphFacts) grid(a int64) string {
 // yolov6Rule knows YOLOv6 by its names: input images, output outputs.
 func yolov6Rule(f *graphFacts) []hypothesis {
 	r, ok := f.rowsOutput()
-	if !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images" || r.Name != "outputs" ||
-		r.b < 6 ||
-		r.grid == "" {
+	otherFamily := !ok || r.prototypes != nil || f.ultra.found || f.firstImage().Name != "images"
+	if otherFamily || r.Name != "outputs" || r.b < 6 || r.grid == "" {
 		return nil
 	}
 	return []hypothesis{

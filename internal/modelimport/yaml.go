@@ -119,9 +119,8 @@ func flowList(texts []string) string {
 // textNode quotes what another reader could take for something else.
 func textNode(s string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
-	if s == models.Placeholder || strings.ContainsFunc(s, func(r rune) bool {
-		return !unicode.IsPrint(r)
-	}) {
+	unprintable := func(r rune) bool { return !unicode.IsPrint(r) }
+	if s == models.Placeholder || strings.ContainsFunc(s, unprintable) {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	return n

@@ -57,9 +57,8 @@ func (n *Node) failingConsumers(ctx context.Context) (names []string, err error)
 		cursors = append(cursors, d.Name)
 	}
 	for _, s := range consumers {
-		if slices.ContainsFunc(s.CursorNames(), func(name string) bool {
-			return slices.Contains(cursors, name)
-		}) {
+		isListed := func(name string) bool { return slices.Contains(cursors, name) }
+		if slices.ContainsFunc(s.CursorNames(), isListed) {
 			names = append(names, s.Name)
 		}
 	}

@@ -110,9 +110,8 @@ func (n *Node) followDirectory(ctx context.Context) error {
 // unlist removes a node from the directory, and reports whether it was there.
 func (n *Node) unlist(ctx context.Context, name, by string) (bool, error) {
 	nodes, err := n.readDirectory(ctx)
-	if err != nil || !slices.ContainsFunc(nodes, func(a inspection.NodeAddresses) bool {
-		return a.Name == name
-	}) {
+	hasName := func(a inspection.NodeAddresses) bool { return a.Name == name }
+	if err != nil || !slices.ContainsFunc(nodes, hasName) {
 		return false, err
 	}
 	return true, n.saveDirectoryEntry(ctx, name, by, directoryEntry{Forgotten: true})

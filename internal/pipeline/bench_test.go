@@ -64,8 +64,7 @@ func BenchmarkCoordinator(b *testing.B) {
 						for n := seq.Add(1); n <= uint64(b.N); n = seq.Add(1) {
 							began := time.Now()
 							a, err := d.Inspect(b.Context(), job(n, "a", 500*time.Millisecond))
-							if err != nil ||
-								!a.Recorded {
+							if err != nil || !a.Recorded {
 								b.Errorf("frame %d: recorded %v, %v", n, a.Recorded, err)
 							}
 							mu.Lock()

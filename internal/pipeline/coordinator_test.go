@@ -197,8 +197,7 @@ func TestInvalidIdentityIsAnError(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(0, "a")
 		a, err := b.Inspect(t.Context(), job)
-		if !errors.Is(err, inspection.ErrInvalid) ||
-			a.Verdict != inspection.Undetermined {
+		if !errors.Is(err, inspection.ErrInvalid) || a.Verdict != inspection.Undetermined {
 			t.Errorf("got %s, %v; want UNDETERMINED and ErrInvalid", a.Verdict, err)
 		}
 	})
@@ -701,8 +700,7 @@ func TestNewRefuses(t *testing.T) {
 	cfg := Default()
 	cfg.PoisonAttempts = 1
 	_, err := New(cfg, after(0, inspection.Pass), newMemStore(), &fakeImages{}, nil, nil)
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "PoisonAttempts") {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "PoisonAttempts") {
 		t.Errorf("got %v, want ErrInvalid that names PoisonAttempts", err)
 	}
 	if _, err := New(Default(), nil, newMemStore(), &fakeImages{}, nil, nil); !errors.Is(err, inspection.ErrInvalid) {

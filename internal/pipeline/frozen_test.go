@@ -55,8 +55,7 @@ func TestFallbackReportsRepeatedImage(t *testing.T) {
 		job.Recipe = &reviewing
 		job.Repeated = true
 		a := b.inspect(t, job)
-		if a.Verdict != inspection.Undetermined ||
-			a.Effect.Reason != inspection.ReasonRepeatedImage {
+		if a.Verdict != inspection.Undetermined || a.Effect.Reason != inspection.ReasonRepeatedImage {
 			t.Errorf("got %s %s, want UNDETERMINED %s", a.Verdict, a.Effect.Reason, inspection.ReasonRepeatedImage)
 		}
 	})

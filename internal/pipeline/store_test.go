@@ -93,8 +93,7 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 			work.Go(func() {
 				a, err := d.Inspect(t.Context(), job(seq, "a", time.Minute))
 				if want := []inspection.Verdict{inspection.Pass, inspection.Fail}[seq%2]; err != nil ||
-					a.Verdict != want ||
-					!a.Recorded {
+					a.Verdict != want || !a.Recorded {
 					t.Errorf("frame %d: %s, recorded %v, %v; want a recorded %s", seq, a.Verdict, a.Recorded, err, want)
 				}
 			})
@@ -111,13 +110,14 @@ func TestCoordinatorWithRealStore(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	if err := d.Drop(t.Context(), inspection.Drop{
+	drop := inspection.Drop{
 		Key:    job(1, "", 0).Frame.Key,
 		First:  99,
 		Last:   103,
 		Reason: "DROP_OLDEST",
 		At:     time.Now(),
-	}); err != nil {
+	}
+	if err := d.Drop(t.Context(), drop); err != nil {
 		t.Error(err)
 	}
 	page, err := st.List(t.Context(), inspection.Query{Limit: 1000, Ascending: true})

@@ -23,8 +23,7 @@ func TestCatalogServices(t *testing.T) {
 	}
 	m := list.Models[0]
 	if m.Ref.Name != "pcb-pair" || m.State != assayv1.ModelState_MODEL_STATE_READY || !m.Active ||
-		!slices.Equal(m.BatchSizes, []int32{1, 4}) ||
-		m.Inputs[0].Width != 640 ||
+		!slices.Equal(m.BatchSizes, []int32{1, 4}) || m.Inputs[0].Width != 640 ||
 		!slices.Equal(m.Devices, []string{"cuda:0", "cpu"}) {
 		t.Errorf("got model %v, want what the catalog says", m)
 	}
@@ -39,20 +38,16 @@ func TestCatalogServices(t *testing.T) {
 
 	p, err := models.ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: "pcb-pair"})
 	if err != nil || p.Model.GetName() != "pcb-pair" || len(p.Points) != 2 || p.Throughput.GetConcurrency() != 2 ||
-		p.Idle != nil ||
-		!p.Cached ||
-		p.ReloadPending {
+		p.Idle != nil || !p.Cached || p.ReloadPending {
 		t.Errorf("got profile %v, %v; want what was kept", p, err)
 	}
 	if p.GetElapsed().AsDuration() != 2*time.Second || p.GetMeasured().GetSeconds() != 1000 || !p.GetDrifted() ||
-		p.GetDriftRatio() != 1.3 ||
-		p.GetSingleThreaded().GetP99().AsDuration() != 40*time.Millisecond {
+		p.GetDriftRatio() != 1.3 || p.GetSingleThreaded().GetP99().AsDuration() != 40*time.Millisecond {
 		t.Errorf("got profile %v, want when it was measured and how its runs differ", p)
 	}
 	p, err = models.ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: "pcb-pair", Version: "1", Measure: true})
 	if err != nil || p.Cached || !p.ReloadPending || p.Idle.GetThreads() != 2 ||
-		p.Idle.GetMedian().AsDuration() != 11*time.Millisecond ||
-		p.Idle.GetSamplesPerSecond() != 91 ||
+		p.Idle.GetMedian().AsDuration() != 11*time.Millisecond || p.Idle.GetSamplesPerSecond() != 91 ||
 		p.Idle.GetRuns() != 8 {
 		t.Errorf("got profile %v, %v; want it measured now", p, err)
 	}
@@ -70,8 +65,7 @@ func TestCatalogServices(t *testing.T) {
 	}
 	r := all.Recipes[0]
 	if r.Ref.Revision != 3 || r.ModelSelector != "pcb-pair" || r.Fallback != assayv1.Verdict_VERDICT_REVIEW ||
-		!slices.Equal(r.References, []string{"a", "b"}) ||
-		!r.Ready {
+		!slices.Equal(r.References, []string{"a", "b"}) || !r.Ready {
 		t.Errorf("got recipe %v, want what the catalog says", r)
 	}
 	text, err := recipes.GetRecipe(ctx, &assayv1.GetRecipeRequest{Name: "pcb", Revision: 3})

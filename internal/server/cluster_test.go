@@ -56,8 +56,7 @@ func TestListMembers(t *testing.T) {
 	},
 		inspection.MemberStatus{Name: "b", Draining: true})
 	resp, err := assayv1.NewClusterServiceClient(ts.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
-	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 ||
-		len(resp.Members[0].GetReady()) != 1 {
+	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Members[0].GetReady()) != 1 {
 		t.Fatalf("got %v, %v, want two members and a warning", resp, err)
 	}
 	a := resp.Members[0]

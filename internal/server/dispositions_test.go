@@ -31,10 +31,7 @@ func TestDispositionsOverHTTP(t *testing.T) {
 	second := got.Result.Dispositions[1]
 	third := got.Result.Dispositions[2]
 	if first.Id != "a" || first.Kind != assayv1.DispositionKind_DISPOSITION_KIND_FALSE_CALL || first.Judgement != 1 ||
-		first.DefectId != 2 ||
-		first.Comment != "dust" ||
-		first.Operator != "Li Wei" ||
-		first.At != nil ||
+		first.DefectId != 2 || first.Comment != "dust" || first.Operator != "Li Wei" || first.At != nil ||
 		first.Revision != 7 {
 		t.Errorf("got %v, want what was sent, by Li Wei, with no time of the client's", first)
 	}

@@ -43,20 +43,12 @@ func TestNodeStatus(t *testing.T) {
 	}
 	s := st.Storage
 	if st.Node != "node-1" || st.Version != "v1" || st.Ready || st.Reasons[0] != "recipe cold" ||
-		st.Warnings[0] != "cuda fell back" ||
-		st.Streams != 1 ||
-		st.InFlight != 0 ||
-		st.DeadlineMisses != 4 ||
-		st.Frames["pass"] != 3 ||
-		st.Libraries["sqlite"] != "3" ||
-		st.Uptime.AsDuration() <= 0 {
+		st.Warnings[0] != "cuda fell back" || st.Streams != 1 || st.InFlight != 0 || st.DeadlineMisses != 4 ||
+		st.Frames["pass"] != 3 || st.Libraries["sqlite"] != "3" || st.Uptime.AsDuration() <= 0 {
 		t.Errorf("got %v, want what the node says and one stream", st)
 	}
 	if s.Directory != "data" || s.FreeBytes != 1 || s.UsedBytes != 2 || s.ImageBudgetBytes != 3 || s.ImageBytes != 4 ||
-		s.Images["kept"] != 5 ||
-		s.Results != 6 ||
-		s.GetDaysLeft() != 12.5 ||
-		!s.Full {
+		s.Images["kept"] != 5 || s.Results != 6 || s.GetDaysLeft() != 12.5 || !s.Full {
 		t.Errorf("got storage %v, want what the node says", s)
 	}
 }

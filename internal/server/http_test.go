@@ -109,9 +109,7 @@ func TestHTTPResults(t *testing.T) {
 	}
 	q := ts.results.lastQuery
 	if q.Serial != "SN 1" || len(q.Verdicts) != 2 || q.Verdicts[1] != inspection.Review || q.From.UTC().Hour() != 7 ||
-		q.Limit != 2 ||
-		!q.Ascending ||
-		q.Simulated != inspection.SimulatedInclude {
+		q.Limit != 2 || !q.Ascending || q.Simulated != inspection.SimulatedInclude {
 		t.Errorf("the store was asked %+v, want what the query said", q)
 	}
 	for path, want := range map[string]struct {
@@ -201,8 +199,7 @@ func TestHTTPImage(t *testing.T) {
 	resp, _ = ts.get(t, "/v1/results/"+id(3)+"/image")
 	h := resp.Header
 	if h.Get("Content-Type") != "application/octet-stream" || h.Get("X-Image-Width") != "100" ||
-		h.Get("X-Image-Height") != "50" ||
-		h.Get("X-Image-Stride") != "200" ||
+		h.Get("X-Image-Height") != "50" || h.Get("X-Image-Stride") != "200" ||
 		h.Get("X-Image-Pixel-Format") != "0x01080001" {
 		t.Errorf("raw: got %v, want the image's dimensions", h)
 	}

@@ -271,8 +271,7 @@ func TestPartChangesLongPoll(t *testing.T) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
 	}
 	if ts.parts.lastChanges != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) ||
-		ts.parts.query.Station != "s" ||
-		ts.parts.query.Cursor != "" {
+		ts.parts.query.Station != "s" || ts.parts.query.Cursor != "" {
 		t.Errorf("the store was asked for %+v, %+v", ts.parts.lastChanges, ts.parts.query)
 	}
 	resp, body = ts.get(t, "/v1/parts/changes?cursor=1&wait=1ms")

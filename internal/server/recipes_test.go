@@ -24,9 +24,7 @@ func TestRecipesOverHTTP(t *testing.T) {
 		r := one.Recipe
 		class := r.Classes["open"]
 		if r.Ref.Revision != 3 || class.GetRejectAt() != 0.6 || class.GetReviewAt() != 0.3 ||
-			class.GetSeverity() != 4 ||
-			class.GetCode() != "E7" ||
-			class.GetLabels()["zh-CN"] != "开路" {
+			class.GetSeverity() != 4 || class.GetCode() != "E7" || class.GetLabels()["zh-CN"] != "开路" {
 			t.Errorf("got class %v, want the recipe's", class)
 		}
 		if r.PxPerMm["*"] != 20 || len(r.Regions) != 1 || !r.Regions[0].Exclude || r.Regions[0].Polygon[0].Y != 2 {

@@ -118,10 +118,8 @@ func TestListResults(t *testing.T) {
 	}
 	q := ts.results.lastQuery
 	if q.Serial != "SN" || q.DefectClass != "open" ||
-		!slices.Equal(q.Verdicts, []inspection.Verdict{inspection.Fail}) ||
-		q.Simulated != inspection.SimulatedOnly ||
-		!q.Ascending ||
-		q.Limit != 10 {
+		!slices.Equal(q.Verdicts, []inspection.Verdict{inspection.Fail}) || q.Simulated != inspection.SimulatedOnly ||
+		!q.Ascending || q.Limit != 10 {
 		t.Errorf("the store was asked %+v, want what the request said", q)
 	}
 	for name, tc := range map[string]struct {

@@ -259,8 +259,7 @@ func wantRewind(t *testing.T, s *store.Store, logs ...*audit.Log) {
 	t.Helper()
 	for _, l := range logs {
 		r := verifyLog(t, l, audit.Check{})
-		if r.Fault != "" ||
-			!strings.Contains(fmt.Sprint(r.Notes), "went back in time") {
+		if r.Fault != "" || !strings.Contains(fmt.Sprint(r.Notes), "went back in time") {
 			t.Errorf("got %+v, want an intact log that names the restore", r)
 		}
 	}

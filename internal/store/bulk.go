@@ -34,9 +34,8 @@ func (s *Store) DisposeBulk(
 	}
 	d.ID = "bulk-" + d.Bulk
 	return s.inBatches(ctx, d, targets, func(r *resultRow, target inspection.BulkTarget) bool {
-		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool {
-			return known.ID == d.ID
-		}) {
+		sameID := func(known inspection.Disposition) bool { return known.ID == d.ID }
+		if slices.ContainsFunc(r.Dispositions, sameID) {
 			return true // a repeat
 		}
 		if d.Kind == inspection.JudgedGood && (r.Image.Size == 0 || !overruleHolds && heldByAnother(r, d.Operator)) {
@@ -107,7 +106,7 @@ func (s *Store) inBatches(
 ) (out inspection.BulkOutcome, err error) {
 	for batch := range slices.Chunk(targets, bulkBatch) {
 		var skipped []inspection.ResultID
-		if err := s.w.transact(ctx, func(t *Tx) error {
+		err := s.w.transact(ctx, func(t *Tx) error {
 			skipped = nil
 			for _, target := range batch {
 				r, err := t.loadForUpdate(target.ID)
@@ -124,7 +123,8 @@ func (s *Store) inBatches(
 				}
 			}
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			return out, fmt.Errorf("store: bulk decision %q, after %d results: %w", d.Bulk, out.Recorded, err)
 		}
 		out.Recorded += len(batch) - len(skipped)
@@ -144,7 +144,7 @@ func (t *Tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
 		if d.Kind != inspection.JudgedGood || d.Bulk == "" {
 			continue
 		}
-		if err := t.insertDisposition(r, inspection.Disposition{
+		withdrawal := inspection.Disposition{
 			ID:       fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)),
 			Kind:     inspection.Withdrawn,
 			Of:       d.ID,
@@ -152,7 +152,8 @@ func (t *Tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
 			Operator: systemOperator,
 			At:       cmp.Or(j.At, d.At),
 			Comment:  "a judgement came that its author had not seen",
-		}); err != nil {
+		}
+		if err := t.insertDisposition(r, withdrawal); err != nil {
 			return err
 		}
 	}

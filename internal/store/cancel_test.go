@@ -80,11 +80,12 @@ func TestAReaderCancelledInTheMiddleReturnsAllOrNothing(t *testing.T) {
 
 func TestARowThatCannotBeScannedIsAnError(t *testing.T) {
 	s, readers := listReaders(t)
-	if err := s.w.transact(t.Context(), func(t *Tx) error {
+	corrupt := func(t *Tx) error {
 		_, parts := t.Exec("UPDATE parts SET views = '{}' WHERE n = (SELECT max(n) FROM parts)")
 		_, results := t.Exec("UPDATE results SET image_format = 'no format' WHERE n = (SELECT max(n) FROM results)")
 		return errors.Join(parts, results)
-	}); err != nil {
+	}
+	if err := s.w.transact(t.Context(), corrupt); err != nil {
 		t.Fatal(err)
 	}
 	for name, read := range readers {

@@ -67,8 +67,8 @@ func challengeRuleOf(revision inspection.Revision, active []inspection.Revision)
 	rule := &inspection.ChallengeRule{Recipe: r, Released: revision.Since, Active: map[string]string{}}
 	followed := r.Models()
 	for _, a := range active {
-		if a.Kind == inspection.RevisionActivation &&
-			slices.Contains(followed, inspection.ModelSelector{Name: a.Name}) {
+		isFollowed := slices.Contains(followed, inspection.ModelSelector{Name: a.Name})
+		if a.Kind == inspection.RevisionActivation && isFollowed {
 			rule.Released = max(rule.Released, a.Since)
 			rule.Active[a.Name] = a.Digest
 		}

@@ -60,11 +60,12 @@ func (s *Store) Claim(
 
 // RemoveClaim ends a claim. It does nothing if there is none, or if it is somebody else's.
 func (s *Store) RemoveClaim(ctx context.Context, c inspection.Claim) error {
-	if err := s.w.transact(ctx, func(t *Tx) error {
+	err := s.w.transact(ctx, func(t *Tx) error {
 		_, err := t.Exec("DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
 			c.Result, c.Operator, c.Client)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("store: remove the claim on result %s: %w", c.Result, err)
 	}
 	return nil
@@ -75,10 +76,11 @@ func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection
 	now := s.Now()
 	sel := filterSQL{terms: []string{claimLasts}, args: claimWindow(now)}
 	sel.restrictToLines("line", lines)
-	if err := s.queryPool.Snapshot(ctx, func(q Querier) error {
+	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
 		claims, err = readClaims(ctx, q, now, rowByRow(sel.terms...), sel.args...)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, fmt.Errorf("store: list claims: %w", err)
 	}
 	return claims, nil

@@ -41,9 +41,8 @@ func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBat
 }
 
 func (p *clusterState) journal(id string) journalRow {
-	if i := slices.IndexFunc(p.journals, func(r journalRow) bool {
-		return r.id == id
-	}); i >= 0 {
+	hasID := func(r journalRow) bool { return r.id == id }
+	if i := slices.IndexFunc(p.journals, hasID); i >= 0 {
 		return p.journals[i]
 	}
 	return journalRow{}
@@ -227,9 +226,8 @@ func (s *Store) NodesBehind(ctx context.Context) ([]string, error) {
 	var began inspection.Instant
 	for {
 		var p clusterState
-		if err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-			return p.reads(s.w.timeline, "WHERE false").run(ctx, q)
-		}); err != nil {
+		read := func(q Querier) error { return p.reads(s.w.timeline, "WHERE false").run(ctx, q) }
+		if err := s.nodePool.Snapshot(ctx, read); err != nil {
 			return nil, fmt.Errorf("store: read the leases of the nodes: %w", err)
 		}
 		began = cmp.Or(began, p.server.now())

@@ -47,9 +47,8 @@ func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own s
 	}
 	if version := beat.version(topicCluster); version != c.version {
 		var p clusterState
-		if err := sharedSnapshot(ctx, s.leases, func(q Querier) error {
-			return p.reads(s.w.timeline, "").run(ctx, q)
-		}); err != nil {
+		read := func(q Querier) error { return p.reads(s.w.timeline, "").run(ctx, q) }
+		if err := sharedSnapshot(ctx, s.leases, read); err != nil {
 			return err
 		}
 		*c = clusterCache{p, version}
@@ -57,9 +56,8 @@ func (c *clusterCache) refresh(ctx context.Context, s *Store, beat *pulse, own s
 		return nil
 	}
 	setClock()
-	if !slices.ContainsFunc(c.journals, func(r journalRow) bool {
-		return r.id != own && r.expires != 0 && !c.hasLease(r)
-	}) {
+	hasExpired := func(r journalRow) bool { return r.id != own && r.expires != 0 && !c.hasLease(r) }
+	if !slices.ContainsFunc(c.journals, hasExpired) {
 		return nil
 	}
 	journals, err := knownJournals.All(ctx, s.leases)

@@ -208,9 +208,8 @@ func (t *Tx) revisionsLostAt() (inspection.Instant, error) {
 	if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
 		return 0, err
 	}
-	if slices.ContainsFunc(p.journals, func(j journalRow) bool {
-		return !p.inCurrentGeneration(j) && !p.isReplaced(j)
-	}) {
+	isBehind := func(j journalRow) bool { return !p.inCurrentGeneration(j) && !p.isReplaced(j) }
+	if slices.ContainsFunc(p.journals, isBehind) {
 		return max(restored, t.server.since), nil
 	}
 	return restored, nil

@@ -183,10 +183,8 @@ func checkIntegrity(t *testing.T, dir string) {
 			t.Errorf("integrity check: got %q, %v; want ok", verdict, err)
 		}
 		var half int
-		if err := db.QueryRow("SELECT count(*) FROM results r WHERE NOT EXISTS (SELECT 1 FROM judgements j WHERE " +
-			"j.result = r.n)").
-			Scan(&half); err != nil ||
-			half != 0 {
+		const unjudged = "SELECT count(*) FROM results r WHERE NOT EXISTS (SELECT 1 FROM judgements j WHERE j.result = r.n)"
+		if err := db.QueryRow(unjudged).Scan(&half); err != nil || half != 0 {
 			t.Errorf("%d results without a judgement, %v: groups must be whole", half, err)
 		}
 		var broken int

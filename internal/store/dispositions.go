@@ -275,9 +275,8 @@ func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(r.Dispositions, func(w inspection.Disposition) bool {
-		return w.ID == d.ID
-	}); i >= 0 {
+	sameID := func(w inspection.Disposition) bool { return w.ID == d.ID }
+	if i := slices.IndexFunc(r.Dispositions, sameID); i >= 0 {
 		same := d
 		same.At = r.Dispositions[i].At
 		same.Revision = r.Dispositions[i].Revision
@@ -322,18 +321,19 @@ func (t *Tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 // the same key. Unless it is PASS, any earlier judged_good is withdrawn.
 func (t *Tx) appendUnseen(r *resultRow, j *judgementRow) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
-		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass ||
-			slices.ContainsFunc(r.Judgements, j.equals) {
+		unaffected := d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass
+		if unaffected || slices.ContainsFunc(r.Judgements, j.equals) {
 			continue
 		}
-		if err := t.insertDisposition(r, inspection.Disposition{
+		withdrawal := inspection.Disposition{
 			ID:       fmt.Sprintf("unseen-%d-%d", r.Revision, len(r.Dispositions)),
 			Kind:     inspection.Withdrawn,
 			Of:       d.ID,
 			Operator: systemOperator,
 			At:       cmp.Or(j.At, d.At),
 			Comment:  "an image came that its author had not seen",
-		}); err != nil {
+		}
+		if err := t.insertDisposition(r, withdrawal); err != nil {
 			return err
 		}
 	}

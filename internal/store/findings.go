@@ -91,8 +91,8 @@ func (t *Tx) readHistory(serial string, known []*partRow, cleared []inspection.C
 	h.add(known...)
 	// A superseded run's findings show in the run after it, unless that is another product's.
 	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
-	if hidden ||
-		slices.ContainsFunc(known, func(r *partRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }) {
+	reachesFurther := func(r *partRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }
+	if hidden || slices.ContainsFunc(known, reachesFurther) {
 		if err := t.readStanding(h); err != nil {
 			return nil, err
 		}

@@ -123,8 +123,7 @@ func (f *factory) passesAt(serial, stations string) {
 		}
 		want := strings.Contains(stations, station)
 		got := inspection.MayPass(&p, inspection.InterlockConditions{})
-		if got.Yes != want ||
-			(p.Verdict == good) != want {
+		if got.Yes != want || (p.Verdict == good) != want {
 			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
 		}
 	}

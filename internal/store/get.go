@@ -13,10 +13,11 @@ import (
 // gap it returns the gap's judgement, with revision 0.
 func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
 	var r *resultRow
-	if err := s.withQueryTimeout(ctx, func(ctx context.Context) (err error) {
+	err := s.withQueryTimeout(ctx, func(ctx context.Context) (err error) {
 		r, err = s.get(ctx, s.queryPool, id)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return inspection.Result{}, fmt.Errorf("store: result %s: %w", id, err)
 	}
 	return r.Result, nil

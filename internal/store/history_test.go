@@ -40,8 +40,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	}
 	for _, held := range []bool{true, false} {
 		p, err := s.LatestRun(ctx, "l", "s", "SN1")
-		if err != nil || p.Restored != held ||
-			(len(s.RestoreWarnings(ctx)) > 0) != held {
+		if err != nil || p.Restored != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
 		check(s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))

@@ -91,8 +91,8 @@ type receipt struct {
 
 // trackStoppedSerial remembers that a write keeps a part from passing.
 func (t *Tx) trackStoppedSerial(p, before *inspection.Part) {
-	if t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed &&
-		!slices.Contains(t.stopped, p.Serial) {
+	stopsSerial := t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed
+	if stopsSerial && !slices.Contains(t.stopped, p.Serial) {
 		t.stopped = append(t.stopped, p.Serial)
 	}
 }

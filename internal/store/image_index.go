@@ -27,9 +27,8 @@ func (s imageIndex) Owner() images.Owner {
 }
 
 func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange) error {
-	if j := s.w.journal.Load(); j != nil && j.tryRelay(ctx, func() relayRequest {
-		return relayRequest{Images: marks}
-	}) {
+	request := func() relayRequest { return relayRequest{Images: marks} }
+	if j := s.w.journal.Load(); j != nil && j.tryRelay(ctx, request) {
 		return nil
 	}
 	err := s.w.transactFirst(ctx, func(t *Tx) {

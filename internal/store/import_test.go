@@ -191,8 +191,7 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 	noError(t, err)
 	storetest.WantPassage(t, s, false, "BEFORE") // its request is open
 	r, err := s.Get(t.Context(), storetest.Key(15).ID())
-	if err != nil ||
-		r.Effective.Reason != inspection.ReasonSourceGap {
+	if err != nil || r.Effective.Reason != inspection.ReasonSourceGap {
 		t.Errorf("a frame inside the gap: got %+v, %v; want SOURCE_GAP", r.Effective, err)
 	}
 	decideFrame(t, s, 2, inspection.Escape, "") // its row number follows the imported ones
@@ -239,8 +238,7 @@ func TestIntegrationImportBringsTheImages(t *testing.T) {
 		}
 		s := importInto(t, pgtest.Database(t), from, to)
 		got := storetest.ImageState(t, s, 1)
-		if got != inspection.ImageKept ||
-			len(storetest.ImageFiles(t, from)) != 1 {
+		if got != inspection.ImageKept || len(storetest.ImageFiles(t, from)) != 1 {
 			t.Errorf("in place %v: the image is %s, and the source has %v", inPlace, got, storetest.ImageFiles(t, from))
 		}
 		storetest.CheckKeptImages(t, s, storetest.OpenImages(t, s, images.Config{}))

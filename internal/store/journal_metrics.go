@@ -43,9 +43,8 @@ func (j *Journal) countStationsInDoubt(ctx context.Context) {
 	defer cancel()
 	s := j.store
 	var p clusterState
-	if s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return p.reads(s.w.timeline, "").run(ctx, q)
-	}) != nil {
+	read := func(q Querier) error { return p.reads(s.w.timeline, "").run(ctx, q) }
+	if s.nodePool.Snapshot(ctx, read) != nil {
 		return
 	}
 	count := p.stationsInDoubt()

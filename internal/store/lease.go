@@ -132,9 +132,8 @@ func (j *Journal) renew(ctx context.Context) error {
 	l.register = renewed == 0 || !p.hasRegistrations(j.file.id, l.conns)
 	leased, cancel := j.whileLeased(ctx)
 	defer cancel()
-	if err := j.await(leased, func() bool {
-		return j.shipped >= l.position
-	}); err != nil {
+	isShipped := func() bool { return j.shipped >= l.position }
+	if err := j.await(leased, isShipped); err != nil {
 		return err
 	}
 	if err := j.writeLease(ctx, l); err != nil {

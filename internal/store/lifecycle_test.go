@@ -164,8 +164,7 @@ func TestIntegrationOnlyItsOwnStationsWaitForAStoppedNode(t *testing.T) {
 				), a.journal.StationsInDoubtForTest(
 					t.Context(),
 				)
-				if got != yes ||
-					count != 1 {
+				if got != yes || count != 1 {
 					return fmt.Errorf("got %q and %d stations in doubt, want 1", got, count)
 				}
 				return nil

@@ -49,8 +49,7 @@ func TestGroupListsScanAnIndex(t *testing.T) {
 	s := openOn(t, postgres.Config{})
 	noError(t, s.Commit(t.Context(), newParts(1, 12)))
 	groupQueries(t, s, func(st Statement, index string) {
-		if plan := explain(t, s, st); !strings.Contains(plan, index+" (") ||
-			strings.Contains(plan, "TEMP B-TREE") {
+		if plan := explain(t, s, st); !strings.Contains(plan, index+" (") || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("want a search of %s and no sort, got\n%s", index, plan)
 		}
 	})

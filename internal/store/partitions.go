@@ -158,10 +158,11 @@ func (s *Store) dropDetached(ctx context.Context) error {
 		if !syncutil.Sleep(ctx, cleanupInterval) {
 			return context.Cause(ctx)
 		}
-		if err := s.w.transact(ctx, func(t *Tx) error {
+		clean := func(t *Tx) error {
 			_, err := t.Exec("SELECT clean_partition()")
 			return err
-		}); err != nil {
+		}
+		if err := s.w.transact(ctx, clean); err != nil {
 			return err
 		}
 		if _, err := s.queryPool.db.ExecContext(ctx, "SELECT drop_partitions()"); err != nil {

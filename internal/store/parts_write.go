@@ -253,14 +253,15 @@ func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 
-	if err := s.w.transact(ctx, func(t *Tx) error {
+	closeDue := func(t *Tx) error {
 		ps, err := selectParts(due+" ORDER BY p.deadline LIMIT $2", now, closeBatch).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
 		n = len(ps)
 		return t.closeParts(ps)
-	}); err != nil {
+	}
+	if err := s.w.transact(ctx, closeDue); err != nil {
 		return 0, err
 	}
 	s.changes.Notify()

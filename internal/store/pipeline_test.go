@@ -149,8 +149,7 @@ func TestIntegrationSharedFrozenWriterLosesTheLock(t *testing.T) {
 		return err
 	})
 	got := queryStrings(t, other.queryPool.db, "SELECT n FROM parts")
-	if !errors.Is(err, inspection.ErrNotReady) ||
-		len(got) != 1 {
+	if !errors.Is(err, inspection.ErrNotReady) || len(got) != 1 {
 		t.Errorf("got %v and parts %v, want ErrNotReady and nothing written", err, got)
 	}
 }

@@ -90,8 +90,7 @@ func TestListsScanAnIndex(t *testing.T) {
 		plan := explain(t, s, st)
 		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") ||
 			!strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
-			strings.Contains(plan, "TEMP B-TREE") ||
-			strings.Contains(plan, "SCAN r") {
+			strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN r") {
 			t.Errorf("watch %s: got plan\n%swant the table and results_changed walked and merged", name, plan)
 		}
 	}
@@ -119,8 +118,7 @@ func TestListsScanAnIndex(t *testing.T) {
 			st := sel.partChangesQuery(column, 5, 100).Statement
 			plan := explain(t, s, st)
 			if !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
-				strings.Contains(plan, "TEMP B-TREE") ||
-				strings.Contains(plan, "SCAN p") {
+				strings.Contains(plan, "TEMP B-TREE") || strings.Contains(plan, "SCAN p") {
 				t.Errorf("changes of parts, %s: got plan\n%swant the table and %s walked and merged", name, plan, index)
 			}
 		}
@@ -208,7 +206,7 @@ func TestInsertsAreCheap(t *testing.T) {
 		query := s.w.inserts[kind].text
 		program := Statement{"EXPLAIN " + query, make([]any, len(s.w.inserts[kind].names))}
 		opened := 0
-		if err := forEachRow(t.Context(), s.queryPool.db, program, func(rows *sql.Rows) error {
+		checkOperation := func(rows *sql.Rows) error {
 			var op string
 			var rest [7]any
 			err := rows.Scan(&rest[0], &op, &rest[1], &rest[2], &rest[3], &rest[4], &rest[5], &rest[6])
@@ -219,7 +217,8 @@ func TestInsertsAreCheap(t *testing.T) {
 				t.Errorf("%.40s: builds a table at each row", query)
 			}
 			return err
-		}); err != nil {
+		}
+		if err := forEachRow(t.Context(), s.queryPool.db, program, checkOperation); err != nil {
 			t.Fatal(err)
 		}
 		if opened > trees {

@@ -152,9 +152,10 @@ func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(runs, func(r *partRow) bool {
+		sameSerial := func(r *partRow) bool {
 			return stationSerialOf(&r.Part) == stationSerial{f.Key.Line, f.Key.Station, f.Serial}
-		}) {
+		}
+		if !slices.ContainsFunc(runs, sameSerial) {
 			continue
 		}
 		t.prefetchKnownSerial(frameInfo{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}, runs)

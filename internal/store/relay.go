@@ -98,7 +98,7 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 	if slices.ContainsFunc(b.records, func(r journalRecord) bool { return len(r.Terms) > 0 }) {
 		return false // restoreTerms may need several transactions
 	}
-	if !j.tryRelay(ctx, func() relayRequest {
+	request := func() relayRequest {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		s := &relayedShipment{
@@ -116,7 +116,8 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 			s.Entries = append(s.Entries, *it.Entry)
 		}
 		return relayRequest{Shipment: s}
-	}) {
+	}
+	if !j.tryRelay(ctx, request) {
 		return false
 	}
 	j.store.changes.Notify()

@@ -147,10 +147,11 @@ func (s *Store) recordStart(ctx context.Context) error {
 	}
 	var recorded datadir.Start
 	var revision uint64
-	if err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
+	err = s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
 		recorded, revision, err = readLastStart(ctx, q)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	evidence := found.RestoreEvidence(recorded)

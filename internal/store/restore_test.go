@@ -209,8 +209,7 @@ func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
 	noError(t, datadir.Copy(t.Context(), dir, backup))
 	info, err := os.Stat(filepath.Join(backup, "assay.db"))
-	if err != nil || info.Mode().Perm() != 0o600 ||
-		len(storetest.ImageFiles(t, backup)) != 1 {
+	if err != nil || info.Mode().Perm() != 0o600 || len(storetest.ImageFiles(t, backup)) != 1 {
 		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image",
 			info, err, storetest.ImageFiles(t, backup))
 	}

@@ -111,8 +111,7 @@ func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
 		p, err := f.Part(ctx, r.ID)
 		f.must(err)
 		page, err := f.List(ctx, inspection.Query{Open: true})
-		if err != nil || p.Verdict != v ||
-			page.Left != waiting {
+		if err != nil || p.Verdict != v || page.Left != waiting {
 			f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
 		}
 	}

@@ -59,6 +59,7 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 	if fresh.Serial != "" && len(to.others.here) == 0 { // the usual case: a part that was never here
 		return placement{part: fresh, others: to.others}, nil
 	}
+	accepts := func(r *partRow) bool { return r.acceptsByTime(m, fresh.Master) && !t.showsOtherProduct(fresh, r) }
 	if f.RunID != "" {
 		to.part, err = namedRunQuery(t.Dialect(), stationSerialOf(&fresh.Part), f.RunID).First(t.ctx, t)
 		if err != nil {
@@ -67,9 +68,7 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 		if to.part != nil && !m.inferred && (!to.part.accepts(m, fresh.Master) || t.showsOtherProduct(fresh, to.part)) {
 			to.part = nil
 		}
-	} else if i := slices.IndexFunc(to.others.here, func(r *partRow) bool {
-		return r.acceptsByTime(m, fresh.Master) && !t.showsOtherProduct(fresh, r)
-	}); i >= 0 {
+	} else if i := slices.IndexFunc(to.others.here, accepts); i >= 0 {
 		to.part = to.others.here[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
@@ -263,9 +262,8 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 	all := append(slices.Clip(others), p)
 	supersede := func(r *partRow, by []*partRow) {
 		r.supersededBy = 0
-		if i := slices.IndexFunc(by, func(b *partRow) bool {
-			return b != r && b.Supersedes(&r.Part)
-		}); i >= 0 {
+		supersedes := func(b *partRow) bool { return b != r && b.Supersedes(&r.Part) }
+		if i := slices.IndexFunc(by, supersedes); i >= 0 {
 			r.supersededBy = by[i].n
 		}
 	}

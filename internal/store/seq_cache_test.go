@@ -121,8 +121,7 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 					}
 					found := want == nil && !r.stub
 					_, err := s.Lookup(t.Context(), key)
-					if (err == nil) != found ||
-						err != nil && !errors.Is(err, inspection.ErrNotFound) {
+					if (err == nil) != found || err != nil && !errors.Is(err, inspection.ErrNotFound) {
 						rt.Fatalf("look %s up: %v, the database has it: %v", key, err, found)
 					}
 				}

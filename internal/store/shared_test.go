@@ -99,8 +99,7 @@ func TestIntegrationSharedWriters(t *testing.T) {
 	}
 	noError(t, g.Wait())
 	p, err := watcher.LatestRun(ctx, "L1", "S1", "ONE")
-	if err != nil || p.Frames() != frames ||
-		p.Verdict != inspection.Fail {
+	if err != nil || p.Frames() != frames || p.Verdict != inspection.Fail {
 		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
 	}
 	if r, err := watcher.Get(ctx, storetest.Key(1).ID()); err != nil || len(r.Judgements) != nodes {

@@ -75,9 +75,8 @@ func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 		if len(batch) == 0 {
 			break
 		}
-		if err := s.w.transactUnordered(ctx, func(t *Tx) error {
-			return t.writeStats(batch)
-		}); err != nil {
+		write := func(t *Tx) error { return t.writeStats(batch) }
+		if err := s.w.transactUnordered(ctx, write); err != nil {
 			s.answers.putBack(batch)
 			return fmt.Errorf("store: save answer times: %w", err)
 		}

@@ -196,8 +196,9 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 	late := storetest.Judgement(inspection.Fail)
 	late.Role = inspection.RoleLate
 	late.Defects[0].Class = []string{"short", "open"}[step%2]
-	switch what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
-		"escape", "real", "inconclusive", "announce", "drop", "close"); what {
+	what := oneOf(rt, "what", "judged_good", "serial", "frame", "false_call", "judged_bad", "late", "part", "withdrawn",
+		"escape", "real", "inconclusive", "announce", "drop", "close")
+	switch what {
 	case "frame":
 		return s.Commit(ctx, []inspection.Entry{e})
 	case "late":

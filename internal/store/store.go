@@ -204,8 +204,7 @@ func (s *Store) DiskFree() (int64, error) { return datadir.FreeBytes(s.cfg.Dir) 
 func (s *Store) makeSpaceToOpen() {
 	const needed = 1 << 20
 	free, err := datadir.FreeBytes(s.cfg.Dir)
-	if err == nil && free < needed &&
-		os.Remove(filepath.Join(s.cfg.Dir, datadir.ReserveFile)) == nil {
+	if err == nil && free < needed && os.Remove(filepath.Join(s.cfg.Dir, datadir.ReserveFile)) == nil {
 		s.log.Warn(
 			"the data disk is full: the reserve file was removed so that the database can be opened; free disk space",
 		)

@@ -26,9 +26,8 @@ func (p Pair) JPEG(quality int) ([]byte, error) {
 // PNG encodes one of this package's images without loss: one bit a pixel where there is no grey in it, else eight.
 func PNG(img *image.Gray) ([]byte, error) {
 	var out bytes.Buffer
-	if slices.ContainsFunc(img.Pix, func(v byte) bool {
-		return v != 0 && v != 255
-	}) {
+	isGrey := func(v byte) bool { return v != 0 && v != 255 }
+	if slices.ContainsFunc(img.Pix, isGrey) {
 		if err := png.Encode(&out, img); err != nil {
 			return nil, fmt.Errorf("encode an image as PNG: %w", err)
 		}

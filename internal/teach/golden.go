@@ -126,8 +126,7 @@ func (s *GoldenSet) Write(dir string) error {
 			continue
 		}
 		err := os.Remove(filepath.Join(dir, filepath.FromSlash(name)))
-		if err != nil &&
-			!errors.Is(err, fs.ErrNotExist) {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove the golden set before: %w", err)
 		}
 	}

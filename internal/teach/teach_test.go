@@ -153,8 +153,7 @@ func TestCheckRecipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = m.CheckRecipe(file, "a")
-		if want == "" && err != nil ||
-			want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}

@@ -116,9 +116,8 @@ var int8Weights = map[string][2]int{
 // UnshareWeights gives each operator of a validated file its own copy of shared int8 weights and zero points. The
 // graph computes the same. If nothing is shared, it returns file itself.
 func UnshareWeights(file []byte, m *Model) ([]byte, error) {
-	if !slices.ContainsFunc(m.Operators, func(o Operator) bool {
-		return int8Weights[o.Name] != [2]int{}
-	}) {
+	hasWeights := func(o Operator) bool { return int8Weights[o.Name] != [2]int{} }
+	if !slices.ContainsFunc(m.Operators, hasWeights) {
 		return file, nil
 	}
 	u := unsharer{

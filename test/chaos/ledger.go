@@ -120,9 +120,8 @@ func (l *ledger) next(s *station, now time.Time) *run {
 			return l.newRun(p, true, now)
 		}
 	}
-	if i := slices.IndexFunc(l.returned, func(p *part) bool {
-		return p.station == s
-	}); i >= 0 {
+	atStation := func(p *part) bool { return p.station == s }
+	if i := slices.IndexFunc(l.returned, atStation); i >= 0 {
 		p := l.returned[i]
 		l.returned = slices.Delete(l.returned, i, i+1)
 		return l.afterRepair(p, now)
@@ -200,8 +199,8 @@ func (l *ledger) nextRepair(now time.Time) *repair {
 		inFlight := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
 			return f.settled.IsZero()
 		})
-		if !inFlight && now.Sub(p.repairTried) >= time.Second &&
-			(next == nil || next.since.IsZero() && !p.since.IsZero()) {
+		isDue := !inFlight && now.Sub(p.repairTried) >= time.Second
+		if isDue && (next == nil || next.since.IsZero() && !p.since.IsZero()) {
 			next = p
 		}
 	}
@@ -444,8 +443,9 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 		for _, v := range p.GetViews() {
 			inParts[name+"/"+v.GetView()] += int(v.GetFrames())
 		}
-		if got := followed[p.GetId()]; (p.GetComplete() || p.GetClosed()) &&
-			(got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
+		got := followed[p.GetId()]
+		hasEnded := p.GetComplete() || p.GetClosed()
+		if hasEnded && (got == nil || got.GetVerdict() != p.GetVerdict() || got.GetReplaced() != p.GetReplaced()) {
 			row.Missed++
 			row.notef("%s is %v in revision %d; the MES has %v in revision %d",
 				name, p.GetVerdict(), p.GetRevision(), got.GetVerdict(), got.GetRevision())

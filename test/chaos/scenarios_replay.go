@@ -156,8 +156,8 @@ func (p *plant) replayAndContain(victim, witness *node, afterKill func()) {
 // auditReplay checks that each frame has one outcome, the right one, and that those from before the kill were kept.
 func (p *plant) auditReplay(r *assayv1.Replay, before, after []*assayv1.ReplayImage) {
 	report := r.GetReport()
-	if r.GetDone() != lotSize || report.GetImages() != lotSize || report.GetChanged() != lotSize/2 ||
-		report.GetMissing()+report.GetUnjudged() > 0 {
+	incomplete := r.GetDone() != lotSize || report.GetImages() != lotSize
+	if incomplete || report.GetChanged() != lotSize/2 || report.GetMissing()+report.GetUnjudged() > 0 {
 		p.must(fmt.Errorf("the replay has lost or repeated images: %v", r))
 	}
 	outcomes := map[string]*assayv1.ReplayImage{}
@@ -193,8 +193,8 @@ func (p *plant) auditHolds(n *node) {
 			p.must(fmt.Errorf("part %s has %d holds and %d judgements, want %d and %d",
 				serial, len(r.GetDispositions()), len(r.GetJudgements()), want, 1+want))
 		}
-		if want == 1 &&
-			n.get("/v1/interlock?line="+lineName+"&station=faint&serial="+serial, waitTimeout).status == http.StatusOK {
+		interlock := "/v1/interlock?line=" + lineName + "&station=faint&serial=" + serial
+		if want == 1 && n.get(interlock, waitTimeout).status == http.StatusOK {
 			p.ledger.falseYes("the contained part %s passes", serial)
 		}
 	}

@@ -109,8 +109,7 @@ budget: 150ms
 			all := "\n" + fmt.Sprint(errs[0]) + "\n"
 			for line := range strings.Lines(b.text) {
 				line = strings.TrimSuffix(line, "\n")
-				if !strings.Contains(all, "\n"+line+"\n") &&
-					!strings.Contains(all, ": "+line+"\n") {
+				if !strings.Contains(all, "\n"+line+"\n") && !strings.Contains(all, ": "+line+"\n") {
 					t.Errorf("%s: quotes\n%s\nthe code says\n%s", b.where(), line, all)
 				}
 			}

@@ -230,8 +230,7 @@ func (s *Stream) buildRequest(l *link, pending *pendingFrame) *assayv1.InspectRe
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Header: header}}}
 	const fieldOverhead = 32 // the image's own tag and length, and what the frame's length grows by
 	size := uint64(pb.Size(msg)) + uint64(pending.size) + fieldOverhead
-	if l.welcome.GetMaxMessageBytes() > 0 &&
-		size > l.welcome.GetMaxMessageBytes() {
+	if l.welcome.GetMaxMessageBytes() > 0 && size > l.welcome.GetMaxMessageBytes() {
 		s.dropPending(
 			pending,
 			reasonTooLarge,

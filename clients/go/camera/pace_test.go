@@ -179,8 +179,7 @@ func TestWrappersForwardLenAndSettle(t *testing.T) {
 			t.Errorf("%T of a source without Len has Len %d, want -1", w, got)
 		}
 		err = w.(Settler).Settle(Acquisition{Name: "a"}, true)
-		if err != nil ||
-			fmt.Sprint(inner.settled) != "[a true]" {
+		if err != nil || fmt.Sprint(inner.settled) != "[a true]" {
 			t.Errorf("%T: the source inside heard %v, error %v; want [a true]", w, inner.settled, err)
 		}
 	}

@@ -70,8 +70,8 @@ func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 		s.stats.Recorded++
 		// The line acted on an unrecorded answer, and a resend was recorded with a milder verdict. Report the first
 		// one.
-		if pending.outcome.Verdict.StricterThan(a.Verdict) && s.reports.open[pending.frame.Key.Seq] == nil &&
-			!pending.outcome.FellBack {
+		wasStricter := pending.outcome.Verdict.StricterThan(a.Verdict)
+		if wasStricter && s.reports.open[pending.frame.Key.Seq] == nil && !pending.outcome.FellBack {
 			s.announce(pending.Ticket)
 		}
 		if pending.refusals > 0 { // recording works again: resend now, before the parts' next runs begin

@@ -33,17 +33,11 @@ func TestFrameIsAnsweredAndRecorded(t *testing.T) {
 	f.Simulated = true
 	o := settled(t, send(t, s, f))
 	if o.Verdict != inspection.Pass || o.Source != inspection.SourceModel || !o.Recorded || o.FellBack || o.Dropped ||
-		o.Err != nil ||
-		o.Sends != 1 {
+		o.Err != nil || o.Sends != 1 {
 		t.Errorf("outcome %+v, want a recorded PASS of the model, sent once", o)
 	}
-	if o.Frame.Key != (inspection.FrameKey{
-		Line:    "line",
-		Station: "station",
-		Camera:  "camera",
-		Session: s.Session(),
-		Seq:     1,
-	}) || o.Frame.Image.Data != nil {
+	key := inspection.FrameKey{Line: "line", Station: "station", Camera: "camera", Session: s.Session(), Seq: 1}
+	if o.Frame.Key != key || o.Frame.Image.Data != nil {
 		t.Errorf("outcome of frame %+v, want the stream's key and no image", o.Frame)
 	}
 	closeDrained(t, s)
@@ -55,10 +49,7 @@ func TestFrameIsAnsweredAndRecorded(t *testing.T) {
 	}
 	h := got.header
 	if got.image != "bytes" || h.Seq != 1 || h.Attempt != 1 || h.View != "top" || h.Reference != "ref" ||
-		h.Serial != "SN1" ||
-		h.Lot != "L1" ||
-		h.GetEncoder() != 7 ||
-		!h.Simulated ||
+		h.Serial != "SN1" || h.Lot != "L1" || h.GetEncoder() != 7 || !h.Simulated ||
 		h.Format != assayv1.ImageFormat_IMAGE_FORMAT_PNG {
 		t.Errorf("delivered %v with %q", h, got.image)
 	}
@@ -159,8 +150,7 @@ func TestUnrecordedPassGetsFallback(t *testing.T) {
 	})
 	s := connected(t, testStream(t, nil, node.addr))
 	o := settled(t, send(t, s, testFrame("a")))
-	if o.Verdict != inspection.Review || !o.FellBack || !o.Recorded ||
-		!o.Announced {
+	if o.Verdict != inspection.Review || !o.FellBack || !o.Recorded || !o.Announced {
 		t.Errorf("outcome %+v, want the camera's REVIEW, announced", o)
 	}
 }
@@ -180,8 +170,7 @@ func TestStreamFallsBackAtDeadline(t *testing.T) {
 	ticket := send(t, s, f)
 	o := verdict(t, ticket)
 	if o.Verdict != inspection.Review || o.Source != inspection.SourceCamera || o.Reason != inspection.ReasonDeadline ||
-		!o.FellBack ||
-		o.Answer != nil {
+		!o.FellBack || o.Answer != nil {
 		t.Errorf("outcome %+v, want the recipe's REVIEW by the camera", o)
 	}
 	if o.Latency < f.Budget {
@@ -195,8 +184,7 @@ func TestStreamFallsBackAtDeadline(t *testing.T) {
 	}
 	announced, _ := node.reports()
 	if len(announced) != 1 || announced[0].Seq != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_REVIEW ||
-		announced[0].Reason != "DEADLINE" ||
-		!announced[0].Simulated {
+		announced[0].Reason != "DEADLINE" || !announced[0].Simulated {
 		t.Errorf("announced %v, want REVIEW of the simulated frame 1", announced)
 	}
 	if st := s.Stats(); st.FellBack != 1 || st.Recorded != 1 || st.Buffered != 0 || st.BufferedBytes != 0 {
@@ -409,16 +397,13 @@ func TestStreamRejectsInvalidFrames(t *testing.T) {
 	s := connected(t, testStream(t, nil, node.addr))
 	o := settled(t, send(t, s, testFrame("a")))
 	if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrInvalid) ||
-		!strings.Contains(o.Err.Error(), "lot is too lucky") ||
-		o.Verdict != inspection.Undetermined ||
-		o.Sends != 1 {
+		!strings.Contains(o.Err.Error(), "lot is too lucky") || o.Verdict != inspection.Undetermined || o.Sends != 1 {
 		t.Errorf("outcome %+v, want given up with the node's words", o)
 	}
 	f := testFrame("b")
 	f.Lot = "a\u2028b"
 	_, err := s.Send(t.Context(), f)
-	if !errors.Is(err, inspection.ErrInvalid) ||
-		!strings.Contains(err.Error(), "lot") {
+	if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "lot") {
 		t.Errorf("Send: %v, want ErrInvalid that names lot", err)
 	}
 	closeDrained(t, s)
@@ -618,8 +603,7 @@ func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 		node := newNode(t, func(n *fakeNode) { n.cold = func() bool { return hellos.Add(1) <= 3 } })
 		s := testStream(t, nil, node.addr)
 		o := settled(t, send(t, s, testFrame("a")))
-		if o.Verdict != inspection.Pass || o.Sends != 1 ||
-			hellos.Load() != 4 {
+		if o.Verdict != inspection.Pass || o.Sends != 1 || hellos.Load() != 4 {
 			t.Errorf("outcome %+v after %d hellos, want PASS, sent once, at the fourth", o, hellos.Load())
 		}
 	})
@@ -664,8 +648,7 @@ func TestStreamLeavesHangingNode(t *testing.T) {
 	f := testFrame("a")
 	f.Budget = time.Hour
 	o := settled(t, send(t, s, f))
-	if o.FellBack || o.Verdict != inspection.Pass || !o.Recorded ||
-		len(other.deliveries()) != 1 {
+	if o.FellBack || o.Verdict != inspection.Pass || !o.Recorded || len(other.deliveries()) != 1 {
 		t.Errorf("outcome %+v after %d frames at the second node, want its PASS", o, len(other.deliveries()))
 	}
 	home.mu.Lock()
@@ -705,8 +688,7 @@ func TestRefusedCamera(t *testing.T) {
 	})
 	s := testStream(t, nil, node.addr)
 	err := s.Connect(testContext(t))
-	if err == nil || !strings.Contains(err.Error(), "no such line") ||
-		errors.Is(err, context.DeadlineExceeded) {
+	if err == nil || !strings.Contains(err.Error(), "no such line") || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Connect: %v, want the node's refusal at once", err)
 	}
 }
@@ -718,13 +700,11 @@ func TestStreamClose(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		err := s.Close(ctx)
-		if !errors.Is(err, context.DeadlineExceeded) ||
-			!strings.Contains(err.Error(), "1 frames") {
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "1 frames") {
 			t.Errorf("Close: %v, want a time-out that counts 1 frame", err)
 		}
 		o := settled(t, ticket)
-		if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) ||
-			o.Verdict != inspection.Review {
+		if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrClosed) || o.Verdict != inspection.Review {
 			t.Errorf("outcome %+v, want given up with the fallback", o)
 		}
 		if _, err := s.Send(t.Context(), testFrame("b")); !errors.Is(err, inspection.ErrClosed) {
@@ -847,8 +827,7 @@ func TestRun(t *testing.T) {
 		switch i {
 		case 3:
 			if !o.Dropped || !errors.Is(o.Err, ErrAcquisition) || o.Reason != inspection.ReasonSourceGap ||
-				o.Frame.Key.Seq != 4 ||
-				told {
+				o.Frame.Key.Seq != 4 || told {
 				t.Errorf("%s: outcome %+v, settled %v: want dropped as frame 4 and not settled again", name, o, told)
 			}
 		case 5:

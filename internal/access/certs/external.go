@@ -84,10 +84,8 @@ func (t pemFiles) clientCAs() (cas []*x509.Certificate, revoked map[string]bool,
 			continue
 		}
 		list, err := x509.ParseRevocationList(block.Bytes)
-		if err == nil &&
-			!slices.ContainsFunc(cas, func(ca *x509.Certificate) bool {
-				return list.CheckSignatureFrom(ca) == nil
-			}) {
+		signedList := func(ca *x509.Certificate) bool { return list.CheckSignatureFrom(ca) == nil }
+		if err == nil && !slices.ContainsFunc(cas, signedList) {
 			err = fmt.Errorf("none of its CAs signed the revocation list of %s", list.Issuer)
 		}
 		if err != nil {

@@ -176,9 +176,8 @@ func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
 
 // Camera returns the camera of that name.
 func (cfg *Config) Camera(name string) (Camera, bool) {
-	if i := slices.IndexFunc(cfg.Cameras, func(c Camera) bool {
-		return c.Name == name
-	}); i >= 0 {
+	hasName := func(c Camera) bool { return c.Name == name }
+	if i := slices.IndexFunc(cfg.Cameras, hasName); i >= 0 {
 		return cfg.Cameras[i], true
 	}
 	return Camera{}, false
@@ -228,8 +227,7 @@ func CheckListen(listen string) error {
 func checkNodes(nodes []string) error {
 	for _, addr := range nodes {
 		_, port, err := net.SplitHostPort(addr)
-		if !strings.HasPrefix(addr, "unix:") &&
-			(err != nil || port == "" || port[0] == '/') {
+		if !strings.HasPrefix(addr, "unix:") && (err != nil || port == "" || port[0] == '/') {
 			return fmt.Errorf("nodes has %q: write host:port, such as 10.0.0.5:7070", addr)
 		}
 	}

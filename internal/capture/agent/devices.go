@@ -72,9 +72,10 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 		set(source, "device", text(c.GetDevice()))
 		set(source, "rate", plain(decimal(setupRate)))
 	case "uvc":
-		if !slices.ContainsFunc(a.freeDevices().GetDevices(), func(d *assayv1.FoundDevice) bool {
+		sameDevice := func(d *assayv1.FoundDevice) bool {
 			return d.GetKind() == "uvc" && d.GetDevice() == c.GetDevice()
-		}) {
+		}
+		if !slices.ContainsFunc(a.freeDevices().GetDevices(), sameDevice) {
 			return nil, errors.New("the agent finds no free USB camera there: take one from its list of devices")
 		}
 		set(source, "device", text(c.GetDevice()))

@@ -230,9 +230,8 @@ func (r *runner) openSource() error {
 // Settle implements camera.Settler.
 func (r *runner) Settle(acq camera.Acquisition, recorded bool) error {
 	if s, ok := r.input.Load().Source.(camera.Settler); ok {
-		if err := inspection.CatchPanic(func() error {
-			return s.Settle(acq, recorded)
-		}); err != nil {
+		settle := func() error { return s.Settle(acq, recorded) }
+		if err := inspection.CatchPanic(settle); err != nil {
 			r.log.Warn("an image could not be marked as sent", "name", acq.Name, "error", err)
 		}
 	}

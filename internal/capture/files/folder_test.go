@@ -372,8 +372,7 @@ func TestFolderLosesNoImage(t *testing.T) {
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
 	acqs, bad = drain(t, f)
-	if bad != nil || !bytes.Equal(acqs[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
-		f.NeedsRecipe() {
+	if bad != nil || !bytes.Equal(acqs[0].Frame.Image.Data.Bytes(), []byte{255, 0}) || f.NeedsRecipe() {
 		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", acqs, bad, f.NeedsRecipe())
 	}
 	if got := len(f.Skipped()); got != 8 {

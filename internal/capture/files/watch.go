@@ -265,8 +265,9 @@ func (w *Watch) scan(now time.Time) {
 			continue
 		}
 		w.retryMove(s.name, f, now)
-		if f.state == fileStable || f.state == fileNew && f.rewrites >= volatileScans ||
-			f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp {
+		volatile := f.state == fileNew && f.rewrites >= volatileScans
+		abandoned := f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp
+		if f.state == fileStable || volatile || abandoned {
 			w.ready = append(w.ready, s.name)
 		}
 	}

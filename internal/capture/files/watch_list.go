@@ -104,8 +104,8 @@ func (w *Watch) logIgnored(seen []dirEntry, now time.Time) {
 		if slices.Contains(temporaryExtensions, strings.ToLower(path.Ext(s.name))) {
 			stable = now.Sub(f.since) >= w.cfg.GiveUp
 		}
-		if s.ignoreReason == "" || f.warned || !stable ||
-			filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
+		staysQuiet := s.ignoreReason == "" || f.warned || !stable
+		if staysQuiet || filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
 			continue
 		}
 		f.warned = true

@@ -25,8 +25,8 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 	}
 	f.awaitsRow = false
 	data, info, readErr := w.read(name, f)
-	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) ||
-		readErr == nil && w.isDuplicate(name, f, data) {
+	goneOrChanged := errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged)
+	if goneOrChanged || readErr == nil && w.isDuplicate(name, f, data) {
 		return camera.Acquisition{}, false, nil
 	}
 	row, rowErr := w.table.rowFor(name, f, data)

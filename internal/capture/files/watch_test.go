@@ -407,8 +407,7 @@ func TestWatchResolvesNameCollisions(t *testing.T) {
 		"latest.19700124T013320.000000Z-2.jpg",
 	} {
 		got, err := os.ReadFile(filepath.Join(b.dir, ProcessedDir, name))
-		if err != nil ||
-			!bytes.Equal(got, testJPEG(t, uint64(i))) {
+		if err != nil || !bytes.Equal(got, testJPEG(t, uint64(i))) {
 			t.Errorf("%s does not hold image %d (error %v)", name, i, err)
 		}
 	}

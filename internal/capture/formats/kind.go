@@ -60,8 +60,8 @@ func KindOf(data []byte) Kind {
 			return s.kind
 		}
 	}
-	if len(data) > 2 && data[0] == 'P' && data[1] >= '1' && data[1] <= '7' &&
-		bytes.IndexByte([]byte(" \t\r\n#"), data[2]) >= 0 {
+	hasMagic := len(data) > 2 && data[0] == 'P' && data[1] >= '1' && data[1] <= '7'
+	if hasMagic && bytes.IndexByte([]byte(" \t\r\n#"), data[2]) >= 0 {
 		return PNM
 	}
 	return Unknown

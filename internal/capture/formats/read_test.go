@@ -151,8 +151,7 @@ func TestReadAcceptsOnlyOpaqueAlpha(t *testing.T) {
 	}
 	m.SetNRGBA(4, 2, color.NRGBA{1, 2, 3, 254})
 	_, err = Read(encode(t, m, asPNG), Options{})
-	if !errors.Is(err, inspection.ErrImage) ||
-		!strings.Contains(err.Error(), "alpha") {
+	if !errors.Is(err, inspection.ErrImage) || !strings.Contains(err.Error(), "alpha") {
 		t.Errorf("one pixel shines through: %v, want an error that names alpha", err)
 	}
 }
@@ -261,8 +260,7 @@ func TestHeaderCheckAgreesWithTheNode(t *testing.T) {
 		}
 	}
 	_, err := Read([]byte("\xFF\xD8\xFF\xF7\x00\x0B\x08\x00\x01\x00\x01\x01\x01\x11\x00"), Options{})
-	if err == nil ||
-		!strings.Contains(err.Error(), "JPEG-LS") {
+	if err == nil || !strings.Contains(err.Error(), "JPEG-LS") {
 		t.Errorf("JPEG-LS: %v, want an error that names it", err)
 	}
 }

@@ -128,8 +128,8 @@ func try(call func(**gError)) error {
 		return nil
 	}
 	defer arv.FreeError(e)
-	if e.domain == arv.DeviceErrors() &&
-		(e.code == errorTimeout || e.code == errorNotConnected || e.code == errorTransfer) {
+	linkFailed := e.code == errorTimeout || e.code == errorNotConnected || e.code == errorTransfer
+	if e.domain == arv.DeviceErrors() && linkFailed {
 		return awayError(goString(e.message))
 	}
 	return errors.New(goString(e.message))

@@ -42,8 +42,8 @@ func (s *configurator) set(name string, value any) {
 // setIfAvailable writes a feature if the camera has it and, for an enumeration, that entry.
 func (s *configurator) setIfAvailable(name string, value any) {
 	n := s.nodes.node(name)
-	if s.err == nil && n.available() && n.access() != "RO" &&
-		(n.kind != kindEnum || slices.Contains(s.entries(name), fmt.Sprint(value))) {
+	writable := s.err == nil && n.available() && n.access() != "RO"
+	if writable && (n.kind != kindEnum || slices.Contains(s.entries(name), fmt.Sprint(value))) {
 		s.set(name, value)
 	}
 }

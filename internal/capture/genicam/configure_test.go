@@ -83,8 +83,7 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 	}).Close()
 	cam.Set("AcquisitionStart", 1) // as after a crash
 	im := image(t, open(t, cam, genicam.Config{})).Frame.Image
-	if im.Width != 64 || im.Height != 48 ||
-		cam.Get("PixelFormat") != uint32(inspection.Mono8) {
+	if im.Width != 64 || im.Height != 48 || cam.Get("PixelFormat") != uint32(inspection.Mono8) {
 		t.Errorf("got %+v", im)
 	}
 	for _, name := range []string{"OffsetX", "OffsetY", "TestPattern", "ReverseX", "ChunkModeActive"} {

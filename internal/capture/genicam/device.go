@@ -121,9 +121,10 @@ func find(name string) (Device, error) {
 		seen = append(seen, d.ID+" at "+d.Address)
 	}
 	found := "discovery found " + cmp.Or(strings.Join(seen, ", "), "no camera")
-	switch devices = slices.DeleteFunc(devices, func(d Device) bool {
+	devices = slices.DeleteFunc(devices, func(d Device) bool {
 		return !d.Matches(name)
-	}); len(devices) {
+	})
+	switch len(devices) {
 	case 0:
 		return Device{}, awayError(found)
 	case 1:
@@ -141,9 +142,8 @@ func (d Device) open() (handle object, err error) {
 	openMu.Lock()
 	defer openMu.Unlock()
 	if d.Protocol != gigEVision {
-		if err := try(func(e **gError) {
-			handle = arv.OpenDevice(d.ID, e)
-		}); err != nil {
+		connect := func(e **gError) { handle = arv.OpenDevice(d.ID, e) }
+		if err := try(connect); err != nil {
 			return 0, fmt.Errorf("%w, or access is denied (%w): close that program, and check the udev rules",
 				ErrBusy, err)
 		}

@@ -238,9 +238,10 @@ func (n node) entries() (names []string, err error) {
 	}
 	var count uint32
 	var list **byte
-	if err = try(func(e **gError) {
+	err = try(func(e **gError) {
 		list = arv.Entries(n.handle, &count, e)
-	}); list == nil {
+	})
+	if list == nil {
 		return nil, err
 	}
 	defer arv.Free(unsafe.Pointer(list))

@@ -129,22 +129,19 @@ func TestSocketChoiceAndAdvice(t *testing.T) {
 		{"packet", 1 << 20, linuxDefault, false, ""},
 	} {
 		got, err := chooseSocket(c.configured, c.payload, c.granted, c.permitted)
-		if got != c.want ||
-			(err != nil) != (got == "") {
+		if got != c.want || (err != nil) != (got == "") {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}
 	got := bufferAdvice(1<<20, linuxDefault)
-	if !strings.Contains(got, "sysctl -w net.core.rmem_max=33554432") ||
-		bufferAdvice(1<<20, 4<<20) != "" {
+	if !strings.Contains(got, "sysctl -w net.core.rmem_max=33554432") || bufferAdvice(1<<20, 4<<20) != "" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestMissingLibraryNamesItsPackage(t *testing.T) {
 	err := bind("libaravis-absent.so")
-	if !errors.Is(err, ErrNoAravis) ||
-		!strings.Contains(err.Error(), "apt install libaravis-0.8-0") {
+	if !errors.Is(err, ErrNoAravis) || !strings.Contains(err.Error(), "apt install libaravis-0.8-0") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -164,8 +161,7 @@ func FuzzCameraBytes(f *testing.F) {
 		size := l.size(int(padding))
 		for _, frame := range [][]byte{slices.Clip(data[:min(size, len(data))]), imageChunk(data, size, binary.BigEndian)} {
 			im, err := l.convert(frame, int(padding))
-			if (err == nil) != (len(frame) >= size) ||
-				err == nil && im.Validate() != nil {
+			if (err == nil) != (len(frame) >= size) || err == nil && im.Validate() != nil {
 				t.Fatalf("%d of %d bytes: %+v, %v", len(frame), size, im, err)
 			}
 		}

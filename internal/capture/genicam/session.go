@@ -71,8 +71,9 @@ func (s *session) start() (err error) {
 		return err
 	}
 	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan" || s.cfg.Strips
-	if l := s.layout; min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24 || s.payload < l.size(0) ||
-		s.payload > maxPayload {
+	l := s.layout
+	badSize := min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24
+	if badSize || s.payload < l.size(0) || s.payload > maxPayload {
 		s.fail(
 			invalid("PayloadSize %d does not suit the region %v: turn compression off, or use a smaller region",
 				s.payload, l.region),
@@ -106,9 +107,8 @@ func (s *session) start() (err error) {
 
 // openStream creates the stream, with buffers for the region and format that were just written.
 func (s *session) openStream() error {
-	if err := try(func(e **gError) {
-		s.stream = arv.NewStream(s.handle, 0, 0, e)
-	}); err != nil {
+	newStream := func(e **gError) { s.stream = arv.NewStream(s.handle, 0, 0, e) }
+	if err := try(newStream); err != nil {
 		return fmt.Errorf("open the stream: %w", err)
 	}
 	if s.buffers = s.cfg.Buffers; s.buffers == 0 {
@@ -188,9 +188,8 @@ func (s *session) ticks() (int64, error) {
 		return s.nodes.node("TimestampLatchValue").int()
 	}
 	const latch = 2
-	if err := try(func(e **gError) {
-		arv.WriteRegister(s.handle, registerClockControl, latch, e)
-	}); err != nil {
+	latchClock := func(e **gError) { arv.WriteRegister(s.handle, registerClockControl, latch, e) }
+	if err := try(latchClock); err != nil {
 		return 0, err
 	}
 	high, err := s.register(registerClock)

@@ -70,10 +70,11 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	s.publishConnection(first)
 	go func() {
 		defer close(s.done)
-		if err := inspection.CatchPanic(func() error {
+		acquire := func() error {
 			s.run(ctx, first)
 			return nil
-		}); err != nil {
+		}
+		if err := inspection.CatchPanic(acquire); err != nil {
 			s.queue.Down(err)
 			_ = s.queue.Close() // Next fails, and does not wait for ever
 		}
@@ -89,8 +90,9 @@ func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 // LiveStats implements camera.Live. Each outage counts as one missing frame.
 func (s *Source) LiveStats() camera.LiveStats {
 	stats := s.queue.LiveStats()
-	if pendingSince := s.pendingSince.Load(); stats.State == camera.Streaming && pendingSince != nil &&
-		time.Since(*pendingSince) > responseTimeout {
+	pendingSince := s.pendingSince.Load()
+	overdue := pendingSince != nil && time.Since(*pendingSince) > responseTimeout
+	if stats.State == camera.Streaming && overdue {
 		stats.State = camera.Away
 		stats.Detail = awayError("silent for " + responseTimeout.String()).Error()
 	}

@@ -263,8 +263,7 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 		cam.Pulse()
 		acq := image(t, src)
 		c := acq.Chunks
-		if *acq.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) ||
-			c.Exposure != 800*time.Microsecond ||
+		if *acq.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) || c.Exposure != 800*time.Microsecond ||
 			c.Timestamp <= stamp {
 			t.Errorf("frame %d: encoder %d, %+v", n, *acq.Frame.Encoder, c)
 		}

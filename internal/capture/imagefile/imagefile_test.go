@@ -106,14 +106,15 @@ func TestFrameReadsRawPixels(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Frame(inspection.Image{
+	_, err := Frame(inspection.Image{
 		Format:      inspection.FormatRaw,
 		PixelFormat: inspection.Mono8,
 		Width:       4,
 		Height:      4,
 		Stride:      4,
 		Data:        inspection.NewBuffer(nil, make([]byte, 15)),
-	}); err == nil {
+	})
+	if err == nil {
 		t.Error("raw pixels that are cut short: no error")
 	}
 }

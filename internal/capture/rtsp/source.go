@@ -92,9 +92,8 @@ func (s *Source) session(ctx context.Context) error {
 	client.OnPacketRTP(media, codec, func(p *rtp.Packet) {
 		r.handlePacket(p, time.Now())
 	})
-	if err := login.retryIfStale(func() (*base.Response, error) {
-		return client.Play(nil)
-	}); err != nil {
+	play := func() (*base.Response, error) { return client.Play(nil) }
+	if err := login.retryIfStale(play); err != nil {
 		return s.explain(err)
 	}
 	s.refused = 0

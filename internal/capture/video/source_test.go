@@ -181,8 +181,7 @@ func TestIntegrationADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
 	path := write(t, "ready", ready.Bytes())
 	t.Setenv(child.PathVariable, write(t, "crash", []byte("#!/bin/sh\ncat '"+path+"'; echo boom >&2; exit 3")))
 	_, gaps := readAll(t, open(t, Config{Path: path}), true)
-	if len(gaps) != 1 ||
-		!strings.Contains(gaps[0].Error(), "boom") {
+	if len(gaps) != 1 || !strings.Contains(gaps[0].Error(), "boom") {
 		t.Errorf("gaps %v, want one with the cause", gaps)
 	}
 }

@@ -233,9 +233,8 @@ func (g *groundTruthScore) add(truth []synthetic.Defect, marks []synthetic.Mark,
 			Called: true,
 		})
 		middle := image.Pt(int(d.Box.X1+d.Box.X2)/2, int(d.Box.Y1+d.Box.Y2)/2)
-		if slices.ContainsFunc(marks, func(m synthetic.Mark) bool {
-			return middle.In(m.Box)
-		}) {
+		holdsMiddle := func(m synthetic.Mark) bool { return middle.In(m.Box) }
+		if slices.ContainsFunc(marks, holdsMiddle) {
 			g.harmless++
 		}
 	}

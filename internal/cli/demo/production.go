@@ -115,9 +115,8 @@ func decideByTruth(answer *inspection.Answer, truth []synthetic.Defect) *assayv1
 	for _, d := range answer.Judgement.Called() {
 		kind := inspection.FalseCall
 		box := image.Rect(int(d.Box.X1), int(d.Box.Y1), int(d.Box.X2), int(d.Box.Y2))
-		if slices.ContainsFunc(truth, func(t synthetic.Defect) bool {
-			return t.Box.Overlaps(box)
-		}) {
+		overlaps := func(t synthetic.Defect) bool { return t.Box.Overlaps(box) }
+		if slices.ContainsFunc(truth, overlaps) {
 			kind = inspection.RealDefect
 		}
 		req.Dispositions = append(

@@ -89,10 +89,11 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
 	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
-	if err := improveCovers(ctx, a, opts.Dir, func(flags string) error {
+	learn := func(flags string) error {
 		return assayd("learn cover "+flags,
 			"--set", "node.data_dir="+filepath.Join(opts.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
-	}); err != nil {
+	}
+	if err := improveCovers(ctx, a, opts.Dir, learn); err != nil {
 		return err
 	}
 	if opts.keepDir {

@@ -277,12 +277,11 @@ func (r *evalRun) checkClasses(labels []string) error {
 
 	var classes []string
 	for _, class := range r.set.Classes {
+		hasClass := func(t eval.Truth) bool { return t.Class == class }
 		switch {
 		case slices.Contains(labels, class):
 			classes = append(classes, class)
-		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, func(t eval.Truth) bool {
-			return t.Class == class
-		}):
+		case r.set.Task == eval.Classify || slices.ContainsFunc(r.set.Truths, hasClass):
 			return fmt.Errorf("the set has class %q, which model %s@%s does not call (it calls: %s): %s",
 				class, r.model.GetName(), r.model.GetVersion(), strings.Join(labels, ", "), remedy)
 		default:

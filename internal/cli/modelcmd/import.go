@@ -186,12 +186,13 @@ func rerunSamples(
 		Family: "tried with " + file,
 		Advice: modelimport.ScalingAdvice(manifest.Inputs, o.Frame),
 	}
-	if err := printImport(a, importResult{
+	result := importResult{
 		Dir:      dir,
 		Proposal: p,
 		Complete: true,
 		Samples:  report,
-	}); err != nil {
+	}
+	if err := printImport(a, result); err != nil {
 		return err
 	}
 	return report.check(file)

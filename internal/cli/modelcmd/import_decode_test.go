@@ -67,11 +67,12 @@ func TestSmallestSampleImageCounts(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, fstest.MapFS{
+	files := fstest.MapFS{
 		"good/a.jpg":     {Data: small.Bytes()},
 		"bad/b.pgm":      {Data: append([]byte("P5 40 30 255\n"), make([]byte, 40*30)...)},
 		"bad/broken.png": {Data: []byte("no image")},
-	}); err != nil {
+	}
+	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)
 	}
 	f := sampleFlags{bad: filepath.Join(dir, "bad")}

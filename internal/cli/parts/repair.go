@@ -55,8 +55,9 @@ func repairCommand(a *cli.App) *cobra.Command {
 
 func nextStepAfterRepair(p *assayv1.Part) string {
 	for _, f := range p.GetStanding() {
-		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD ||
-			f.GetKind() == assayv1.FindingKind_FINDING_KIND_CONTAINED {
+		isHeld := f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD
+		isContained := f.GetKind() == assayv1.FindingKind_FINDING_KIND_CONTAINED
+		if isHeld || isContained {
 			return fmt.Sprintf("Run %s is still on hold: decide it on the review page.", runOf(f, p))
 		}
 	}

@@ -35,8 +35,9 @@ func planContainment(ctx context.Context, s *session) error {
 		}
 		ids = append(ids, r.GetId())
 		draft, active := r.GetDraft(), r.GetBaseline()
-		if r.GetDraftId() != "" && (draft.GetRecipe().GetDigest() != active.GetRecipe().GetDigest() ||
-			draft.GetModel().GetDigest() != active.GetModel().GetDigest()) {
+		otherRecipe := draft.GetRecipe().GetDigest() != active.GetRecipe().GetDigest()
+		otherModel := draft.GetModel().GetDigest() != active.GetModel().GetDigest()
+		if r.GetDraftId() != "" && (otherRecipe || otherModel) {
 			fmt.Fprintf(os.Stderr, "Draft %s is not released, so further defects may escape after this dry run.\n",
 				r.GetDraftId())
 		}

@@ -110,8 +110,7 @@ func TestDrawReadsEveryImageFormat(t *testing.T) {
 		line := at(99, 120)
 		cold := at(20, 300)
 		hot := at(620, 300)
-		if line.R < 200 || line.G > 60 || cold != (color.RGBA{90, 90, 90, 255}) || hot.R < 180 ||
-			hot.G > 80 {
+		if line.R < 200 || line.G > 60 || cold != (color.RGBA{90, 90, 90, 255}) || hot.R < 180 || hot.G > 80 {
 			t.Errorf("%s: got %v at the defect's edge, %v where the map is cold and %v where it is hot",
 				name, line, cold, hot)
 		}

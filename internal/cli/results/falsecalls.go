@@ -99,8 +99,9 @@ func isFalseCall(r *assayv1.Result) bool {
 		return false
 	}
 	res := proto.ToResult(r)
-	if individual := inspection.IndividualDispositions(res.Dispositions); len(individual) < len(res.Dispositions) &&
-		inspection.Effective(res.Judgements, res.Announced, individual).Verdict != inspection.Pass {
+	individual := inspection.IndividualDispositions(res.Dispositions)
+	hasBulk := len(individual) < len(res.Dispositions)
+	if hasBulk && inspection.Effective(res.Judgements, res.Announced, individual).Verdict != inspection.Pass {
 		return false // it passed by a bulk decision
 	}
 	for _, j := range r.GetJudgements() {

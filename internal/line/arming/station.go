@@ -278,9 +278,8 @@ func (s *Station) recordPending(ctx context.Context) error {
 	for batch := range slices.Chunk(pending, recordBatch) {
 		if err := s.recorder.Commit(ctx, batch); err != nil {
 			s.step(func(time.Time) {
-				if slices.ContainsFunc(s.seq.waiting, func(r *request) bool {
-					return !r.recorded
-				}) {
+				unrecorded := func(r *request) bool { return !r.recorded }
+				if slices.ContainsFunc(s.seq.waiting, unrecorded) {
 					s.seq.delayWaiting("the node cannot record: " + err.Error())
 				}
 			})

@@ -332,8 +332,7 @@ func TestOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 		}
 		good.Bulk = "b"
 		out, err := l.DisposeBulk(ctx, good, []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}}, true)
-		if err != nil ||
-			len(out.Skipped) != 1 {
+		if err != nil || len(out.Skipped) != 1 {
 			l.t.Errorf("got %+v, %v, want the fault skipped", out, err)
 		}
 		l.want(a(), undetermined)

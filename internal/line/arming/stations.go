@@ -145,9 +145,8 @@ func (s *Stations) hasLease() bool { return s.keeper == nil || s.keeper.Leases.V
 
 // findOrAdd is called under mu.
 func (s *Stations) findOrAdd(name Name) *Station {
-	if i := slices.IndexFunc(s.all, func(st *Station) bool {
-		return st.name == name
-	}); i >= 0 {
+	hasName := func(st *Station) bool { return st.name == name }
+	if i := slices.IndexFunc(s.all, hasName); i >= 0 {
 		return s.all[i]
 	}
 	st := &Station{

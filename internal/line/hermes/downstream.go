@@ -72,8 +72,8 @@ func (l *Lane) updateOffer() {
 		out.pauseUntil = l.now.Add(revokePause)
 		l.send(Downstream, New(RevokeBoardAvailable))
 	}
-	if down.Board != nil || want == nil || l.now.Before(out.pauseUntil) ||
-		want.Quality() == Failed && l.now.Before(out.graceUntil) {
+	paused := l.now.Before(out.pauseUntil)
+	if down.Board != nil || want == nil || paused || want.Quality() == Failed && l.now.Before(out.graceUntil) {
 		return
 	}
 	if len(out.revoked) > 0 {

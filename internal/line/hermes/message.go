@@ -128,9 +128,8 @@ func (m Message) WithLength(name string, mm float64) Message {
 
 // Child returns the first child element of a name, or the zero Message.
 func (m Message) Child(name string) Message {
-	if i := slices.IndexFunc(m.Children, func(c Message) bool {
-		return c.Name == name
-	}); i >= 0 {
+	hasName := func(c Message) bool { return c.Name == name }
+	if i := slices.IndexFunc(m.Children, hasName); i >= 0 {
 		return m.Children[i]
 	}
 	return Message{}

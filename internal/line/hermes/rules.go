@@ -120,9 +120,8 @@ func (r Rules) Offer(board Message, decision Decision) Message {
 			continue
 		}
 		states[pos] = max(states[pos], r.subBoardState(u))
-		if !slices.ContainsFunc(subs, func(sb Message) bool {
-			return sb.Int("Pos") == pos
-		}) {
+		atPosition := func(sb Message) bool { return sb.Int("Pos") == pos }
+		if !slices.ContainsFunc(subs, atPosition) {
 			subs = append(subs, New("SB", "Pos", strconv.Itoa(pos)))
 		}
 	}

@@ -167,8 +167,7 @@ func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f.Trigger(inspection.Pass)
 	f.await(20, 1, 0, FlagNG|FlagError) // the serial was the first one's
 	got := strings.Join(f.server.Warnings(), "\n")
-	if !strings.Contains(got, "heartbeat") ||
-		!strings.Contains(got, "no serial") {
+	if !strings.Contains(got, "heartbeat") || !strings.Contains(got, "no serial") {
 		t.Errorf("warnings are %q, want heartbeat and serial", got)
 	}
 }

@@ -99,8 +99,8 @@ func parseCommand(line string) (verb, serial string, _ error) {
 	verb, serial, _ = strings.Cut(strings.Trim(line, " \x00"), " ") // PLCs pad fixed-size buffers
 	verb = strings.ToUpper(verb)
 	serial = inspection.CleanName(serial)
-	if !slices.Contains([]string{"", "TRIG", "SNAP", "WITHDRAW"}, verb) &&
-		(verb != "ASK" && verb != "PRODUCT" || serial == "") {
+	mayStandAlone := slices.Contains([]string{"", "TRIG", "SNAP", "WITHDRAW"}, verb)
+	if !mayStandAlone && (verb != "ASK" && verb != "PRODUCT" || serial == "") {
 		return "", "", errors.New("unknown command: send TRIG, SNAP, WITHDRAW or ASK with a serial, " +
 			"or PRODUCT <recipe>;<lot>")
 	}

@@ -64,9 +64,10 @@ func (c *Catalog) plan(d inspection.Draft) (effects []inspection.DraftEffect, _ 
 	if len(d.Models) > 0 {
 		for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
 			r, err := recipe.FromRevision(rev)
-			if err == nil && slices.ContainsFunc(d.Models, func(m inspection.ModelRef) bool {
+			isFollowed := func(m inspection.ModelRef) bool {
 				return slices.Contains(r.Models(), inspection.ModelSelector{Name: m.Name})
-			}) {
+			}
+			if err == nil && slices.ContainsFunc(d.Models, isFollowed) {
 				recipes[rev.Name] = r
 			}
 		}

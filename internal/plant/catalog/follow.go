@@ -206,9 +206,8 @@ func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe 
 		return nil
 	}
 	// err is not wrapped: the caller tells these two cases apart by the code.
-	if ctx.Err() == nil && slices.ContainsFunc(following, func(b *binding) bool {
-		return b.err == nil
-	}) {
+	isLoaded := func(b *binding) bool { return b.err == nil }
+	if ctx.Err() == nil && slices.ContainsFunc(following, isLoaded) {
 		return fmt.Errorf("%w: it cannot judge with %s@%s, so its lines would stop (%s)",
 			inspection.ErrRefused, ref.Name, ref.Version, err.Error())
 	}

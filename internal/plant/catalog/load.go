@@ -126,8 +126,9 @@ func (c *Catalog) templatesInMemory(name string) map[string][]byte {
 
 // takeOver lets a revision judge at once if it needs only what the previous one has loaded. It reports whether it did.
 func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool {
-	if old == nil || old.err != nil || !slices.Equal(old.recipe.Models(), n.recipe.Models()) ||
-		!old.recipe.SameReference(n.recipe) || c.versions != nil && old.model != n.recipe.ResolveModels(c.resolve) {
+	otherModels := old == nil || old.err != nil || !slices.Equal(old.recipe.Models(), n.recipe.Models())
+	otherInputs := otherModels || !old.recipe.SameReference(n.recipe)
+	if otherInputs || c.versions != nil && old.model != n.recipe.ResolveModels(c.resolve) {
 		return false
 	}
 	model, err := c.engine.PrepareOn(ctx, n.recipe, old.model.Version)

@@ -392,9 +392,10 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 // checkUnchanged returns inspection.ErrStale unless a draft still has these effects.
 func (c *Catalog) checkUnchanged(d inspection.Draft, checked []inspection.DraftEffect) error {
 	now, err := c.plan(d)
-	if err == nil && !slices.EqualFunc(now, checked, func(a, b inspection.DraftEffect) bool {
+	sameEffect := func(a, b inspection.DraftEffect) bool {
 		return a.Draft.Same(b.Draft) && a.Active.Same(b.Active) && a.Active.Recipe.Ref() == b.Active.Recipe.Ref()
-	}) {
+	}
+	if err == nil && !slices.EqualFunc(now, checked, sameEffect) {
 		err = fmt.Errorf("%w: a recipe or a model was changed during the check: try again", inspection.ErrStale)
 	}
 	return err

@@ -392,8 +392,8 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 		}
 	}
 	for _, s := range c.engine.Models() {
-		if s.Model.Name == name && s.Model.Version == version && s.State != inference.StateFailed &&
-			len(s.Recipes) > 0 {
+		isVersion := s.Model.Name == name && s.Model.Version == version
+		if isVersion && s.State != inference.StateFailed && len(s.Recipes) > 0 {
 			return fmt.Errorf(
 				"%w: %s@%s is judging, or was until a moment ago: frames may be in flight: try again in %v",
 				inspection.ErrRefused, name, version, c.retireDelay,

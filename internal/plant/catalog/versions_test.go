@@ -102,8 +102,7 @@ func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	s.start()
 	s.waitFor("both judge", func() bool { return s.version("a") == "1" && s.version("b") == "1" })
 	_, changed, err := s.Activate(t.Context(), toTwo)
-	if err != nil || !changed || s.version("a") != "2" ||
-		s.version("b") != "2" {
+	if err != nil || !changed || s.version("a") != "2" || s.version("b") != "2" {
 		t.Errorf("got %v, %v; a on %s, b on %s", changed, err, s.version("a"), s.version("b"))
 	}
 	if got := s.engine.pinned(1); got != 4 { // two recipes on two versions: the old one is not retired yet
@@ -128,8 +127,7 @@ func TestRecipeWithToolsFollowsEachOfItsModels(t *testing.T) {
 	apply("pinned", "{x: {model: m, "+classes+"}, y: {model: m@1, "+classes+"}}")
 	apply("codes", "{x: {code: {format: qr}}, y: {code: {format: qr}}}")
 	_, _, err := s.Activate(t.Context(), toTwo)
-	if err != nil || s.version("both") != "1+2" ||
-		s.version("pinned") != "2+1" {
+	if err != nil || s.version("both") != "1+2" || s.version("pinned") != "2+1" {
 		t.Errorf("got %v, both on %q and pinned on %q; want 1+2 and 2+1", err, s.version("both"), s.version("pinned"))
 	}
 	if _, model, err := s.Resolve("codes"); err != nil || model.Digest == "" {

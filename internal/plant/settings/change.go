@@ -42,9 +42,8 @@ func (s *Service) submit(
 	var changes []inspection.ConfigChange
 	for i, text := range texts {
 		c, err := s.check(req, text)
-		if err == nil && slices.ContainsFunc(changes, func(o inspection.ConfigChange) bool {
-			return o.Name == c.Name
-		}) {
+		sameName := func(o inspection.ConfigChange) bool { return o.Name == c.Name }
+		if err == nil && slices.ContainsFunc(changes, sameName) {
 			err = fmt.Errorf("%w: section %s is given twice: leave one out", inspection.ErrInvalid, c.Name)
 		}
 		if err != nil && len(texts) > 1 {

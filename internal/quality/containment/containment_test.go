@@ -152,8 +152,7 @@ func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {
 	p.wantQueue()
 	r := p.result(cracked)
 	found := stats.Defects(&r)
-	if len(found) != 1 || found[0].Outcome != stats.Missed ||
-		stats.Overruled(&r) != -1 {
+	if len(found) != 1 || found[0].Outcome != stats.Missed || stats.Overruled(&r) != -1 {
 		t.Errorf("the confirmed defect counts as %+v, want an escape", found)
 	}
 

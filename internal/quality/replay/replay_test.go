@@ -293,8 +293,7 @@ func draftThatCannotLoadFailsItsReplay(t *testing.T, p *plant) {
 	req := request(item(inspection.TestDefect, "1 PASS PASS"))
 	req.Draft = side("broken")
 	_, err := s.Run(t.Context(), req)
-	if err == nil ||
-		!strings.Contains(err.Error(), "node a cannot load it: no such") {
+	if err == nil || !strings.Contains(err.Error(), "node a cannot load it: no such") {
 		t.Errorf("got %v, want the reason", err)
 	}
 	req.Draft = draftSide

@@ -60,13 +60,14 @@ func (s SQLStore) AddLiveImages(
 			if im.Image.State == inspection.ImageKept {
 				added += im.Image.Size
 			}
-			if err := t.Insert("replay_images", []store.Column{
+			row := []store.Column{
 				{"replay", id},
 				{"n", total},
 				{"result", string(im.Result)},
 				{"state", string(im.State)},
 				{"body", bodies[i]},
-			}); err != nil {
+			}
+			if err := t.Insert("replay_images", row); err != nil {
 				return err
 			}
 		}

@@ -265,17 +265,17 @@ func TestDefectLeavesASetOnlyWithAReason(t *testing.T) {
 		defect := []string{storetest.SHA256([]byte("crack"))[:32]}
 		_, errRemove := p.Remove(ctx, c, defect)
 		_, err = p.Delete(ctx, c)
-		if !errors.Is(err, inspection.ErrInvalid) ||
-			!errors.Is(errRemove, inspection.ErrInvalid) {
+		if !errors.Is(err, inspection.ErrInvalid) || !errors.Is(errRemove, inspection.ErrInvalid) {
 			p.t.Errorf("without a reason: got %v and %v, want both refused", errRemove, err)
 		}
 		c.Reason = "it is dust"
 		_, err = p.Remove(ctx, c, defect)
 		p.check(err)
 		p.want(c.Set, "good:g2")
-		if !slices.ContainsFunc(p.audited("testset.remove"), func(e inspection.AuditEntry) bool {
+		isOverride := func(e inspection.AuditEntry) bool {
 			return e.Override && e.Reason == c.Reason && strings.Contains(e.Before, "d1")
-		}) {
+		}
+		if !slices.ContainsFunc(p.audited("testset.remove"), isOverride) {
 			p.t.Errorf("got %+v, want the removal marked, with its reason", p.audited("testset.remove"))
 		}
 	})

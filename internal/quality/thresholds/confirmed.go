@@ -31,8 +31,8 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *rescorer) (map[string
 			defect := inspection.ConfirmedDefect{Result: result.ID, Score: c.Score}
 			known := weakest[c.key]
 			sameModel := modelName(result.Judgements[scored], c.Tool) == r.recipe.Tool(c.Tool).Model.Name
-			if sameModel && c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) &&
-				(known == nil || c.Score < known.Score) {
+			isCalled := sameModel && c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key))
+			if isCalled && (known == nil || c.Score < known.Score) {
 				weakest[c.key] = &defect
 			}
 		}

@@ -197,9 +197,10 @@ func (f *frame) markEscape(keys []string, box inspection.Box) {
 	if len(keys) == 0 && anywhere {
 		return
 	}
-	if i := slices.IndexFunc(f.candidates, func(c candidate) bool {
+	matches := func(c candidate) bool {
 		return c.decision == "" && (len(keys) == 0 || slices.Contains(keys, c.key)) && (anywhere || overlap(c.Box, box))
-	}); i >= 0 {
+	}
+	if i := slices.IndexFunc(f.candidates, matches); i >= 0 {
 		f.candidates[i].decision = inspection.Escape
 		keys = []string{f.candidates[i].key}
 	}
@@ -229,10 +230,8 @@ func (r *rescorer) sample(class string, p inspection.Part, found inspection.Trut
 			CountScore:  inspection.NoScore,
 		},
 	}
-	if found == inspection.TruthDefective &&
-		!slices.ContainsFunc(frames, func(f frame) bool {
-			return slices.Contains(f.defective, class)
-		}) {
+	hasClass := func(f frame) bool { return slices.Contains(f.defective, class) }
+	if found == inspection.TruthDefective && !slices.ContainsFunc(frames, hasClass) {
 		s.Truth = inspection.TruthOtherDefect
 	}
 	for _, f := range frames {

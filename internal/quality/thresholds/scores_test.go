@@ -193,8 +193,7 @@ func TestScoresCountsSkippedParts(t *testing.T) {
 	l.add(l.judge(nil), inspection.Result{})
 	r := l.revise("classes: {a: {review_at: 0.3}}").report("", 0)
 	if o := r.Classes[0].Current; r.Parts != 4 || r.OtherModel != 1 || r.OtherSettings != 1 || r.NotJudged != 1 ||
-		o.Unknown != 1 ||
-		o.Pass != 0 {
+		o.Unknown != 1 || o.Pass != 0 {
 		t.Errorf("got %+v, want one part for each reason, and one unknown", r)
 	}
 }

@@ -136,10 +136,8 @@ type collector struct {
 
 // frames returns nil for a part that is left out.
 func (c *collector) frames(ctx context.Context, p inspection.Part, results []inspection.Result) (frames []frame) {
-	if !p.Complete || len(results) < p.Frames() ||
-		slices.ContainsFunc(results, func(r inspection.Result) bool {
-			return truth.ScoredJudgementIndex(r) < 0
-		}) {
+	unscored := func(r inspection.Result) bool { return truth.ScoredJudgementIndex(r) < 0 }
+	if !p.Complete || len(results) < p.Frames() || slices.ContainsFunc(results, unscored) {
 		c.report.NotJudged++
 		return nil
 	}

@@ -84,9 +84,8 @@ func (s *station) observePart(tr *tracker, recorded store.PartResults) {
 	if !watchPlace {
 		p.Spots = nil
 	}
-	switch i := slices.IndexFunc(s.Parts, func(o part) bool {
-		return o.Number == p.Number
-	}); {
+	sameNumber := func(o part) bool { return o.Number == p.Number }
+	switch i := slices.IndexFunc(s.Parts, sameNumber); {
 	case i >= 0:
 		s.Parts[i] = p
 	case s.SeenParts.add(p.Number, maxWindow):

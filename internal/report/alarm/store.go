@@ -73,9 +73,8 @@ func (s SQLStore) readAlarmEvents(
 // RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
 // key has an active one, and clears only an active one.
 func (s SQLStore) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
-	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
-		return t.RecordAlarms(events)
-	}); err != nil {
+	record := func(t *store.Tx) error { return t.RecordAlarms(events) }
+	if err := s.DB().Transact(ctx, record); err != nil {
 		return fmt.Errorf("store: record alarms: %w", err)
 	}
 	s.DB().Notify()

@@ -89,13 +89,12 @@ func (tr *tracker) clear(a inspection.Alarm) {
 func applyEvents(active, events []inspection.Alarm) []inspection.Alarm {
 	active = slices.Clone(active)
 	for _, e := range events {
+		sameKey := func(a inspection.Alarm) bool { return a.AlarmKey == e.AlarmKey }
 		if !e.Active() {
 			active = slices.DeleteFunc(active, func(a inspection.Alarm) bool {
 				return a.ID == e.ID
 			})
-		} else if !slices.ContainsFunc(active, func(a inspection.Alarm) bool {
-			return a.AlarmKey == e.AlarmKey
-		}) {
+		} else if !slices.ContainsFunc(active, sameKey) {
 			active = append(active, e)
 		}
 	}

@@ -68,9 +68,8 @@ func (c *consumer) cursorAt(ctx context.Context, from time.Time) (cursor uint64,
 	}
 	for {
 		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
-		if i := slices.IndexFunc(alarms, func(a inspection.Alarm) bool {
-			return !a.At().Before(from)
-		}); i >= 0 {
+		inRange := func(a inspection.Alarm) bool { return !a.At().Before(from) }
+		if i := slices.IndexFunc(alarms, inRange); i >= 0 {
 			return alarms[i].Event - 1, nil
 		}
 		if cursor = next; err != nil || len(alarms) < pageSize {

@@ -30,8 +30,8 @@ type endpoint struct {
 // endpoint validates b for a protocol whose scheme has an "s" appended for TLS.
 func (b Broker) endpoint(scheme, port, tlsPort string) (e endpoint, err error) {
 	u, err := url.Parse(b.URL)
-	if err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme || len(u.Path) > 1 ||
-		u.RawQuery+u.Fragment != "" {
+	badAddress := err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme
+	if badAddress || len(u.Path) > 1 || u.RawQuery+u.Fragment != "" {
 		return e, fmt.Errorf("its url is not valid: write %[1]ss://HOST:PORT, or %[1]s://HOST:PORT without TLS", scheme)
 	}
 	switch {

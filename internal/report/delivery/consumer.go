@@ -257,10 +257,11 @@ func (c *consumer) runSink(ctx context.Context) {
 		report(err)
 		return
 	}
-	if err := inspection.CatchPanic(func() error {
+	run := func() error {
 		c.sink.run(ctx, report)
 		return nil
-	}); err != nil {
+	}
+	if err := inspection.CatchPanic(run); err != nil {
 		c.log.Error("a consumer's connection has ended", "error", err, "stack", inspection.PanicStack(err))
 		report(err)
 	}

@@ -162,8 +162,7 @@ func TestWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 	var up atomic.Bool
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if !up.Load() ||
-			proto.VerifyWebhook(secrets, r.Header, time.Now(), body) != nil {
+		if !up.Load() || proto.VerifyWebhook(secrets, r.Header, time.Now(), body) != nil {
 			w.WriteHeader(http.StatusBadGateway)
 			return
 		}

@@ -28,8 +28,7 @@ func FuzzNames(f *testing.F) {
 		stem := fileStem(name)
 		back, _ := url.PathUnescape(stem)
 		if len(stem) > maxStem || !utf8.ValidString(stem) || strings.ContainsAny(stem, `./\:*?"<>| @`) ||
-			windowsDevice.MatchString(stem) ||
-			back != name && !strings.Contains(stem, "~") ||
+			windowsDevice.MatchString(stem) || back != name && !strings.Contains(stem, "~") ||
 			stem == fileStem(name+"x") {
 			t.Errorf("lot %q has the file name %q", name, stem)
 		}

@@ -70,11 +70,12 @@ func (m MQTT) open(node Node, st Store) (receiver, error) {
 	m.StatusTopic = cmp.Or(m.StatusTopic, "assay/nodes/{node}")
 	nodeFields := fields{"{node}": node.Name}
 	at, err := m.endpoint("mqtt", "1883", "8883")
-	if err := cmp.Or(err,
+	err = cmp.Or(err,
 		partFields(inspection.Part{}).check("topic", m.Topic),
 		alarmFields(inspection.Alarm{}).check("alarm_topic", m.AlarmTopic),
 		fields{"{node}": ""}.check("status_topic", m.StatusTopic),
-	); err != nil {
+	)
+	if err != nil {
 		return receiver{}, fmt.Errorf("%w: MQTT broker %s: %w", inspection.ErrInvalid, m.Name, err)
 	}
 	m.StatusTopic = nodeFields.expand(m.StatusTopic, topicReserved)

@@ -93,9 +93,8 @@ func (o *Outbox) Configure(ctx context.Context, destinations []Destination) erro
 	present := *o.routes.Load()
 	var wanted []*route
 	for _, r := range receivers {
-		if i := slices.IndexFunc(present, func(p *route) bool {
-			return p.serves(r)
-		}); i >= 0 {
+		serves := func(p *route) bool { return p.serves(r) }
+		if i := slices.IndexFunc(present, serves); i >= 0 {
 			wanted = append(wanted, present[i])
 		} else {
 			wanted = append(wanted, newRoute(r, o.store, o.log))

@@ -87,9 +87,8 @@ func (w *windowFeed) fill(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	for _, p := range parts {
-		if i := slices.IndexFunc(w.messages, func(m *message) bool {
-			return m.part.ID == p.ID
-		}); i >= 0 {
+		samePart := func(m *message) bool { return m.part.ID == p.ID }
+		if i := slices.IndexFunc(w.messages, samePart); i >= 0 {
 			w.messages[i].part = p
 			w.messages[i].due = time.Time{}
 		} else {

@@ -92,7 +92,7 @@ func (e *Exporter) writeLabels(
 	sum.LeftOut = map[string]int64{}
 	q.Decided = true
 	q.Products = true
-	if err := e.eachResult(ctx, q, func(r inspection.Result) error {
+	addExample := func(r inspection.Result) error {
 		leftOut, err := e.addExample(ctx, set, r)
 		if err != nil {
 			return fmt.Errorf("result %s: %w", r.ID, err)
@@ -101,7 +101,8 @@ func (e *Exporter) writeLabels(
 			sum.LeftOut[leftOut]++
 		}
 		return ctx.Err()
-	}); err != nil {
+	}
+	if err := e.eachResult(ctx, q, addExample); err != nil {
 		return sum, err
 	}
 	sum.Rows = int64(len(set.examples))

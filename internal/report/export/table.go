@@ -80,14 +80,15 @@ func writeTable[Row any](w io.Writer, format string, each func(write func(Row) e
 		return 0, err
 	}
 	cells := make([]any, len(columns))
-	if err := each(func(row Row) error {
+	writeRow := func(row Row) error {
 		v := reflect.ValueOf(row)
 		for i, c := range columns {
 			cells[i] = c.cell(v)
 		}
 		rows++
 		return enc.write(cells)
-	}); err != nil {
+	}
+	if err := each(writeRow); err != nil {
 		return rows, err
 	}
 	return rows, enc.finish()

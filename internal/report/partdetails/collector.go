@@ -153,9 +153,10 @@ func (c *collector) addCause(r *inspection.Result, run int) {
 		View:      c.name(r.Frame.View),
 		Effective: proto.FromEffectiveVerdict(e),
 	}
-	if i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
+	isEffective := func(j inspection.Judgement) bool {
 		return j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason
-	}); i >= 0 {
+	}
+	if i := slices.IndexFunc(r.Judgements, isEffective); i >= 0 {
 		m.Detail = c.text(r.Judgements[i].Detail, inspection.MaxDetail)
 	}
 	rank := 0 // how many verdicts are stricter

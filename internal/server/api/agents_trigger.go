@@ -27,9 +27,8 @@ func (s *AgentService) TriggerStation(
 ) error {
 	cameras := camerasAt(s.hub.List(), line, station)
 	// Other nodes are asked only if they must be, because that delays the image.
-	if len(cameras) == 0 || slices.ContainsFunc(connected, func(c inspection.CameraConn) bool {
-		return cameras[c.Key.Camera].agent == nil
-	}) {
+	lacksAgent := func(c inspection.CameraConn) bool { return cameras[c.Key.Camera].agent == nil }
+	if len(cameras) == 0 || slices.ContainsFunc(connected, lacksAgent) {
 		all, _ := s.attachedAnywhere(ctx)
 		cameras = camerasAt(all, line, station)
 	}
@@ -66,8 +65,8 @@ func camerasAt(attached []*assayv1.AttachedAgent, line, station string) map[stri
 		agent := a.GetAgent()
 		for _, c := range agent.GetCameras() {
 			other := cameras[c.GetName()].agent
-			if c.GetLine() == line && c.GetStation() == station && !c.GetSimulated() &&
-				(other == nil || agent.GetSilent().AsDuration() < other.GetSilent().AsDuration()) {
+			atStation := c.GetLine() == line && c.GetStation() == station && !c.GetSimulated()
+			if atStation && (other == nil || agent.GetSilent().AsDuration() < other.GetSilent().AsDuration()) {
 				cameras[c.GetName()] = hostedCamera{agent, c}
 			}
 		}

@@ -87,8 +87,8 @@ func (s *AgentService) ListAgents(
 // findAgent returns an agent as the caller may see it.
 func (s *AgentService) findAgent(ctx context.Context, id string) (*assayv1.AttachedAgent, error) {
 	node := agents.NodeOf(id)
-	if node != s.Node &&
-		!slices.ContainsFunc(s.peers(), func(m inspection.MemberStatus) bool { return m.Name == node }) {
+	hasName := func(m inspection.MemberStatus) bool { return m.Name == node }
+	if node != s.Node && !slices.ContainsFunc(s.peers(), hasName) {
 		return nil, agents.NotFound(id)
 	}
 	list, err := s.attachedAt(ctx, node)

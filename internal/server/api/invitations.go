@@ -82,9 +82,8 @@ func (s *AccessService) checkNewNode(ctx context.Context, r *assayv1.JoinCluster
 		return err
 	}
 	others, err := s.Cluster.OtherNodes(ctx)
-	if name == s.Node || slices.ContainsFunc(others, func(a inspection.NodeAddresses) bool {
-		return a.Name == name
-	}) {
+	hasName := func(a inspection.NodeAddresses) bool { return a.Name == name }
+	if name == s.Node || slices.ContainsFunc(others, hasName) {
 		return fmt.Errorf("%w: the cluster has a node called %s: choose another name with --name; "+
 			"if this machine replaces that node, run 'assay cluster forget %[2]s' first", inspection.ErrExists, name)
 	}

@@ -145,8 +145,9 @@ func (e *eventStream) awaitChange(ctx context.Context, changed <-chan struct{}) 
 
 // sendPeriodic sends the periodic events and flushes. The first heartbeat gives a new client a cursor to resume from.
 func (e *eventStream) sendPeriodic(ctx context.Context) error {
-	if flags := e.svc.Readiness.readyFlagsVersion(); flags != e.flagsVersion ||
-		time.Since(e.heartbeatAt) >= heartbeatInterval {
+	flags := e.svc.Readiness.readyFlagsVersion()
+	heartbeatDue := time.Since(e.heartbeatAt) >= heartbeatInterval
+	if flags != e.flagsVersion || heartbeatDue {
 		e.flagsVersion = flags
 		e.heartbeatAt = time.Now()
 		data, err := json.Marshal(e.svc.Readiness.newReadyzBody(ctx, e.svc.Readiness.cachedStatus(ctx)))

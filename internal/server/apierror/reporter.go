@@ -41,8 +41,8 @@ func NewReporter(log *slog.Logger, reg prometheus.Registerer, denied DenialFunc)
 
 // NoteDenial passes err on if it is a denial. Status and WriteHTTP call it. call must not be text of the caller's.
 func (rep *Reporter) NoteDenial(who inspection.Actor, call string, err error) {
-	if rep.denied != nil && (errors.Is(err, inspection.ErrUnauthenticated) ||
-		errors.Is(err, inspection.ErrForbidden) || errors.Is(err, inspection.ErrOtherLine)) {
+	forbidden := errors.Is(err, inspection.ErrForbidden) || errors.Is(err, inspection.ErrOtherLine)
+	if rep.denied != nil && (errors.Is(err, inspection.ErrUnauthenticated) || forbidden) {
 		rep.denied(who, call, err)
 	}
 }

@@ -42,9 +42,8 @@ func usesExtension(p map[string]*inferencepb.InferParameter) bool {
 func (r *Request) check(s inspection.Signature, binary bool) error {
 	for i, want := range r.outputs {
 		_, known := inspection.FindTensor(s.Outputs, want.name)
-		if !known || slices.ContainsFunc(r.outputs[:i], func(o requestedOutput) bool {
-			return o.name == want.name
-		}) {
+		sameName := func(o requestedOutput) bool { return o.name == want.name }
+		if !known || slices.ContainsFunc(r.outputs[:i], sameName) {
 			return invalid("output %.100q is unknown or named twice: see the model's metadata", want.name)
 		}
 	}

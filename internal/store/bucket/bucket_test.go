@@ -16,8 +16,7 @@ func TestValidate(t *testing.T) {
 		"https://key:hush@s3.plant/images":                "contains credentials",
 	} {
 		got := fmt.Sprint(Config{URL: url}.Validate())
-		if !strings.Contains(got, want) ||
-			strings.Contains(got, "hush") {
+		if !strings.Contains(got, want) || strings.Contains(got, "hush") {
 			t.Errorf("%s: got %q, want %q and no secret", url, got, want)
 		}
 	}

@@ -69,9 +69,8 @@ func makeEmptyDir(dir string) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return e.Name() != lostAndFound
-	}) {
+	isContent := func(e fs.DirEntry) bool { return e.Name() != lostAndFound }
+	if slices.ContainsFunc(entries, isContent) {
 		return nil, fmt.Errorf(
 			"%s is not empty, and nothing is overwritten: name a new directory, "+
 				"or move this one away while no node runs on it",

@@ -53,8 +53,8 @@ func FileID(path string) string {
 	var fs unix.Statfs_t
 	var st unix.Statx_t
 	const wanted, zfsMagic = unix.STATX_INO | unix.STATX_BTIME, 0x2fc12fc1
-	if unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, wanted, &st) != nil ||
-		st.Mask&wanted != wanted {
+	failed := unix.Statfs(path, &fs) != nil || unix.Statx(unix.AT_FDCWD, path, 0, wanted, &st) != nil
+	if failed || st.Mask&wanted != wanted {
 		return ""
 	}
 	switch uint32(fs.Type) {

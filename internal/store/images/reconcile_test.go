@@ -59,8 +59,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 		}
 	}
 	r, err := s.Get(t.Context(), queued[3].ID)
-	if err != nil ||
-		r.Image.SHA256 != storetest.SHA256(storetest.ImageBytes(4, 1000)) {
+	if err != nil || r.Image.SHA256 != storetest.SHA256(storetest.ImageBytes(4, 1000)) {
 		t.Errorf("the pending image that is kept now has SHA-256 %q, %v; want its file's", r.Image.SHA256, err)
 	}
 	if _, err := os.Stat(stray); !errors.Is(err, fs.ErrNotExist) {

@@ -75,9 +75,8 @@ func (im *Store) freeSpace(ctx context.Context) error {
 		for sum := int64(0); enough < len(rows) && sum < over; enough++ {
 			sum += rows[enough].Size
 		}
-		if slices.ContainsFunc(rows[:enough], func(r File) bool {
-			return r.AwaitsReview
-		}) {
+		awaitsReview := func(r File) bool { return r.AwaitsReview }
+		if slices.ContainsFunc(rows[:enough], awaitsReview) {
 			im.evictedOpen.Store(new(time.Now()))
 		}
 		if err := im.evict(ctx, rows[:enough], cause); err != nil {

@@ -71,8 +71,7 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 		storetest.WaitUntil(t, "image to be lost",
 			func() bool { return storetest.ImageState(t, s, seq) == inspection.ImageLost })
 		_, info, err := im.Open(t.Context(), storetest.Key(seq).ID())
-		if !errors.Is(err, inspection.ErrNotFound) ||
-			info.State != inspection.ImageLost {
+		if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImageLost {
 			t.Errorf("open a lost image: got %v, state %s; want ErrNotFound, lost", err, info.State)
 		}
 	}
@@ -205,8 +204,7 @@ func TestIntegrationSharedImagesBelongToTheirNode(t *testing.T) {
 
 	b, imagesB := start(db, "b", t.TempDir(), images.Config{Budget: 1000})
 	_, info, err := imagesB.Open(ctx, storetest.Key(1).ID())
-	if !errors.Is(err, inspection.ErrNotFound) ||
-		info.Node != "a" {
+	if !errors.Is(err, inspection.ErrNotFound) || info.Node != "a" {
 		t.Errorf("a's image at b: got node %q, %v; want a and ErrNotFound", info.Node, err)
 	}
 	imagesB.Keep(storetest.CommitWithImage(t, b, 2, inspection.Fail, 101, nil)) // other bytes under the same key

@@ -37,8 +37,7 @@ func TestValidate(t *testing.T) {
 		"host=db1 password=s3cret":                        "not a PostgreSQL URL",
 	} {
 		got := fmt.Sprint(postgres.Config{URL: url}.Validate())
-		if !strings.Contains(got, want) ||
-			strings.Contains(got, "s3cret") {
+		if !strings.Contains(got, want) || strings.Contains(got, "s3cret") {
 			t.Errorf("%s: got %s, want %s", url, got, want)
 		}
 	}

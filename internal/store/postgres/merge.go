@@ -42,14 +42,13 @@ func mergeInserts(queue []*request) (merged []*request) {
 		updates = nil
 	}
 	for _, r := range queue {
+		sameQuery := func(same []*request) bool { return same[0].query == r.query }
 		if r.rowUpdate {
 			updates = append(updates, r)
 		} else if r.insert == nil {
 			endRun()
 			merged = append(merged, r)
-		} else if i := slices.IndexFunc(run, func(same []*request) bool {
-			return same[0].query == r.query
-		}); i >= 0 {
+		} else if i := slices.IndexFunc(run, sameQuery); i >= 0 {
 			run[i] = append(run[i], r)
 		} else {
 			run = append(run, []*request{r})

@@ -56,8 +56,7 @@ func Migrate(ctx context.Context, cfg Config, fn func(*sql.DB) error) error {
 	}
 	err = fn(db)
 	pe, ok := errors.AsType[*pgconn.PgError](err)
-	if ok &&
-		(pe.Code == lockNotAvailable || pe.Code == deadlockDetected) {
+	if ok && (pe.Code == lockNotAvailable || pe.Code == deadlockDetected) {
 		return fmt.Errorf("%w: %w", ErrLocked, pe)
 	}
 	return err

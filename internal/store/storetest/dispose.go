@@ -135,8 +135,7 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 		Key(1).ID(),
 		disposition("a", 0),
 	)
-	if err != nil ||
-		r.Effective.Verdict != inspection.Fail {
+	if err != nil || r.Effective.Verdict != inspection.Fail {
 		t.Errorf("false in one of two judgements: got %s, %v; want FAIL", r.Effective.Verdict, err)
 	}
 	first, err := s.Dispose(t.Context(), Key(1).ID(), disposition("a", 0), disposition("b", 1))

@@ -152,13 +152,14 @@ func ImageFiles(t *testing.T, dir string) []string {
 	t.Helper()
 	var out []string
 	root := filepath.Join(dir, "images")
-	if err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			name, _ := filepath.Rel(root, p)
 			out = append(out, name)
 		}
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 	return out

@@ -212,13 +212,14 @@ func partsOfEvidence(t *testing.T, s Store) {
 	if after := step("a late judgement", inspection.Fail); after.Event <= before.Event {
 		t.Error("nobody is notified of the late judgement")
 	}
-	if _, err := s.Dispose(t.Context(), b.Key.ID(), inspection.Disposition{
+	falseCall := inspection.Disposition{
 		ID:        "1",
 		Kind:      inspection.FalseCall,
 		Judgement: 1,
 		DefectID:  1,
 		Operator:  "op",
-	}); err != nil {
+	}
+	if _, err := s.Dispose(t.Context(), b.Key.ID(), falseCall); err != nil {
 		t.Fatal(err)
 	}
 	step("a false call", inspection.Pass)
@@ -254,9 +255,10 @@ func partsOfEvidence(t *testing.T, s Store) {
 	came.Frame.Key = gap
 	commit(t, s, came)
 	p = step("the lost frame came", inspection.Fail)
-	if !slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool {
+	showsGap := func(v inspection.ViewTally) bool {
 		return v.View == "side" && slices.Equal(v.Results, []inspection.ResultID{gap.ID()})
-	}) || p.Frames() != 3 {
+	}
+	if !slices.ContainsFunc(p.Views, showsGap) || p.Frames() != 3 {
 		t.Errorf("the lost frame came: got views %+v, want it among them once", p.Views)
 	}
 }
@@ -309,8 +311,7 @@ func closedParts(t *testing.T, s Store) {
 		t.Fatalf("closed %d again, %v", n, err)
 	}
 	p := latest(t, s, "S1", "A")
-	if !p.Closed || p.Verdict != inspection.Undetermined ||
-		!slices.Equal(p.Missing(), []string{"bottom"}) {
+	if !p.Closed || p.Verdict != inspection.Undetermined || !slices.Equal(p.Missing(), []string{"bottom"}) {
 		t.Errorf("got closed %v, %s, missing %v; want it closed without its bottom", p.Closed, p.Verdict, p.Missing())
 	}
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {

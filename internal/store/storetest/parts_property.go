@@ -86,8 +86,7 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 		if unread && rapid.IntRange(0, 3).Draw(rt, "read later") > 0 {
 			key := rapid.SampledFrom(keys).Draw(rt, "of")
 			p, err := s.SetSerial(ctx, key.ID(), serial)
-			if err == nil && p.Serial != serial ||
-				err != nil && !errors.Is(err, inspection.ErrExists) {
+			if err == nil && p.Serial != serial || err != nil && !errors.Is(err, inspection.ErrExists) {
 				rt.Fatalf("the serial of %s is %s: got %+v, %v", key, serial, p, err)
 			}
 		}
@@ -113,8 +112,7 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
 	want := inspection.Strictest(verdicts...)
-	if p.OwnVerdict() != want ||
-		p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
+	if p.OwnVerdict() != want || p.Frames() != len(verdicts)-map[bool]int{true: 0, false: 1}[p.Complete] {
 		rt.Fatalf("part %s is %s of %d frames, its frames make %s of %v", p.ID, p.Verdict, p.Frames(), want, verdicts)
 	}
 }

@@ -229,9 +229,8 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 // counted reports whether the verdict rests on evidence that only grows. A rejudgement is none, and an
 // announced PASS counts as UNDETERMINED until its judgement is recorded.
 func counted(r inspection.Result) bool {
-	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {
-		return a.Verdict == inspection.Pass
-	}) {
+	isPass := func(a inspection.Announcement) bool { return a.Verdict == inspection.Pass }
+	if slices.ContainsFunc(r.Announced, isPass) {
 		return false
 	}
 	return len(r.Announced) > 0 ||
@@ -348,10 +347,8 @@ func passes(r inspection.Result, q inspection.Query) bool {
 	if len(q.Verdicts) > 0 && !slices.Contains(q.Verdicts, r.Effective.Verdict) {
 		return false
 	}
-	if q.DefectClass != "" &&
-		!slices.ContainsFunc(r.Primary().Called(), func(d inspection.Defect) bool {
-			return d.Class == q.DefectClass
-		}) {
+	hasClass := func(d inspection.Defect) bool { return d.Class == q.DefectClass }
+	if q.DefectClass != "" && !slices.ContainsFunc(r.Primary().Called(), hasClass) {
 		return false
 	}
 	return q.Simulated == inspection.SimulatedInclude || r.Frame.Simulated == (q.Simulated == inspection.SimulatedOnly)

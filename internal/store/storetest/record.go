@@ -408,8 +408,7 @@ func checkGapAroundAFrame(t *testing.T, s Store) {
 	commit(t, s, Entry(4, inspection.Pass), Entry(5, inspection.Fail))
 	for seq, want := range map[uint64]inspection.Verdict{4: inspection.Undetermined, 5: inspection.Fail} {
 		r := get(t, s, Key(seq))
-		if r.Effective.Verdict != want || len(r.Judgements) != 2 ||
-			r.Frame.Recipe != "board" {
+		if r.Effective.Verdict != want || len(r.Judgements) != 2 || r.Frame.Recipe != "board" {
 			t.Errorf("frame %d came after all: got %s of %d judgements, recipe %q; want %s of 2, filled in",
 				seq, r.Effective.Verdict, len(r.Judgements), r.Frame.Recipe, want)
 		}

@@ -73,8 +73,7 @@ func repairs(t *testing.T, s Store) {
 		}
 	}
 	p := latest(t, s, "S1", "A")
-	if p.Verdict != inspection.Fail || p.Event <= before.Event ||
-		p.Repairs[0].At.IsZero() {
+	if p.Verdict != inspection.Fail || p.Event <= before.Event || p.Repairs[0].At.IsZero() {
 		t.Errorf("after the repair: got %+v, want a FAIL with a dated repair and a new event", p)
 	}
 	commit(t, s, takenAfter(s, shot{

@@ -81,9 +81,8 @@ func watch(t *testing.T, s Store) {
 	if !errors.Is(o.err, errEnough) {
 		t.Fatalf("watch ended with %v", o.err)
 	}
-	if !slices.IsSortedFunc(o.rs, func(a, b inspection.Result) int {
-		return int(a.Revision) - int(b.Revision)
-	}) {
+	byRevision := func(a, b inspection.Result) int { return int(a.Revision) - int(b.Revision) }
+	if !slices.IsSortedFunc(o.rs, byRevision) {
 		t.Error("changes did not come in the order of revisions")
 	}
 	got := map[uint64]bool{}

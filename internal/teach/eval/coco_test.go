@@ -75,8 +75,7 @@ func TestParseCOCOAcceptsLabellingToolVariants(t *testing.T) {
 	} {
 		got, err := parseCOCO(strings.NewReader(strings.NewReplacer(c...).Replace(goodCOCO)))
 		if err != nil || !slices.Equal(got.Images, want.Images) || !slices.Equal(got.Truths, want.Truths) ||
-			!slices.Equal(got.Classes, want.Classes) ||
-			len(got.Notes) != 0 {
+			!slices.Equal(got.Classes, want.Classes) || len(got.Notes) != 0 {
 			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, want)
 		}
 	}

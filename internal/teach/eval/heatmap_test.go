@@ -169,8 +169,7 @@ func TestEvaluateAnomaly(t *testing.T) {
 		near(t, c.what, c.got, c.want, 1e-9)
 	}
 	if r.Kinds[0].Kind != "cut" || r.Kinds[0].Called != 1 || r.All.Images != 2 || r.All.Defects != 2 ||
-		r.Normal.Images != 2 ||
-		r.Normal.Called != 1 {
+		r.Normal.Images != 2 || r.Normal.Called != 1 {
 		t.Errorf("counts: %+v", r)
 	}
 	if ticks != 4 || r.MapWidth != 4 || r.MapHeight != 1 || r.NoPixelsReason != "" {

@@ -105,9 +105,8 @@ func readFolders(dir fs.FS, task Task, normal string) (Set, error) {
 	}
 	if task == "" {
 		task = Classify
-		if slices.ContainsFunc(kinds, func(k imageFolder) bool {
-			return isNormal(k) || len(k.masks) > 0
-		}) {
+		marksAnomalySet := func(k imageFolder) bool { return isNormal(k) || len(k.masks) > 0 }
+		if slices.ContainsFunc(kinds, marksAnomalySet) {
 			task = Anomaly
 		}
 	}

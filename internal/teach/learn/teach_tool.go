@@ -95,8 +95,7 @@ func (s *Service) toolTask(r *inspection.Recipe, req inspection.NewProduct) (t w
 		return t, err
 	}
 	active, err := s.deps.Models.Get(req.Name, "")
-	if err == nil &&
-		t.Grade == "" { // as accurate and as fast as before
+	if err == nil && t.Grade == "" { // as accurate and as fast as before
 		files, err := active.Contents()
 		if err != nil {
 			return t, err

@@ -19,8 +19,8 @@ func (s *Service) proposal(ctx context.Context, p product) (*models.Model, *insp
 	history := s.deps.Versions.Activations(p.model.Ref.Name, false)
 	for _, e := range slices.Backward(s.deps.Models.List()) {
 		activated := func(a inspection.Activation) bool { return a.To == e.Version }
-		if e.Name != p.model.Ref.Name || e.Model == nil ||
-			e.Model.Manifest.Training.BaseDigest != p.model.Ref.Digest || slices.ContainsFunc(history, activated) {
+		otherBase := e.Model == nil || e.Model.Manifest.Training.BaseDigest != p.model.Ref.Digest
+		if e.Name != p.model.Ref.Name || otherBase || slices.ContainsFunc(history, activated) {
 			continue
 		}
 		if r, err := s.deps.Results.LearningReport(ctx, e.Model.Ref); err != nil || r != nil && r.Version == e.Version {

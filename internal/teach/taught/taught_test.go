@@ -27,8 +27,7 @@ func TestSizeForKeepsAspectRatio(t *testing.T) {
 		) / float64(
 			s.Height,
 		)
-		if got < c.least || got > c.most || s.Width%Stride != 0 ||
-			s.Height%Stride != 0 {
+		if got < c.least || got > c.most || s.Width%Stride != 0 || s.Height%Stride != 0 {
 			t.Errorf("images of %.3g to 1 are seen at %d x %d px, which is %.3g", c.ratio, s.Width, s.Height, got)
 		}
 		if n := s.Width * s.Height; n < area*3/4 || n > area*5/4 {

@@ -47,10 +47,9 @@ func Walk(t testing.TB, budget time.Duration) {
 	largest := largestCalls()
 	var others []string
 	for _, route := range server.Routes() {
+		sameCall := func(c routeCall) bool { return server.CallOf(c.route) == server.CallOf(route) }
 		switch {
-		case slices.ContainsFunc(largest, func(c routeCall) bool {
-			return server.CallOf(c.route) == server.CallOf(route)
-		}):
+		case slices.ContainsFunc(largest, sameCall):
 		case onlyReads.MatchString(route) || slices.Contains(fixedSizeRoutes, server.CallOf(route)):
 			others = append(others, route)
 		default:

@@ -160,10 +160,8 @@ func checkEvalReport(t *testing.T, task, file string) {
 		"classify": r.Accuracy > 0.8 && r.MacroF1 > 0.5,
 		"anomaly":  r.All.ImageAUROC > 0.8,
 	}
-	if r.Task != task || !good[task] || !(r.FramesPerSecond > 0) || r.Raw.Rate <= 0 ||
-		r.Model.Name != "pcb-pair" ||
-		len(r.Model.Digest) != 64 ||
-		r.Recipe.Revision != 1 {
+	if r.Task != task || !good[task] || !(r.FramesPerSecond > 0) || r.Raw.Rate <= 0 || r.Model.Name != "pcb-pair" ||
+		len(r.Model.Digest) != 64 || r.Recipe.Revision != 1 {
 		t.Errorf("%s: the report says %s", task, raw)
 	}
 }

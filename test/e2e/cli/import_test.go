@@ -91,8 +91,7 @@ func TestImportMarksUnknownManifestFields(t *testing.T) {
 		t.Fatalf("exit status %d, %v in %s%s", status, err, out, errs)
 	}
 	if printed.Dir != filepath.Join(dir, "peak-grid", "2") || printed.Decoder != models.DecoderPeakGrid ||
-		printed.Complete ||
-		len(printed.Fields) < 10 {
+		printed.Complete || len(printed.Fields) < 10 {
 		t.Errorf("got %+v", printed)
 	}
 	testutil.WantText(t, out,

@@ -25,8 +25,7 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 	manifest := testutil.ReadFile(t, filepath.Join(dir, "model.yaml"))
 	text := string(manifest)
 	if strings.Count(text, "golden:") != 1 || strings.Count(text, "- image: golden/board-1.png") != 1 ||
-		strings.Contains(text, "board-2") ||
-		!strings.Contains(text, "golden/good-reference.png\n      expect: []") ||
+		strings.Contains(text, "board-2") || !strings.Contains(text, "golden/good-reference.png\n      expect: []") ||
 		!strings.Contains(text, "{class:") {
 		t.Errorf("the manifest has this golden set:\n%s", text)
 	}

@@ -75,8 +75,7 @@ func TestGatewaySelectsAndTriggersThroughAnyNode(t *testing.T) {
 	i := made.GetSlot().GetNumber() % 8
 	state := await(func(s *assayv1.HandshakeState) bool { return s.GetSlots()[i].GetFlags() != 0 })
 	if slot := state.GetSlots()[i]; slot.GetSerial() != "G1" ||
-		slot.GetVerdict() == assayv1.Verdict_VERDICT_UNDETERMINED ||
-		state.GetRecipeNumber() != 7 ||
+		slot.GetVerdict() == assayv1.Verdict_VERDICT_UNDETERMINED || state.GetRecipeNumber() != 7 ||
 		state.GetLot() != "L1" {
 		t.Errorf("got %v, want a verdict on G1 by recipe 7", state)
 	}

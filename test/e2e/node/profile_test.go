@@ -34,8 +34,7 @@ func TestSecondStartUsesTheCachedPlan(t *testing.T) {
 	n.WaitReady()
 	first := profile(n, false)
 	if first.GetCached() || !first.GetLoaded() || !first.GetComplete() || len(first.GetPoints()) != 3 ||
-		first.GetDevice() != "cpu" ||
-		!testutil.ContainsAll(first.GetModel().GetVersion(), "1") {
+		first.GetDevice() != "cpu" || !testutil.ContainsAll(first.GetModel().GetVersion(), "1") {
 		t.Fatalf("got the profile %v, want three points, measured at this start", first)
 	}
 	n.Stop()

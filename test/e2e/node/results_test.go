@@ -83,9 +83,10 @@ func checkTruth(t *testing.T, all []sentFrame) {
 			planted++
 			x := float64(d.Box.Min.X+d.Box.Max.X) / 2
 			y := float64(d.Box.Min.Y+d.Box.Max.Y) / 2
-			if slices.ContainsFunc(called, func(c inspection.Defect) bool {
+			covers := func(c inspection.Defect) bool {
 				return c.Class == d.Class && c.Box.X1 <= x && x <= c.Box.X2 && c.Box.Y1 <= y && y <= c.Box.Y2
-			}) {
+			}
+			if slices.ContainsFunc(called, covers) {
 				found++
 			}
 		}
@@ -114,8 +115,7 @@ func checkRecorded(t *testing.T, n *testutil.Node, all []sentFrame) {
 		}
 		j := byID.Judgements[0]
 		if len(j.Called()) != len(o.Answer.Judgement.Called()) || j.Node != "node-under-test" ||
-			j.Model.Name != "pcb-pair" ||
-			len(j.Model.Digest) != 64 {
+			j.Model.Name != "pcb-pair" || len(j.Model.Digest) != 64 {
 			t.Errorf("%s: recorded %d defects by model %+v on %q, the camera was told %d",
 				o.Frame.Serial, len(j.Called()), j.Model, j.Node, len(o.Answer.Judgement.Called()))
 		}
@@ -127,10 +127,8 @@ func checkRecorded(t *testing.T, n *testutil.Node, all []sentFrame) {
 		}
 		want := o.Frame
 		g := byID.Frame
-		if g.Serial != want.Serial || g.Lot != want.Lot || g.WorkOrder != want.WorkOrder ||
-			g.RunID != want.RunID ||
-			g.View != want.View ||
-			g.Reference != want.Reference ||
+		if g.Serial != want.Serial || g.Lot != want.Lot || g.WorkOrder != want.WorkOrder || g.RunID != want.RunID ||
+			g.View != want.View || g.Reference != want.Reference ||
 			!g.CapturedAt.Equal(want.CapturedAt.Truncate(time.Microsecond)) {
 			t.Errorf("recorded frame %+v\nsent           %+v", g, want)
 		}

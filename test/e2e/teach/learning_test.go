@@ -272,13 +272,11 @@ func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 	}
 	r := must(stream.CloseAndRecv()).GetReport()
 	if r.GetVersion() != "2" || r.GetGrade() != "fine" || r.GetAdded().GetGood() != 1 ||
-		r.GetAdded().GetDefective() != 2 ||
-		!testutil.AnyContains(r.GetNotes(), "broken.jpg was not learned") {
+		r.GetAdded().GetDefective() != 2 || !testutil.AnyContains(r.GetNotes(), "broken.jpg was not learned") {
 		t.Fatalf("got %v, want a version of grade fine with one good and two defective images, and a note", r)
 	}
-	if !slices.ContainsFunc(l.training("2").Images, func(im models.TrainingImage) bool {
-		return im.Class == "plate" && len(im.Defects) == 1
-	}) {
+	isPlate := func(im models.TrainingImage) bool { return im.Class == "plate" && len(im.Defects) == 1 }
+	if !slices.ContainsFunc(l.training("2").Images, isPlate) {
 		t.Errorf("got %+v, want the drawn defect with its class", l.training("2").Images)
 	}
 }

@@ -107,16 +107,16 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		verdicts = append(verdicts, g.GetVerdict().String())
 	}
 	got := strings.Join(verdicts, " ")
-	if got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" ||
-		j.GetCodes()[0].Text == "" {
+	if got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" || j.GetCodes()[0].Text == "" {
 		t.Errorf("got %s and %v, want only screw-2 to fail, and the code", got, j.GetCodes())
 	}
 	if j := try(unsaved, template, formFile{"image", "a.txt", []byte("no image")}); j.GetReason() != "IMAGE" {
 		t.Errorf("got %v, want UNDETERMINED for an unreadable image", j)
 	}
-	if results := must(l.Results().ListResults(l.Context(), &assayv1.ListResultsRequest{
+	results := must(l.Results().ListResults(l.Context(), &assayv1.ListResultsRequest{
 		Filter: &assayv1.ResultFilter{Simulated: assayv1.Simulated_SIMULATED_INCLUDE},
-	})).GetResults(); len(results) > 0 {
+	})).GetResults()
+	if len(results) > 0 {
 		t.Errorf("got %d results, want nothing recorded", len(results))
 	}
 

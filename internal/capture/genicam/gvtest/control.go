@@ -213,8 +213,8 @@ func (c *Camera) write(at, value uint32) (status uint16) {
 }
 
 func (c *Camera) trigger(source uint32) {
-	if c.streaming() && c.get("TriggerMode") != 0 && c.get("TriggerSource") == source &&
-		len(c.triggers) < cap(c.triggers) {
+	awaitsSource := c.streaming() && c.get("TriggerMode") != 0 && c.get("TriggerSource") == source
+	if awaitsSource && len(c.triggers) < cap(c.triggers) {
 		c.triggers <- struct{}{}
 	}
 }

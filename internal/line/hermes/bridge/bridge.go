@@ -112,10 +112,11 @@ func (b *Bridge) Run(ctx context.Context) error {
 
 func (b *Bridge) spawn(task func()) {
 	b.tasks.Go(func() {
-		if err := inspection.CatchPanic(func() error {
+		err := inspection.CatchPanic(func() error {
 			task()
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			b.abort(err)
 		}
 	})

@@ -258,9 +258,8 @@ func (r *Registry) findFile(digest, name string) (*models.Model, models.FileInfo
 		if ref.Digest != digest || local.model == nil {
 			continue
 		}
-		if i := slices.IndexFunc(local.files, func(f models.FileInfo) bool {
-			return f.Name == name
-		}); i >= 0 {
+		hasName := func(f models.FileInfo) bool { return f.Name == name }
+		if i := slices.IndexFunc(local.files, hasName); i >= 0 {
 			return local.model, local.files[i]
 		}
 	}

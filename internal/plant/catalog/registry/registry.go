@@ -123,9 +123,10 @@ func (r *Registry) Refresh() {
 		return !wanted[ref]
 	})
 	r.repo.Replace(entries)
-	if !slices.EqualFunc(entries, r.entries, func(a, b models.Entry) bool {
+	sameEntry := func(a, b models.Entry) bool {
 		return a.Ref() == b.Ref() && a.Active == b.Active && a.Model == b.Model
-	}) {
+	}
+	if !slices.EqualFunc(entries, r.entries, sameEntry) {
 		r.changed.Notify()
 	}
 	r.entries = entries
