@@ -196,7 +196,10 @@ function NumberField({ label, number, value, isEdited, slider, onChange }: Numbe
   const limits = isEdited && hasRange(number) ? { min, max } : {}
   return (
     <div>
-      <Field label={unit ? `${label} (${unit})` : label} hint={hints.filter(Boolean).join(', ')}>
+      <Field
+        label={unit ? text.withUnit(label, unit) : label}
+        hint={hints.filter(Boolean).join(', ')}
+      >
         <input
           type="number"
           required

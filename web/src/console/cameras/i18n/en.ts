@@ -66,6 +66,7 @@ export const en = {
   range: (min: number, max: number) => `${min.toLocaleString('en')} to ${max.toLocaleString('en')}`,
   step: (step: number) => `step ${step}`,
   automatic: 'automatic until you set it',
+  withUnit: (label: string, unit: string) => `${label}, ${unit}`,
   slider: (label: string) => `Slider for: ${label}`,
   cropToBox: 'Crop to the box',
   wholeSensor: 'Whole sensor',

@@ -63,6 +63,7 @@ export const zh: typeof en = {
   range: (min, max) => `${min.toLocaleString('zh')} 至 ${max.toLocaleString('zh')}`,
   step: (step) => `步长 ${step}`,
   automatic: '手动设置前为自动',
+  withUnit: (label, unit) => `${label}（${unit}）`,
   slider: (label) => `滑块：${label}`,
   cropToBox: '裁剪到对焦框',
   wholeSensor: '整个传感器',
