@@ -19,8 +19,15 @@ import (
 // readPNG fills out with height rows of 1 (grey) or 3 (BGR) channels. It fails unless they fit out exactly.
 func readPNG(data, out []byte, height, channels int) error {
 	var message [C.ASSAY_PNG_MESSAGE]C.char
-	status := C.assay_decode_png(cBytes(data), C.size_t(len(data)), cBytes(out), C.size_t(len(out)/height), C.uint(height),
-		C.int(channels/3), &message[0])
+	status := C.assay_decode_png(
+		cBytes(data),
+		C.size_t(len(data)),
+		cBytes(out),
+		C.size_t(len(out)/height),
+		C.uint(height),
+		C.int(channels/3),
+		&message[0],
+	)
 	if status < 0 {
 		return fmt.Errorf("%w: PNG does not decode: %s", inspection.ErrImage, C.GoString(&message[0]))
 	}

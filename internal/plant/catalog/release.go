@@ -212,7 +212,11 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 // prepareDraft proves that the recipes of a draft can judge on this node. So must those that judge now and would follow
 // its models; without a recipe in the draft, Versions.warmAll sees to that. The caller must release the bindings, also
 // with an error.
-func (c *Catalog) prepareDraft(ctx context.Context, r *release, effects []inspection.DraftEffect) (all []*binding, _ error) {
+func (c *Catalog) prepareDraft(
+	ctx context.Context,
+	r *release,
+	effects []inspection.DraftEffect,
+) (all []*binding, _ error) {
 	if len(r.draft.Recipes) == 0 {
 		return nil, nil
 	}
