@@ -118,6 +118,10 @@ linters:
             - "${base-path}/cmd/assay/**"
             - "!$test"
             - "!**/*test/*.go"
+          # The command line checks a recipe before it sends it, so it knows the kinds of tool.
+          list-mode: lax
+          allow:
+            - github.com/assay-vision/assay/inference/tools$
           deny:
             - pkg: github.com/assay-vision/assay/inference
             - pkg: github.com/assay-vision/assay/internal/node

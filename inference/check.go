@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assay-vision/assay/inference/code"
+	_ "github.com/assay-vision/assay/inference/tools" // whoever runs recipes knows all kinds
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -105,18 +105,20 @@ func anomalyLabels(m *models.Manifest) []string {
 	return m.Labels
 }
 
-// checkTools checks each tool of a recipe against its model, which is in sources in the order of Recipe.Models, and
-// loads the code reader if a tool needs it.
+// checkTools loads each tool of a recipe, and checks it against its model. sources are in the order of Recipe.Models.
 func checkTools(r *inspection.Recipe, sources []*models.Model) error {
 	if len(r.Tools) == 0 {
 		return CheckRecipe(r, sources[0])
 	}
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
-		var err error
-		if t := r.Tools[name]; t.Code != nil {
-			err = code.Load()
-		} else {
+		t := r.Tools[name]
+		if t.Checker == nil {
+			return fmt.Errorf("%w: tool %s is of no known kind: read the recipe with recipe.Parse",
+				inspection.ErrInvalid, name)
+		}
+		err := t.Checker.Load()
+		if err == nil && t.Model.Name != "" {
 			err = checkTool(r.ForTool(name), sources[slices.Index(r.Models(), t.Model)])
 		}
 		if err != nil {

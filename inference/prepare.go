@@ -20,7 +20,7 @@ import (
 //
 // Loading runs outside the worker pool, so it stops no line. A recipe with the model and the reference of a prepared
 // one is ready at once. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrGolden,
-// ErrUnavailable, ErrNotReady (the code reader is missing) or ErrClosed, and leave nothing loaded.
+// ErrUnavailable, ErrNotReady (a tool lacks its library) or ErrClosed, and leave nothing loaded.
 func (e *Engine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
 	ref, err := e.prepare(ctx, r, "")
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/assay-vision/assay/inference/code"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -84,7 +83,7 @@ type regionTask struct {
 	frame  *toolFrame // nil until it is queued
 	region inspection.Region
 	area   image.Rectangle
-	model  *loadedModel // nil: it reads a code
+	model  *loadedModel // nil: its tool has none
 
 	place    inspection.Placement // of the crop, in the first input
 	lighting string
@@ -108,7 +107,7 @@ func (t *regionTask) view() cropView {
 	return cropView{area: t.area, part: t.frame.pose, frame: size}
 }
 
-// Fill implements Task. It cuts the region upright out of the frame, and fills the sample or reads the code.
+// Fill implements Task. It cuts the region upright out of the frame, runs its tool, and fills the model's sample.
 func (t *regionTask) Fill(worker int, slots [][]byte) error {
 	f := t.frame
 	th := f.engine.workerStates[worker]
@@ -116,25 +115,27 @@ func (t *regionTask) Fill(worker int, slots [][]byte) error {
 	if err := f.reference.cut(th.crop, f.pixels, f.pose, t.area); err != nil {
 		return err
 	}
-	if t.model == nil {
-		t.timings.ComputeInput = time.Since(start)
-		return t.readCodes(th)
+	t.started = time.Now()
+	checker := f.in.recipe.Tools[t.region.Tool].Checker
+	output, err := checker.Run(regionCrop{&t.region, th})
+	t.output.Output = output
+	t.timings.ComputeInfer = time.Since(t.started)
+	if err == nil && t.model != nil {
+		err = t.fillSample(th, slots)
 	}
-	err := t.fillSample(th, slots)
-	t.timings.ComputeInput = time.Since(start)
+	t.timings.ComputeInput = time.Since(start) - t.timings.ComputeInfer
 	return err
 }
 
-func (t *regionTask) readCodes(th *workerState) error {
-	t.started = time.Now()
-	grey, err := th.imaging.Grey(th.crop)
-	if err != nil {
-		return err
-	}
-	t.output.Codes, err = code.Read(grey, t.frame.in.recipe.Tools[t.region.Tool].Code)
-	t.timings.ComputeInfer = time.Since(t.started)
-	return err
+// regionCrop is the inspection.Crop that a worker has just cut.
+type regionCrop struct {
+	region *inspection.Region
+	worker *workerState
 }
+
+func (c regionCrop) Region() inspection.Region { return *c.region }
+
+func (c regionCrop) Grey() (*image.Gray, error) { return c.worker.imaging.Grey(c.worker.crop) }
 
 func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 	t.frame.engine.recordAliasing(t.model, t.area.Size(), t.area.Size())
@@ -176,7 +177,7 @@ func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (e
 		return nil
 	}
 	t.started = start
-	t.timings.ComputeInfer = end.Sub(start)
+	t.timings.ComputeInfer += end.Sub(start)
 	from := time.Now()
 	if t.answer, err = t.model.decoder.Decode(outs, at, t.place); err != nil {
 		return fmt.Errorf("read the model's answer: %w", err)

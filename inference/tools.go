@@ -36,9 +36,9 @@ type toolFrame struct {
 	timings    inspection.Timings // of decoding and locating
 }
 
-// toolGroup holds the regions that share a model, or those of one code tool.
+// toolGroup holds the regions that share a model, or those of one tool without a model.
 type toolGroup struct {
-	model   *loadedModel // nil: a code tool
+	model   *loadedModel
 	regions []*regionTask
 	opts    TaskOptions // of its first region
 	route   *route
@@ -282,7 +282,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	return j, nil
 }
 
-// inferenceTime sums the runs of the networks and of the code reader. A batch counts once.
+// inferenceTime sums the runs of the networks and of the tools. A batch counts once.
 func (f *toolFrame) inferenceTime() (sum time.Duration) {
 	for i, t := range f.regions {
 		if !slices.ContainsFunc(f.regions[:i], func(other *regionTask) bool { return other.started.Equal(t.started) }) {

@@ -51,8 +51,7 @@ func (r *Recipe) expectedLot(o Observation, regions []Region) string {
 	serial := o.Stated.Serial
 	lot := ""
 	for _, g := range regions {
-		if code := r.Tools[g.Tool].Code; code != nil {
-			read := code.Judge(o.Regions[g.Name].Codes, o.Stated, nil)
+		if read := r.Tools[g.Tool].judge(o.Regions[g.Name], o.Stated).Reading; read != nil {
 			serial = cmp.Or(serial, read.Serial)
 			lot = cmp.Or(lot, read.Lot)
 		}

@@ -23,8 +23,10 @@ import (
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
 //	a view that no tool checks, or an unknown one       UNDETERMINED  REFERENCE
 //	a tool's region that reaches beyond the image       UNDETERMINED  ALIGNMENT, IMAGE_LIMITS; nothing is called in it
+//	a tool without a result, or with a NaN value        UNDETERMINED  MODEL_OUTPUT
+//	a tool that cannot judge its region                 UNDETERMINED  IMAGE_LIMITS
 //	a called defect                                     FAIL, REVIEW  DEFECT
-//	a wrong count, or a code that is unread or wrong    FAIL          DEFECT, with the region's box
+//	a wrong count or code; a value outside its limits   FAIL          DEFECT, with the region's box
 //	a classifier's ignored classes score too little     REVIEW        DEFECT; the likeliest other class is called
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
@@ -111,6 +113,7 @@ type evaluation struct {
 	notes         []string // one message for each defect that no class threshold has called
 	regions       []RegionResult
 	codes         []CodeReading
+	values        []Value
 }
 
 // refusal is a reason that rules out PASS.

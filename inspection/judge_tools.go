@@ -43,13 +43,15 @@ func (c *evaluation) evaluateTools(o Observation) {
 			part.refuse(ReasonAlignment, "%s", output.NotLocated)
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
-		case part.tool.Code != nil:
-			part.evaluateCode(output.Codes, o.Stated)
 		default:
-			part.checkInput(output.InputMismatch)
-			part.evaluateCandidates(output)
-			counted = append(counted, part.called...)
-			part.completeOutput(output)
+			result := part.tool.judge(output, o.Stated)
+			if scored := result.Scored; scored != nil {
+				part.checkInput(scored.InputMismatch)
+				part.evaluateCandidates(*scored)
+				counted = append(counted, part.called...)
+				part.completeOutput(*scored)
+			}
+			part.evaluateResult(result, o.Stated)
 		}
 		c.merge(part)
 	}
@@ -81,7 +83,7 @@ func commonLighting(r *Recipe, regions []Region, outputs map[string]Observation)
 		if lighting := outputs[g.Name].Lighting; lighting != "" {
 			note = cmp.Or(note, lighting)
 			majority++
-		} else if r.Tools[g.Tool].Code == nil {
+		} else if r.Tools[g.Tool].Model.Name != "" {
 			majority--
 		}
 	}
@@ -100,6 +102,7 @@ func (c *evaluation) regionResult() RegionResult {
 		Box:     c.regionBox(),
 		Crop:    BoxOf(crop),
 		Verdict: Pass,
+		Values:  c.values,
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -151,14 +154,42 @@ func (c *evaluation) checkInFrame(g Region) bool {
 	return false
 }
 
-// evaluateCode applies a code tool to the codes that were found in its region.
-func (c *evaluation) evaluateCode(found []Code, stated Identity) {
-	reading := c.tool.Code.Judge(found, stated, c.codes)
-	reading.Tool = c.region.Tool
-	reading.Region = c.region.Name
-	c.codes = append(c.codes, reading)
-	if reading.Fault != "" && c.geometryValid {
-		c.call(c.regionDefect(reading.Fault), reading.Detail)
+// evaluateResult applies all of a tool's result but its scored candidates.
+func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
+	switch {
+	case result.Undetermined != "":
+		c.refuse(ReasonImageLimits, "%s", result.Undetermined)
+	case result.isEmpty() || !c.tool.Identity.isAnsweredBy(result.Reading):
+		c.refuse(ReasonModelOutput, "tool %s gave no result", c.region.Tool)
+	}
+	if result.Reading != nil {
+		reading := c.tool.Identity.Apply(*result.Reading, stated, c.codes)
+		reading.Tool = c.region.Tool
+		reading.Region = c.region.Name
+		c.codes = append(c.codes, reading)
+		if reading.Fault != "" && c.geometryValid {
+			c.call(c.regionDefect(reading.Fault), reading.Detail)
+		}
+	}
+	if !c.geometryValid { // the tool has looked at another place
+		return
+	}
+	for _, v := range result.Values {
+		if !v.isValid() {
+			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)
+			continue
+		}
+		c.values = append(c.values, v)
+		if class := v.Fault(); class != "" {
+			c.call(c.regionDefect(class), v.String())
+		}
+	}
+	for _, found := range result.Defects {
+		d := c.regionDefect(found.Class)
+		if found.Review {
+			d.Verdict = Review
+		}
+		c.call(d, found.Detail)
 	}
 }
 

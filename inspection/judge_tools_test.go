@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/assay-vision/assay/inference/tools"
+	"github.com/assay-vision/assay/inference/tools/code"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -48,7 +50,7 @@ func finding(candidates ...inspection.Candidate) inspection.Observation {
 }
 
 func reading(text string) inspection.Observation {
-	return inspection.Observation{Completed: true, Codes: []inspection.Code{{Data: []byte(text)}}}
+	return inspection.Observation{Completed: true, Output: []code.Symbol{{Data: []byte(text)}}}
 }
 
 // goodPump is the observation of a good part, with the outputs of some regions replaced.

@@ -219,10 +219,10 @@ type Observation struct {
 	// TruncationScore is the score up to which a full output list may have omitted detections; 0: the list is complete.
 	TruncationScore float64
 	Heatmap         *Heatmap // the anomaly map, if any; kept as evidence, no effect on the verdict
-	// Regions has the output for each region with a tool, by the region's name. Of each, only the fields of a model's or
-	// a code reader's output are read.
+	// Regions has the output for each region with a tool, by the region's name. Of each, only Output and the fields
+	// of a model's output are read.
 	Regions map[string]Observation
-	Codes   []Code   // what a code tool has read in its region
+	Output  any      // of Checker.Run, for a region
 	Stated  Identity // the serial and the lot that the frame came with
 }
 
@@ -279,7 +279,7 @@ type Judgement struct {
 	// SpotCheck asks operators to look at a frame that passed. It holds no part. See Recipe.SpotChecks.
 	SpotCheck bool `json:"spot_check,omitempty"`
 
-	Codes []CodeReading `json:"codes,omitempty"` // one for each region with a code tool
+	Codes []CodeReading `json:"codes,omitempty"` // see ToolResult.Reading
 }
 
 // Called returns the defects that the recipe called.

@@ -85,10 +85,10 @@ func (r *Recipe) toolMask(tool string) uint32 {
 	return 1 << r.Tools[tool].Bit
 }
 
-// ReadsCodes reports whether the recipe has a code tool.
-func (r *Recipe) ReadsCodes() bool {
+// ReadsIdentity reports whether one of the recipe's tools reads a serial or a lot.
+func (r *Recipe) ReadsIdentity() bool {
 	for _, t := range r.Tools {
-		if t.Code != nil {
+		if t.Identity != (IdentityRule{}) {
 			return true
 		}
 	}

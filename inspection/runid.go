@@ -36,7 +36,7 @@ func (r *Recipe) ReadsSerial(view string) bool {
 		return false
 	}
 	for _, g := range r.Regions {
-		if code := r.Tools[g.Tool].Code; code != nil && code.Serial == CodeSets && g.applies(view) {
+		if r.Tools[g.Tool].Identity.Serial == IdentitySets && g.applies(view) {
 			return true
 		}
 	}

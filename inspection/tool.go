@@ -1,7 +1,9 @@
 package inspection
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/gob"
 	"fmt"
 	"image"
 	"maps"
@@ -10,12 +12,48 @@ import (
 	"strings"
 )
 
-// Tool says how the regions that name it are checked: by a model with its class rules, or by reading a code.
+// Tool says how the regions that name it are checked. Model, Classes and Identity are services that any kind may use.
+// Code outside a kind's package asks for these, and never for the kind.
 type Tool struct {
-	Model   ModelSelector        // zero for a code tool
-	Classes map[string]ClassRule // as Recipe.Classes
-	Code    *CodeSpec            // set for a code tool
-	Bit     int                  // in PartFindings.FailedTools, 0 to LastToolBit
+	Kind    string  // as the recipe names it
+	Checker Checker // nil: its regions are UNDETERMINED
+	Bit     int     // in PartFindings.FailedTools, 0 to LastToolBit
+
+	Model    ModelSelector        // through which the engine runs each crop; zero: none
+	Classes  map[string]ClassRule // for ToolResult.Scored, as Recipe.Classes
+	Identity IdentityRule         // for ToolResult.Reading
+}
+
+// plainTool has none of Tool's methods.
+type plainTool Tool
+
+// GobEncode leaves out the Checker, which gob cannot encode. A worker process needs a recipe only to cut its regions.
+func (t Tool) GobEncode() ([]byte, error) {
+	t.Checker = nil
+	var data bytes.Buffer
+	err := gob.NewEncoder(&data).Encode(plainTool(t))
+	return data.Bytes(), err
+}
+
+// GobDecode reads what GobEncode wrote.
+func (t *Tool) GobDecode(data []byte) error {
+	return gob.NewDecoder(bytes.NewReader(data)).Decode((*plainTool)(t))
+}
+
+// judge returns what the tool says of a region. stated is the identity that the frame came with.
+func (t Tool) judge(o Observation, stated Identity) ToolResult {
+	if t.Checker == nil || !o.Completed {
+		return ToolResult{}
+	}
+	o.Stated = stated
+	return t.Checker.Judge(o)
+}
+
+// IsScored reports whether a class rule decides a defect by its score. All others concern their whole region: a wrong
+// count, a fault of identity, or a value outside its limits.
+func (r *Recipe) IsScored(d Defect) bool {
+	t, known := r.Tools[d.Tool]
+	return d.Count == nil && (!known || len(t.Classes) > 0)
 }
 
 // NoMaximum is a Count.Max that does not limit.
@@ -55,11 +93,13 @@ type WrongCount struct {
 type RegionResult struct {
 	Name    string   `json:"name"`
 	Tool    string   `json:"tool"`
-	Model   ModelRef `json:"model,omitzero"` // zero for a code tool
+	Model   ModelRef `json:"model,omitzero"` // zero if the tool has none
 	Box     Box      `json:"box"`            // around the region, in pixels of the frame
 	Crop    Box      `json:"crop"`           // Region.Rect: what the tool saw, in the coordinates of the recipe's regions
 	Verdict Verdict  `json:"verdict"`        // of this region alone
 	Score   float64  `json:"score"`          // the highest of a defect class, called or not; 0 below report_at
+
+	Values []Value `json:"values,omitempty"`
 }
 
 // Box returns the smallest box around the region.
@@ -178,7 +218,7 @@ func (r *Recipe) ForTool(name string) *Recipe {
 	return &one
 }
 
-// Models returns the models that the recipe needs, each once, sorted. A recipe that only reads codes needs none.
+// Models returns the models that the recipe needs, each once, sorted. There may be none.
 func (r *Recipe) Models() []ModelSelector {
 	var all []ModelSelector
 	for _, name := range r.ModelTools() {
@@ -213,13 +253,13 @@ func (r *Recipe) ModelOf(tool string, all ModelRef) ModelRef {
 	return members[at]
 }
 
-// sameCrops reports whether two recipes give the same crops to the same models, and read codes in the same regions.
+// sameCrops reports whether two recipes give the same crops to the same kinds of tool and the same models.
 func (r *Recipe) sameCrops(other *Recipe) bool {
 	withTool := func(regions []Region) []Region {
 		return slices.DeleteFunc(slices.Clone(regions), func(g Region) bool { return g.Tool == "" })
 	}
 	return slices.EqualFunc(withTool(r.Regions), withTool(other.Regions), func(a, b Region) bool {
 		return a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect() &&
-			r.Tools[a.Tool].Model == other.Tools[b.Tool].Model
+			r.Tools[a.Tool].Kind == other.Tools[b.Tool].Kind && r.Tools[a.Tool].Model == other.Tools[b.Tool].Model
 	})
 }

@@ -87,14 +87,10 @@ func (r *Recipe) inOtherUnitsOnly(view, unit string, b Box) (other bool) {
 	return other && r.ViewUnits[view] != unit
 }
 
-// concernsAllUnits reports whether a defect's box does not say which unit is bad. That holds for a wrong count or code in
-// a region without a unit, and for a code that identifies the part: the image may show another one.
+// concernsAllUnits reports whether a defect's box does not say which unit is bad. That holds for a defect of a whole
+// region without a unit, and for a tool that identifies the part: the image may show another one.
 func (r *Recipe) concernsAllUnits(d Defect) bool {
-	code := r.Tools[d.Tool].Code
-	if code != nil && (code.Serial != CodeUnused || code.Lot != CodeUnused) {
-		return true
-	}
-	return d.Unit == "" && (code != nil || d.Count != nil)
+	return r.Tools[d.Tool].Identity != IdentityRule{} || d.Unit == "" && !r.IsScored(d)
 }
 
 // unitVerdict is the verdict that a frame would have if the defects of all other units were false calls.

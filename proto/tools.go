@@ -51,6 +51,7 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Crop:    FromBox(g.Crop),
 		Verdict: FromVerdict(g.Verdict),
 		Score:   g.Score,
+		Values:  mapSlice(g.Values, FromValue),
 	}
 }
 
@@ -63,7 +64,21 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Crop:    ToBox(m.GetCrop()),
 		Verdict: ToVerdict(m.GetVerdict()),
 		Score:   m.GetScore(),
+		Values:  mapSlice(m.GetValues(), ToValue),
 	}
+}
+
+// FromValue converts a tool's value. The message shares its numbers.
+func FromValue(v inspection.Value) *assayv1.ToolValue {
+	return &assayv1.ToolValue{Name: v.Name, Number: v.Number, Unit: v.Unit, Min: v.Min, Max: v.Max, Text: v.Text}
+}
+
+// ToValue undoes FromValue. m may be nil.
+func ToValue(m *assayv1.ToolValue) inspection.Value {
+	if m == nil {
+		return inspection.Value{}
+	}
+	return inspection.Value{Name: m.Name, Number: m.Number, Unit: m.Unit, Min: m.Min, Max: m.Max, Text: m.Text}
 }
 
 func fromCodeReading(r inspection.CodeReading) *assayv1.CodeReading {

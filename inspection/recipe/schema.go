@@ -6,8 +6,10 @@ import (
 )
 
 // keysOf returns the keys that the parser allows in a mapping of Schema.
-func keysOf[T any]() (keys []string) {
-	for f := range reflect.TypeFor[T]().Fields() {
+func keysOf[T any]() []string { return keysOfType(reflect.TypeFor[T]()) }
+
+func keysOfType(t reflect.Type) (keys []string) {
+	for f := range t.Fields() {
 		keys = append(keys, f.Tag.Get("yaml"))
 	}
 	return keys
@@ -36,8 +38,8 @@ type Schema struct {
 	Regions []regionKeys `yaml:"regions"`
 	// A rule for each label of the model; `"*"` covers every other label. Required unless there are `tools`.
 	Classes map[string]classKeys `yaml:"classes"`
-	// Tools by name, instead of `model` and `classes`. At most 256 regions may have one. Default: one tool on the whole
-	// image.
+	// Tools by name, instead of `model` and `classes`. Each has the keys of one kind. At most 256 regions may have one.
+	// Default: one tool on the whole image.
 	Tools map[string]toolKeys `yaml:"tools"`
 	// The lowest score at which a candidate is kept as evidence. Values: 0 to 1. Default: 0.05.
 	ReportAt float64 `yaml:"report_at"`
@@ -196,34 +198,11 @@ type countKeys struct {
 	Max int `yaml:"max"`
 }
 
+// toolKeys are those of every kind. ToolKind.Keys has the others.
 type toolKeys struct {
 	// The tool's bit in a PLC's result. Tools may share one. Values: 0 to 31. Default: the lowest free bit, in the
 	// order of the file.
 	Bit int `yaml:"bit"`
-	// `name` or `name@version`, as at the top level. Required without `code`.
-	Model string `yaml:"model"`
-	// The rules for the model's labels, with the keys of `classes`. Required without `code`.
-	Classes map[string]any `yaml:"classes"`
-	// The tool reads a code. Default: the tool has a model.
-	Code codeKeys `yaml:"code"`
-	// The code gives the frame this value, and must equal one that was announced. Values: `serial`, `lot`, or a list of
-	// both.
-	Sets any `yaml:"sets"`
-	// The value must be announced, and the code must equal it. Values: `serial`, `lot`, or a list of both.
-	Matches any `yaml:"matches"`
-}
-
-type codeKeys struct {
-	// The symbology. Values: `datamatrix`, `qr`, `code128`. Required.
-	Format string `yaml:"format"`
-	// The whole text must match it. Groups named `serial` and `lot` cut those values out of the text. Values: RE2
-	// regular expression. Default: any text.
-	Pattern string `yaml:"pattern"`
-	// The modules are separate dots, as from a laser or a dot peen marker.
-	Dotted bool `yaml:"dotted"`
-	// The distance from one dot to the next. It may be a quarter off. Values: px of the frame, 3 to 200. Required with
-	// `dotted`.
-	ModulePx float64 `yaml:"module_px"`
 }
 
 type keepKeys struct {

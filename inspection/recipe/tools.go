@@ -62,24 +62,6 @@ func (d *recipeParser) assignBits(inFileOrder []string) {
 	}
 }
 
-func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
-	o := d.object(n, path, keysOf[toolKeys]()...)
-	refuse := func(why string, keys ...string) {
-		for _, key := range keys {
-			if o.has(key) {
-				d.fail(o.at(key), o.name(key), "remove it, or make two tools", "%s", why)
-			}
-		}
-	}
-	bit := o.integer("bit", 0, inspection.LastToolBit, noBit, "write one of the 32 bits of a PLC's double word")
-	if o.has("code") {
-		refuse("a tool that reads a code has no model", "model", "classes")
-		return inspection.Tool{Code: d.codeTool(o), Bit: bit}
-	}
-	refuse("the tool reads no code", "sets", "matches")
-	return inspection.Tool{Model: d.model(o), Classes: d.classes(o), Bit: bit}
-}
-
 // model reads the model of a recipe or of a tool.
 func (d *recipeParser) model(o object) (s inspection.ModelSelector) {
 	const modelHint = `name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`
@@ -164,7 +146,7 @@ func (d *recipeParser) checkRegion(n *yaml.Node, field string, g inspection.Regi
 		return
 	}
 	for _, other := range d.recipe.Regions {
-		if other.Hides(g) && d.recipe.Tools[g.Tool].Code == nil {
+		if other.Hides(g) && len(d.recipe.Tools[g.Tool].Classes) > 0 { // it hides only candidates
 			d.fail(n, field, "remove that one, and leave the area out of the other tools' regions",
 				"exclude region %q hides all of region %q from its own tool", other.Name, g.Name)
 		}
@@ -174,6 +156,23 @@ func (d *recipeParser) checkRegion(n *yaml.Node, field string, g inspection.Regi
 	framed := size != inspection.Size{} && d.recipe.Reference.Align == inspection.AlignNone
 	if b.X1 < 0 || b.Y1 < 0 || framed && (b.X2 > float64(size.Width) || b.Y2 > float64(size.Height)) {
 		d.fail(n, field, "draw it inside", "region %q reaches beyond the image", g.Name)
+	}
+}
+
+// checkSerialReachesViews reports a recipe under which a serial could pass without one of its images. A frame without
+// a code gets its serial through the run id, and only views makes the part wait for it.
+func (d *recipeParser) checkSerialReachesViews(checked []inspection.Region) {
+	r := &d.recipe
+	reads := func(g inspection.Region) bool { return r.ReadsSerial(g.View) }
+	if !slices.ContainsFunc(checked, reads) {
+		return
+	}
+	for _, g := range checked {
+		if !reads(g) && (len(r.Views) == 0 || g.View != "" && !slices.Contains(r.Views, g.View)) {
+			d.fail(d.root.at("views"), "views", "list all views of a part, so that it waits for each",
+				"only some views show the code that sets the serial, and region %q is checked in others", g.Name)
+			return
+		}
 	}
 }
 

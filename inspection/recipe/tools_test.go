@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	_ "github.com/assay-vision/assay/inference/tools"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -68,7 +69,8 @@ func TestParseRefusesToolsThatCheckNothing(t *testing.T) {
 		{"expect: 1,", "reject_at: 0.5,", "nothing is counted"},
 		{"present_at: 0.8", "present_at: 0.01", "below report_at"},
 		{`"*": {reject_at: 0.5}`, `"*": {expect: 1}`, "cannot be counted"},
-		{"sets: serial", "model: m", "a tool that reads a code has no model"},
+		{"sets: serial", "model: m", "a code tool has no such key"},
+		{"{code:", "{xray:", "no kind of tool that this version knows"},
 		{"model: pump-face", "model: a+b", "is not a model name"},
 	} {
 		_, err := Parse("", []byte(strings.Replace(withTools, c.from, c.to, 1)), nil)

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	_ "github.com/assay-vision/assay/inference/tools"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"

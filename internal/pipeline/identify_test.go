@@ -11,7 +11,7 @@ var marked = inspection.Recipe{
 	Name:     "board",
 	Fallback: inspection.Review,
 	Budget:   budget,
-	Tools:    map[string]inspection.Tool{"serial": {Code: &inspection.CodeSpec{Serial: inspection.CodeSets}}},
+	Tools:    map[string]inspection.Tool{"serial": {Identity: inspection.IdentityRule{Serial: inspection.IdentitySets}}},
 	Regions:  []inspection.Region{{Name: "mark", Tool: "serial"}},
 }
 

@@ -79,9 +79,9 @@ func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (fr
 	return frames, nil
 }
 
-// WithCodesOrDispositions returns those of the results that have a code reading or a disposition. It is much cheaper
+// WithToolsOrDispositions returns those of the results that have a tool's output or a disposition. It is much cheaper
 // than reading them. Without ids it does not touch the database.
-func (s *Store) WithCodesOrDispositions(
+func (s *Store) WithToolsOrDispositions(
 	ctx context.Context,
 	ids []inspection.ResultID,
 ) (map[inspection.ResultID]bool, error) {
@@ -94,11 +94,11 @@ func (s *Store) WithCodesOrDispositions(
 		}
 		// Subqueries with LIMIT stay lookups by index. PostgreSQL may turn an EXISTS into a scan of the whole table.
 		text := "SELECT r.id FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + `) AND COALESCE(
-			(SELECT 1 FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.codes IS NOT NULL LIMIT 1),
+			(SELECT 1 FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND COALESCE(j.regions, j.codes) IS NOT NULL LIMIT 1),
 			(SELECT 1 FROM dispositions d WHERE d.result = r.n LIMIT 1), 0) = 1`
 		matches, err := ReadAll(ctx, s.queryPool, SelectValues[inspection.ResultID](text, sel.args...))
 		if err != nil {
-			return nil, fmt.Errorf("store: find results with codes or dispositions: %w", err)
+			return nil, fmt.Errorf("store: find results with tools or dispositions: %w", err)
 		}
 		for _, id := range matches {
 			found[id] = true

@@ -3,6 +3,7 @@ package main
 import (
 	"reflect"
 
+	_ "github.com/assay-vision/assay/inference/tools"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/capture/agent"
 	"github.com/assay-vision/assay/internal/config"
@@ -30,6 +31,10 @@ func writeRecipe(p *page) {
 	p.paragraph("A recipe is one YAML file that says how a product is inspected. Unknown keys, duplicate keys, " +
 		"YAML anchors and numbers out of range are refused, each with its line and a remedy.")
 	writeFile(p, recipe.Schema{})
+	for _, kind := range recipe.ToolKinds() {
+		p.paragraph("## The %s tool", kind.Name)
+		p.table(keyColumns, keyRows("tools.NAME.", newKeyReader(p, "yaml").keys(reflect.ValueOf(kind.Keys))))
+	}
 }
 
 func writeManifest(p *page) {

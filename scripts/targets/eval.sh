@@ -33,7 +33,7 @@ choice_codes() { # Real and generated codes, read through a node
   make -s codes
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
     go_acceptance -run '^TestCodeBars$' ./test/acceptance
-  go test -vet=off -run '^$' -bench Read -benchtime 5x ./inference/code
+  go test -vet=off -run '^$' -bench Read -benchtime 5x ./inference/tools/code
 }
 
 choose SUITE "$1"

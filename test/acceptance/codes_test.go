@@ -18,7 +18,7 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 )
@@ -209,8 +209,8 @@ func generatedCodes(t *testing.T) (matrices, others []codeCase) {
 	}
 
 	for tool, m := range map[string]codetest.Mark{
-		"qr":      {Format: inspection.CodeQR, ModulePx: 5},
-		"code128": {Format: inspection.Code128, ModulePx: 3},
+		"qr":      {Format: code.QR, ModulePx: 5},
+		"code128": {Format: "code128", ModulePx: 3},
 		"datamatrix, dotted: true, module_px: 12": {ModulePx: 12, Dotted: true},
 	} {
 		m.X, m.Y = 270, 245

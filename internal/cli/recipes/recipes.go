@@ -182,8 +182,8 @@ func modelsOf(r *assayv1.Recipe) string {
 	}
 	var all []string
 	for _, t := range r.GetTools() {
-		if t.GetCodeFormat() != "" {
-			all = append(all, t.GetCodeFormat())
+		if t.GetModelSelector() == "" {
+			all = append(all, t.GetKind())
 		} else {
 			all = append(all, describe(t.GetModelSelector(), t.GetModel()))
 		}

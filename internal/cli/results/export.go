@@ -27,16 +27,16 @@ func ExportCommand(a *cli.App) *cobra.Command {
 	var flags resultFlags
 	var format, labels, out string
 	cmd := &cobra.Command{
-		Use:   "export [parts|results|defects]",
-		Short: "Write parts, results or defects as a table, or operator decisions as training data",
-		Long: "Write one row per part, result or defect, the newest first. Times are UTC.\n\n" +
+		Use:   "export [parts|results|defects|values]",
+		Short: "Write parts, results, defects or values as a table, or operator decisions as training data",
+		Long: "Write one row per part, result, defect or value, the newest first. Times are UTC.\n\n" +
 			"--labels writes a ZIP archive of the images that operators decided completely, with their defects.\n\n" +
 			"The file gets its name only when it is complete. With --out - check the exit status instead.\n" +
 			"docs/how-to/export.md describes the columns.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay export parts --lot LOT-7 --format parquet\n" +
 			"  assay export defects --since 8h --out shift.csv\n" +
 			"  assay export --labels coco --recipe bottle",
-		Args: cli.Args(0, 1, "parts, results or defects"),
+		Args: cli.Args(0, 1, "parts, results, defects or values"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req, extension, err := exportRequest(args, format, labels, out)
 			if err != nil {
@@ -70,8 +70,9 @@ func exportRequest(args []string, format, labels, out string) (_ *assayv1.Export
 		}
 		return &assayv1.ExportRequest{Table: "labels", Format: labels}, labels + ".zip", nil
 	}
-	if len(args) == 0 || !slices.Contains([]string{"parts", "results", "defects"}, args[0]) {
-		return nil, "", fmt.Errorf("%w: no table is named: give parts, results or defects, or --labels", usage.Err)
+	if len(args) == 0 || !slices.Contains([]string{"parts", "results", "defects", "values"}, args[0]) {
+		return nil, "", fmt.Errorf("%w: no table is named: give parts, results, defects or values, or --labels",
+			usage.Err)
 	}
 	format = cmp.Or(format, strings.ToLower(strings.TrimPrefix(filepath.Ext(out), ".")), "csv")
 	if !slices.Contains([]string{"csv", "ndjson", "parquet"}, format) {

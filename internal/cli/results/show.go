@@ -148,20 +148,20 @@ func printRegions(a *cli.App, j *assayv1.Judgement) error {
 	if len(j.GetRegions()) == 0 {
 		return nil
 	}
-	codes := map[string]string{}
-	for _, c := range j.GetCodes() {
-		codes[c.GetRegion()] = c.GetText()
-	}
-	return a.PrintTable("  REGION\tTOOL\tMODEL\tVERDICT\tSCORE\tCODE READ", func(w io.Writer) {
+	return a.PrintTable("  REGION\tTOOL\tMODEL\tVERDICT\tSCORE\tVALUES", func(w io.Writer) {
 		for _, g := range j.GetRegions() {
 			model := proto.ToModelRef(g.GetModel()).Label()
 			score := "-"
 			if model != "" {
 				score = fmt.Sprintf("%.3f", g.GetScore())
 			}
+			var values []string
+			for _, v := range g.GetValues() {
+				values = append(values, proto.ToValue(v).String())
+			}
 			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\n",
 				cli.Sanitize(g.GetName()), cli.Sanitize(g.GetTool()), cli.OrDash(model),
-				cli.VerdictName(g.GetVerdict()), score, cli.Sanitize(cli.OrDash(codes[g.GetName()])))
+				cli.VerdictName(g.GetVerdict()), score, cli.Sanitize(cli.OrDash(strings.Join(values, "; "))))
 		}
 	})
 }

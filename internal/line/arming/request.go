@@ -181,7 +181,7 @@ func (s *Station) decide(
 func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) error {
 	recipe := s.recipes(ctx, state.Part.Recipe, state.Part.RecipeRevision)
 	for _, view := range state.Part.Views {
-		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsCodes() {
+		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsIdentity() {
 			continue
 		}
 		for _, id := range view.Results {

@@ -12,13 +12,9 @@ import (
 func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
 	r.Tools = maps.Clone(r.Tools)
 	for name, tool := range r.Tools {
-		if tool.Code == nil {
-			continue
-		}
-		tool.Code = new(*tool.Code)
-		for _, use := range []*inspection.CodeUse{&tool.Code.Serial, &tool.Code.Lot} {
-			if *use == inspection.CodeMatches {
-				*use = inspection.CodeSets
+		for _, use := range []*inspection.IdentityUse{&tool.Identity.Serial, &tool.Identity.Lot} {
+			if *use == inspection.IdentityMatches {
+				*use = inspection.IdentitySets
 			}
 		}
 		r.Tools[name] = tool

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/tools/model"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
 )
@@ -20,7 +21,8 @@ func newRescorer(recipe *inspection.Recipe) *rescorer {
 	r.permissive.Classes = r.permit("")
 	r.permissive.Tools = map[string]inspection.Tool{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Tools)) {
-		r.permissive.Tools[name] = inspection.Tool{Classes: r.permit(name)} // codes are not read again
+		// Only candidates are judged again. A tool without any passes here, and frame adds its recorded defects.
+		r.permissive.Tools[name] = inspection.Tool{Checker: model.Checker{}, Classes: r.permit(name)}
 	}
 	return r
 }
@@ -40,13 +42,13 @@ func (r *rescorer) permit(tool string) map[string]inspection.ClassRule {
 	return rules
 }
 
-// noThreshold is the key of a defect that fails its frame under any thresholds: a wrong count or code. No class has it,
+// noThreshold is the key of a defect that is called under any thresholds, such as a wrong count. No class has it,
 // because a label has no control characters.
 const noThreshold = "\x00"
 
 // keyOf returns the key of the entry whose thresholds decide a recorded defect.
 func (r *rescorer) keyOf(d inspection.Defect) string {
-	if d.Count != nil || r.recipe.Tool(d.Tool).Code != nil {
+	if !r.recipe.IsScored(d) {
 		return noThreshold
 	}
 	return r.key(d.Tool, d.Class)
@@ -252,6 +254,9 @@ func (s *sample) addOthers(class string, f frame, n *counter) {
 			Others:     inspection.Pass,
 		}
 		v := alone.Verdict(thresholdsOf(n.recipe, c.key))
+		if c.key == noThreshold {
+			v = c.Verdict
+		}
 		if c.key == class || v == inspection.Pass {
 			continue
 		}
@@ -299,7 +304,7 @@ func (n *counter) exceeds(c candidate) bool {
 	return ofLabel > 0 && n.byLabel[label] > ofLabel || ofAll > 0 && n.all > ofAll
 }
 
-// thresholdsOf returns the thresholds of an entry. Those of noThreshold are 0, which every score reaches.
+// thresholdsOf returns the thresholds of an entry.
 func thresholdsOf(r *inspection.Recipe, key string) inspection.Thresholds {
 	rule, _ := r.RuleByKey(key)
 	return inspection.Thresholds{ReviewAt: rule.ReviewAt, RejectAt: rule.RejectAt}

@@ -149,6 +149,8 @@ func TestDetailsAreBoundedInBytes(t *testing.T) {
 	for i := range 20 {
 		code := inspection.CodeReading{Tool: fmt.Sprint(i), Region: long, Text: strings.Repeat(long, 8)}
 		e.Judgement.Codes = append(e.Judgement.Codes, code)
+		values := []inspection.Value{{Name: long, Unit: long, Text: code.Text}}
+		e.Judgement.Regions = append(e.Judgement.Regions, inspection.RegionResult{Name: long, Values: values})
 	}
 	folder := tempFolder(t)
 	folder.Format = "ndjson"
@@ -157,16 +159,32 @@ func TestDetailsAreBoundedInBytes(t *testing.T) {
 	line := take(t, folder, "LOT.ndjson")
 	var p assayv1.Part
 	must(t, protojson.Unmarshal(line, &p))
-	if _, details, _ := bytes.Cut(line, []byte(`"details":`)); len(details) > 32<<10 {
+	if _, details, _ := bytes.Cut(line, []byte(`"details":`)); len(details) > 48<<10 {
 		t.Errorf("the details have %d bytes", len(details))
 	}
 	d := p.GetDetails()
-	if !d.GetTruncated() || d.GetDefectCount() != 300 || d.GetCodeCount() != 20 ||
-		len(d.GetDefects()) == 0 || len(d.GetCauses()) == 0 || len(d.GetCodes()) == 0 {
+	if !d.GetTruncated() || d.GetDefectCount() != 300 || d.GetCodeCount() != 20 || d.GetValueCount() != 20 ||
+		len(d.GetDefects()) == 0 || len(d.GetCauses()) == 0 || len(d.GetCodes()) == 0 || len(d.GetValues()) == 0 {
 		t.Fatalf("got %v, want a marked cut, the full counts, and an entry in each list", d)
 	}
 	if got := d.GetDefects()[0].GetScore(); got != defects[299].Score {
 		t.Errorf("the first defect has the score %v, want the highest", got)
+	}
+}
+
+func TestCSVListsValuesOutsideTheirLimitsFirst(t *testing.T) {
+	s := open(t, t.TempDir())
+	folder := tempFolder(t)
+	run(t, s, folder)
+	e := failEntry("A")
+	e.Judgement.Regions = []inspection.RegionResult{
+		{Name: "label", Values: []inspection.Value{{Name: "date", Text: "0612"}}},
+		{Name: "bore", Values: []inspection.Value{{Name: "gap", Number: new(0.0), Unit: "mm", Min: new(0.5)}}},
+	}
+	commit(t, s, e)
+	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612\r\n"
+	if got := string(take(t, folder, "LOT.csv")); !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want it to end with %q", got, want)
 	}
 }
 
@@ -267,12 +285,12 @@ func (s *countingStore) Get(ctx context.Context, id inspection.ResultID) (inspec
 	return s.Store.Get(ctx, id)
 }
 
-func (s *countingStore) WithCodesOrDispositions(
+func (s *countingStore) WithToolsOrDispositions(
 	ctx context.Context,
 	ids []inspection.ResultID,
 ) (map[inspection.ResultID]bool, error) {
 	s.asked += len(ids)
-	return s.Store.WithCodesOrDispositions(ctx, ids)
+	return s.Store.WithToolsOrDispositions(ctx, ids)
 }
 
 func TestDetailsOfAPassReadNoFrame(t *testing.T) {

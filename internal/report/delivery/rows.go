@@ -70,6 +70,10 @@ func detailCells(d *assayv1.PartDetails) []cell {
 	defects := d.GetDefects()
 	causes := d.GetCauses()
 	codes := d.GetCodes()
+	values := make([]inspection.Value, len(d.GetValues()))
+	for i, m := range d.GetValues() {
+		values[i] = proto.ToValue(m.GetValue())
+	}
 	return []cell{
 		{"defect_count", d.GetDefectCount()},
 		{"defect_class", listCell(defects, (*assayv1.PartDefect).GetClass)},
@@ -97,7 +101,23 @@ func detailCells(d *assayv1.PartDetails) []cell {
 		{"code_fault", listCell(codes, (*assayv1.PartCode).GetFault)},
 		{"truncated", d.GetTruncated()},
 		{"link", d.GetLink()},
+		{"value_count", d.GetValueCount()},
+		{"value_view", listCell(d.GetValues(), (*assayv1.PartValue).GetView)},
+		{"value_region", listCell(d.GetValues(), (*assayv1.PartValue).GetRegion)},
+		{"value_name", listCell(values, func(v inspection.Value) string { return v.Name })},
+		{"value_number", listCell(values, func(v inspection.Value) string { return numberCell(v.Number) })},
+		{"value_unit", listCell(values, func(v inspection.Value) string { return v.Unit })},
+		{"value_min", listCell(values, func(v inspection.Value) string { return numberCell(v.Min) })},
+		{"value_max", listCell(values, func(v inspection.Value) string { return numberCell(v.Max) })},
+		{"value_text", listCell(values, func(v inspection.Value) string { return v.Text })},
 	}
+}
+
+func numberCell(x *float64) string {
+	if x == nil {
+		return ""
+	}
+	return fmt.Sprint(*x)
 }
 
 // listCell joins one field of each entry of a list.

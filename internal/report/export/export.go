@@ -1,5 +1,5 @@
-// Package export writes recorded parts, results and defects as tables, and operator decisions as training data. See
-// docs/how-to/export.md. It knows nothing of transports or callers.
+// Package export writes recorded parts, results, defects and values as tables, and operator decisions as training data.
+// See docs/how-to/export.md. It knows nothing of transports or callers.
 package export
 
 import (
@@ -83,10 +83,15 @@ func (e *Exporter) Export(
 				return eachDefect(r, req.Query.DefectClass, write)
 			})
 		})
+	case "values":
+		sum.Rows, err = writeTable(out, req.Format, func(write func(valueRow) error) error {
+			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachValue(r, write) })
+		})
 	case "labels":
 		sum, err = e.writeLabels(ctx, q, req.Format, out)
 	default:
-		err = fmt.Errorf("%w: table %.40q: use parts, results, defects or labels", inspection.ErrInvalid, req.Table)
+		err = fmt.Errorf("%w: table %.40q: use parts, results, defects, values or labels",
+			inspection.ErrInvalid, req.Table)
 	}
 	if err != nil {
 		return sum, err

@@ -181,6 +181,45 @@ func newResultRow(r inspection.Result) resultRow {
 	return row
 }
 
+type valueRow struct {
+	frameOrigin
+	Region string   `column:"region"`
+	Tool   string   `column:"tool"`
+	Name   string   `column:"name"`
+	Number *float64 `column:"number"`
+	Unit   string   `column:"unit_of_measure"`
+	Min    *float64 `column:"min"`
+	Max    *float64 `column:"max"`
+	Text   string   `column:"text"`
+	Fault  string   `column:"fault"`
+}
+
+// eachValue writes what tools have measured or read in a frame.
+func eachValue(r inspection.Result, write func(valueRow) error) error {
+	for _, g := range r.MeasuredRegions() {
+		for _, v := range g.Values {
+			row := valueRow{
+				frameOrigin: originOf(r, judgementOf(r)),
+				Region:      g.Name,
+				Tool:        g.Tool,
+				Name:        v.Name,
+				Number:      v.Number,
+				Unit:        v.Unit,
+				Min:         v.Min,
+				Max:         v.Max,
+				Text:        v.Text,
+				Fault:       v.Fault(),
+			}
+			row.Model = g.Model.Name
+			row.Version = g.Model.Version
+			if err := write(row); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 type defectRow struct {
 	frameOrigin
 	Judgement    *int     `column:"judgement"`

@@ -16,12 +16,13 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The lists' limits in bytes of JSON. With the link they stay below 32 KiB. Each has room for one entry whose texts
+// The lists' limits in bytes of JSON. With the link they stay below 48 KiB. Each has room for one entry whose texts
 // have their greatest length, and are all escaped to six bytes for one.
 const (
 	defectBytes = 16 << 10
 	causeBytes  = 6 << 10
 	codeBytes   = 7 << 10
+	valueBytes  = 16 << 10
 
 	// maxEntries is more than fit into any of the limits. It bounds the memory while frames are read.
 	maxEntries = 256
@@ -92,6 +93,7 @@ type collector struct {
 	defects   list[*assayv1.PartDefect]
 	causes    list[*assayv1.PartCause]
 	codes     list[*assayv1.PartCode]
+	values    list[*assayv1.PartValue]
 	truncated bool
 }
 
@@ -104,6 +106,7 @@ func (c *collector) addOwn(r *inspection.Result, run int) {
 		c.addCause(r, run)
 	}
 	c.addCodes(r)
+	c.addValues(r)
 }
 
 // addStanding adds what still counts against the part in a frame of another run.
@@ -196,6 +199,25 @@ func (c *collector) addCodes(r *inspection.Result) {
 	}
 }
 
+func (c *collector) addValues(r *inspection.Result) {
+	for _, g := range r.MeasuredRegions() {
+		for _, v := range g.Values {
+			rank := rankUsual
+			if v.Fault() != "" {
+				rank = rankFirst
+			}
+			v.Name = c.name(v.Name)
+			v.Unit = c.name(v.Unit)
+			v.Text = c.text(v.Text, inspection.MaxDetail)
+			c.values.add(entry[*assayv1.PartValue]{rank: rank, message: &assayv1.PartValue{
+				View:   c.name(r.Frame.View),
+				Region: c.name(g.Name),
+				Value:  proto.FromValue(v),
+			}})
+		}
+	}
+}
+
 func (c *collector) name(s string) string { return c.text(s, inspection.MaxName) }
 
 // text returns s as valid UTF-8. Beyond limit bytes it is cut, and ends with an ellipsis.
@@ -215,8 +237,10 @@ func (c *collector) details() *assayv1.PartDetails {
 		CauseCount:  c.causes.count,
 		Codes:       c.codes.within(codeBytes),
 		CodeCount:   c.codes.count,
+		Values:      c.values.within(valueBytes),
+		ValueCount:  c.values.count,
 	}
-	d.Truncated = c.truncated ||
-		len(d.GetDefects())+len(d.GetCauses())+len(d.GetCodes()) < int(c.defects.count+c.causes.count+c.codes.count)
+	listed := len(d.GetDefects()) + len(d.GetCauses()) + len(d.GetCodes()) + len(d.GetValues())
+	d.Truncated = c.truncated || listed < int(c.defects.count+c.causes.count+c.codes.count+c.values.count)
 	return d
 }

@@ -19,8 +19,8 @@ import (
 type Store interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
-	// WithCodesOrDispositions returns those of the results that have a code reading or a disposition.
-	WithCodesOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
+	// WithToolsOrDispositions returns those of the results that have a tool's output or a disposition.
+	WithToolsOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
 }
 
 // Site is what a node knows without its store.
@@ -39,7 +39,7 @@ type Reader struct {
 	MayRead func(ctx context.Context, line string) bool
 }
 
-// Messages returns the parts with their details, in the same order. It reads no frame that passed without a code and
+// Messages returns the parts with their details, in the same order. It reads no frame that passed without tools and
 // without a decision. One query finds those for all parts, and a plain part needs none; see isPlain.
 func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assayv1.Part, error) {
 	var passed []inspection.ResultID
@@ -50,7 +50,7 @@ func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assa
 			}
 		}
 	}
-	notable, err := r.Store.WithCodesOrDispositions(ctx, passed)
+	notable, err := r.Store.WithToolsOrDispositions(ctx, passed)
 	if err != nil {
 		return nil, fmt.Errorf("details of parts: %w", err)
 	}
@@ -64,13 +64,13 @@ func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assa
 	return messages, nil
 }
 
-// isPlain reports whether a part is one frame, unchanged since it was recorded, of a recipe that reads no codes.
+// isPlain reports whether a part is one frame, unchanged since it was recorded, of a recipe without tools.
 func (r Reader) isPlain(p *inspection.Part) bool {
 	if r.Recipe == nil || p.Frames() != 1 || p.Revision != uint64(p.Number) {
 		return false
 	}
 	recipe := r.Recipe(p.Recipe)
-	return recipe != nil && recipe.Revision == p.RecipeRevision && !recipe.ReadsCodes()
+	return recipe != nil && recipe.Revision == p.RecipeRevision && len(recipe.Tools) == 0
 }
 
 func (r Reader) details(

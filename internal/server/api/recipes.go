@@ -135,11 +135,8 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 	tools := map[string]*assayv1.Tool{}
 	for name, t := range st.Recipe.Tools {
-		if t.Code != nil {
-			tools[name] = &assayv1.Tool{CodeFormat: t.Code.Format.String(), Bit: uint32(t.Bit)}
-			continue
-		}
 		tools[name] = &assayv1.Tool{
+			Kind:          t.Kind,
 			ModelSelector: t.Model.String(),
 			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
 			Classes:       fromClasses(t.Classes),

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/pipeline"

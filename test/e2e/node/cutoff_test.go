@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/clients/go/camera"
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/clients/go/camera"
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"

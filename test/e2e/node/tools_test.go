@@ -102,6 +102,9 @@ func TestFrameWithToolsIsForwarded(t *testing.T) {
 		d[0].Box != j.Regions[1].Box {
 		t.Errorf("got the defects %+v, want the missing bracket", d)
 	}
+	if got := fmt.Sprint(j.Regions[3].Values); got != "[code "+part.Code+"]" {
+		t.Errorf("got the values %s, want the code", got)
+	}
 	if j.Facts.Pose == nil || len(j.Codes) != 1 || forwarded.Frame.Serial != part.Code {
 		t.Errorf("got the pose %v, the codes %+v and serial %q", j.Facts.Pose, j.Codes, forwarded.Frame.Serial)
 	}

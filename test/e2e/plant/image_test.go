@@ -8,7 +8,7 @@ import (
 	"image/png"
 	"math/rand/v2"
 
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -147,6 +147,12 @@ func frameStep(r inspection.Result) step {
 		Verification:        verification(r.Effective),
 		Comments:            r.Effective.Verdict.String(),
 	}
+	// CFX's Measurements need a "$type" for a number. See the package's comment.
+	for _, g := range r.MeasuredRegions() {
+		for _, v := range g.Values {
+			s.Comments += fmt.Sprintf("; %s: %v", g.Name, v)
+		}
+	}
 	if s.Result == errored {
 		s.Error = string(r.Effective.Reason)
 	}

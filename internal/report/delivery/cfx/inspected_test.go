@@ -84,3 +84,13 @@ func TestRepairIsSentWithTheRunThatItFollowed(t *testing.T) {
 		t.Errorf("got %+v, want Li's RESOLDER of SN1", body)
 	}
 }
+
+func TestCommentsHaveTheValues(t *testing.T) {
+	gap := inspection.Value{Name: "gap", Number: new(0.25), Unit: "mm", Max: new(0.5)}
+	j := inspection.Judgement{Regions: []inspection.RegionResult{{Name: "seal", Values: []inspection.Value{gap}}}}
+	r := inspection.Result{Judgements: []inspection.Judgement{j}}
+	r.Effective.Verdict = inspection.Pass
+	if got, want := frameStep(r).Comments, "PASS; seal: gap 0.25 mm (at most 0.5)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

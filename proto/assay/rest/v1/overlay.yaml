@@ -214,7 +214,7 @@ parameters:
   place: { schema: { pattern: "^[0-9]+_[0-9]+$" } }
   by: { schema: { enum: [hour, day, lot, line, station, recipe, class, location] } }
   period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
-  table: { schema: { enum: [parts, results, defects, labels] } }
+  table: { schema: { enum: [parts, results, defects, values, labels] } }
   format: { schema: { enum: [csv, ndjson, parquet, coco, yolo] } }
 
 # The responses that operations have in common.

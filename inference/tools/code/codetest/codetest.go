@@ -27,7 +27,7 @@ const (
 
 // Mark is a code on a surface.
 type Mark struct {
-	Format inspection.CodeFormat
+	Format string // as in a recipe; empty: datamatrix
 	// Text is the content. A leading GS (0x1D) makes a GS1 Data Matrix or a GS1-128, with FNC1 for each GS.
 	Text     string
 	X, Y     float64 // of its centre, in pixels
@@ -84,11 +84,11 @@ func (m Mark) encode() (image.Image, error) {
 		return strings.ReplaceAll(m.Text, "\x1d", fnc1)
 	}
 	switch m.Format {
-	case inspection.CodeDataMatrix:
+	case "", "datamatrix":
 		return datamatrix.Encode(withFNC1(string([]byte{datamatrix.FNC1})))
-	case inspection.CodeQR:
+	case "qr":
 		return qr.Encode(m.Text, qr.M, qr.Auto)
-	case inspection.Code128:
+	case "code128":
 		bars, err := code128.Encode(withFNC1(string(code128.FNC1)))
 		if err != nil {
 			return nil, err

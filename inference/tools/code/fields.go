@@ -1,9 +1,11 @@
-package inspection
+package code
 
 import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 const (
@@ -12,7 +14,7 @@ const (
 	gtinAI         = "01"
 )
 
-// codeField says where a value of an Identity stands in each kind of structured code.
+// codeField says where a value of an inspection.Identity stands in each kind of structured code.
 type codeField struct {
 	name        string   // of the pattern's group
 	ai          string   // GS1 application identifier
@@ -26,26 +28,26 @@ var (
 
 // identity checks a code against the pattern, and returns the values that the tool uses. An error continues a sentence
 // that begins with the code.
-func (s *CodeSpec) identity(c Code) (id Identity, err error) {
+func (s *Spec) identity(c Symbol) (id inspection.Identity, err error) {
 	if s.Pattern != nil && !s.Pattern.MatchString(c.Text()) {
 		return id, errors.New("does not match the recipe's pattern")
 	}
-	if s.Serial != CodeUnused {
+	if s.HasSerial {
 		if id.Serial, err = s.value(c, serialField); err != nil {
 			return id, err
 		}
-		if IsNoRead(id.Serial, nil) {
+		if inspection.IsNoRead(id.Serial, nil) {
 			return id, errors.New("holds a placeholder, not a serial")
 		}
 	}
-	if s.Lot != CodeUnused {
+	if s.HasLot {
 		id.Lot, err = s.value(c, lotField)
 	}
 	return id, err
 }
 
 // value returns the pattern's group of that name, else the field of a structured code, else the whole text.
-func (s *CodeSpec) value(c Code, f codeField) (value string, err error) {
+func (s *Spec) value(c Symbol, f codeField) (value string, err error) {
 	text := c.Text()
 	records, isFormat06 := strings.CutPrefix(text, format06Header)
 	switch {
@@ -55,27 +57,31 @@ func (s *CodeSpec) value(c Code, f codeField) (value string, err error) {
 		value, err = gs1Field(text, f.ai)
 	case isFormat06:
 		value, err = format06Field(records, f.identifiers)
-	case f.name == serialField.name || s.Serial == CodeUnused: // the whole text cannot be both
+	case f.name == serialField.name || !s.HasSerial: // the whole text cannot be both
 		value = text
 	}
 	if err != nil {
 		return "", err
 	}
-	if value = CleanName(value); value == "" {
+	if value = inspection.CleanName(value); value == "" {
 		return "", fmt.Errorf("has no %s", f.name)
 	}
-	if err := ValidName(f.name, value); err != nil {
+	if err := inspection.ValidName(f.name, value); err != nil {
 		return "", fmt.Errorf("cannot be a %s: %w", f.name, err)
 	}
 	return value, nil
 }
 
-// product returns the code's ProductID. A malformed field is left out.
-func (c Code) product() (id ProductID) {
+// product returns the code's inspection.ProductID. A malformed field is left out.
+func (c Symbol) product() (id inspection.ProductID) {
 	add := func(field, value string) {
-		if value != "" {
-			id = id.with(ProductID{field: TruncateDetail(CleanName(value))})
+		if value == "" {
+			return
 		}
+		if id == nil {
+			id = inspection.ProductID{}
+		}
+		id[field] = inspection.TruncateDetail(inspection.CleanName(value))
 	}
 	if c.GS1 {
 		gtin, _ := gs1Field(c.Text(), gtinAI)

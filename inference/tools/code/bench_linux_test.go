@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 )
 
 // BenchmarkRead measures a region with a turned code, and a no-read: a code that the border cuts in half. Noise on an

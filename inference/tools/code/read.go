@@ -19,7 +19,7 @@ const minSide = 8
 // grows with the image, and the call cannot be aborted: see docs/how-to/recipes.md#read-a-code.
 //
 // The error wraps inspection.ErrNotReady if the library is missing, and inspection.ErrInvalid for an invalid spec.
-func Read(im *image.Gray, spec *inspection.CodeSpec) ([]inspection.Code, error) {
+func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	if _, known := formats[spec.Format]; !known || spec.Dotted && (spec.ModulePx < 1 || math.IsNaN(spec.ModulePx)) {
 		return nil, fmt.Errorf("%w: code format %s with module size %g",
 			inspection.ErrInvalid, spec.Format, spec.ModulePx)
@@ -29,7 +29,7 @@ func Read(im *image.Gray, spec *inspection.CodeSpec) ([]inspection.Code, error) 
 		return nil, err
 	}
 	switch {
-	case spec.Format == inspection.Code128:
+	case spec.Format == Code128:
 		return l.decodeAll(barVariants(im), spec.Format)
 	case spec.Dotted:
 		if codes, err := l.decodeAll(dottedVariants(im, spec.ModulePx), spec.Format); err != nil || len(codes) > 0 {
@@ -43,8 +43,8 @@ func Read(im *image.Gray, spec *inspection.CodeSpec) ([]inspection.Code, error) 
 // variant may show a second one.
 func (l *library) decodeAll(
 	variants iter.Seq[*image.Gray],
-	format inspection.CodeFormat,
-) (distinct []inspection.Code, err error) {
+	format Format,
+) (distinct []Symbol, err error) {
 	for im := range variants {
 		if isTooSmall(im) {
 			continue
@@ -54,7 +54,7 @@ func (l *library) decodeAll(
 			return nil, fmt.Errorf("read %s: %w", format, err)
 		}
 		for _, c := range codes {
-			same := func(known inspection.Code) bool { return bytes.Equal(known.Data, c.Data) }
+			same := func(known Symbol) bool { return bytes.Equal(known.Data, c.Data) }
 			if !slices.ContainsFunc(distinct, same) {
 				distinct = append(distinct, c)
 			}

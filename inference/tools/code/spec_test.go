@@ -1,41 +1,55 @@
-package inspection_test
+package code_test
 
 import (
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/tools/code"
 	"github.com/assay-vision/assay/inspection"
 )
 
+// spec is a code tool as a recipe applies it.
+type spec struct {
+	Serial, Lot inspection.IdentityUse
+	Pattern     *regexp.Regexp
+}
+
+func (s spec) Judge(found []code.Symbol, id inspection.Identity, seen []inspection.CodeReading) inspection.CodeReading {
+	checker := code.Spec{
+		Pattern:   s.Pattern,
+		HasSerial: s.Serial != inspection.IdentityUnused,
+		HasLot:    s.Lot != inspection.IdentityUnused,
+	}
+	result := checker.Judge(inspection.Observation{Output: found})
+	return inspection.IdentityRule{Serial: s.Serial, Lot: s.Lot}.Apply(*result.Reading, id, seen)
+}
+
 func TestCodeSpecJudge(t *testing.T) {
-	type (
-		spec = inspection.CodeSpec
-		id   = inspection.Identity
-	)
-	plain := func(texts ...string) (codes []inspection.Code) {
+	type id = inspection.Identity
+	plain := func(texts ...string) (codes []code.Symbol) {
 		for _, text := range texts {
-			codes = append(codes, inspection.Code{Data: []byte(text)})
+			codes = append(codes, code.Symbol{Data: []byte(text)})
 		}
 		return codes
 	}
-	gs1 := func(text string) []inspection.Code { return []inspection.Code{{Data: []byte(text), GS1: true}} }
+	gs1 := func(text string) []code.Symbol { return []code.Symbol{{Data: []byte(text), GS1: true}} }
 	const (
 		wrong    = inspection.ClassCodeWrong
 		mismatch = inspection.ClassCodeMismatch
 	)
 	var (
-		sets    = spec{Serial: inspection.CodeSets}
-		matches = spec{Serial: inspection.CodeMatches}
-		both    = spec{Serial: inspection.CodeSets, Lot: inspection.CodeSets}
-		pattern = spec{Serial: inspection.CodeSets, Pattern: regexp.MustCompile(`^PC\d\d$`)}
+		sets    = spec{Serial: inspection.IdentitySets}
+		matches = spec{Serial: inspection.IdentityMatches}
+		both    = spec{Serial: inspection.IdentitySets, Lot: inspection.IdentitySets}
+		pattern = spec{Serial: inspection.IdentitySets, Pattern: regexp.MustCompile(`^PC\d\d$`)}
 		groups  = both
 	)
 	groups.Pattern = regexp.MustCompile(`^(?P<lot>L\d)-(?P<serial>\d*)$`)
 
 	for name, c := range map[string]struct {
 		spec         spec
-		found        []inspection.Code
+		found        []code.Symbol
 		stated, want id
 		fault        string
 	}{
@@ -51,7 +65,7 @@ func TestCodeSpecJudge(t *testing.T) {
 		"too long":            {spec: sets, found: plain(strings.Repeat("7", 257)), fault: wrong},
 		"as a scanner has it": {spec: sets, found: plain("\xc4\x1d1\r\n"), want: id{Serial: "Ä␝1"}},
 		"a text is not both":  {spec: both, found: plain("A"), fault: wrong},
-		"lot alone":           {spec: spec{Lot: inspection.CodeSets}, found: plain("A"), want: id{Lot: "A"}},
+		"lot alone":           {spec: spec{Lot: inspection.IdentitySets}, found: plain("A"), want: id{Lot: "A"}},
 
 		"announced":       {matches, plain("A"), id{Serial: "A"}, id{Serial: "A"}, ""},
 		"the neighbour":   {matches, plain("A"), id{Serial: "B"}, id{Serial: "A"}, mismatch},
@@ -74,12 +88,12 @@ func TestCodeSpecJudge(t *testing.T) {
 }
 
 func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
-	spec := inspection.CodeSpec{Serial: inspection.CodeSets}
+	spec := spec{Serial: inspection.IdentitySets}
 	for second, want := range map[string]string{"A": "A", "B": ""} {
 		var j inspection.Judgement
 		for _, text := range []string{"A", second} {
 			j.Codes = append(j.Codes,
-				spec.Judge([]inspection.Code{{Data: []byte(text)}}, inspection.Identity{}, j.Codes))
+				spec.Judge([]code.Symbol{{Data: []byte(text)}}, inspection.Identity{}, j.Codes))
 		}
 		if got := j.ReadIdentity().Serial; got != want || (j.Codes[1].Fault == "") != (want != "") {
 			t.Errorf("A and %s: got serial %q from %+v, want %q", second, got, j.Codes, want)
@@ -94,9 +108,9 @@ func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
 func FuzzCodeSpecJudge(f *testing.F) {
 	f.Add([]byte("010401234567890110A\x1d21S7"), true)
 	f.Add([]byte("[)>\x1e06\x1d1TL4\x1dS77\x1e\x04"), false)
-	spec := inspection.CodeSpec{Serial: inspection.CodeSets, Lot: inspection.CodeSets}
+	spec := spec{Serial: inspection.IdentitySets, Lot: inspection.IdentitySets}
 	f.Fuzz(func(t *testing.T, data []byte, gs1 bool) {
-		r := spec.Judge([]inspection.Code{{Data: data, GS1: gs1}}, inspection.Identity{}, nil)
+		r := spec.Judge([]code.Symbol{{Data: data, GS1: gs1}}, inspection.Identity{}, nil)
 		if r.Fault == "" && (r.Serial == "" || r.Lot == "") {
 			t.Errorf("accepted without a value: %+v", r)
 		}

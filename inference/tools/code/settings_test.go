@@ -1,4 +1,4 @@
-package recipe_test
+package code_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/tools/code"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -33,19 +34,23 @@ func TestCodeTool(t *testing.T) {
 	if err := errors.Join(gob.NewEncoder(&sent).Encode(r), gob.NewDecoder(&sent).Decode(&received)); err != nil {
 		t.Fatal(err)
 	}
-	got := *received.Tools["serial"].Code
+	rule := inspection.IdentityRule{Serial: inspection.IdentityMatches, Lot: inspection.IdentitySets}
+	if got := received.Tools["serial"]; got.Kind != "code" || got.Identity != rule {
+		t.Errorf("got %+v, want a code tool with %+v", got, rule)
+	}
+	got := *r.Tools["serial"].Checker.(*code.Spec)
 	for text, want := range map[string]bool{"A1": true, "B": true, "A12": false, "xB": false, "A1\n": false} {
 		if got.Pattern.MatchString(text) != want {
 			t.Errorf("the pattern matches %q: want %v", text, want)
 		}
 	}
-	want := inspection.CodeSpec{
-		Format:   inspection.CodeQR,
-		Dotted:   true,
-		ModulePx: 12.5,
-		Pattern:  got.Pattern,
-		Serial:   inspection.CodeMatches,
-		Lot:      inspection.CodeSets,
+	want := code.Spec{
+		Format:    code.QR,
+		Dotted:    true,
+		ModulePx:  12.5,
+		Pattern:   got.Pattern,
+		HasSerial: true,
+		HasLot:    true,
 	}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)

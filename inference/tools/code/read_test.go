@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
 )
 
-func texts(t testing.TB, im *image.Gray, spec inspection.CodeSpec) (all []string) {
+func texts(t testing.TB, im *image.Gray, spec Spec) (all []string) {
 	t.Helper()
 	codes, err := Read(im, &spec)
 	if err != nil {
@@ -25,18 +25,18 @@ func texts(t testing.TB, im *image.Gray, spec inspection.CodeSpec) (all []string
 	return all
 }
 
-var specs = map[string]inspection.CodeSpec{
-	"datamatrix": {Format: inspection.CodeDataMatrix},
-	"dotted":     {Format: inspection.CodeDataMatrix, Dotted: true, ModulePx: 10},
-	"qr":         {Format: inspection.CodeQR},
-	"code128":    {Format: inspection.Code128},
+var specs = map[string]Spec{
+	"datamatrix": {Format: DataMatrix},
+	"dotted":     {Format: DataMatrix, Dotted: true, ModulePx: 10},
+	"qr":         {Format: QR},
+	"code128":    {Format: Code128},
 }
 
-func markOf(spec inspection.CodeSpec, text string, x, y, degrees float64) codetest.Mark {
-	m := codetest.Mark{Format: spec.Format, Text: text, X: x, Y: y, ModulePx: 5, Degrees: degrees, Dotted: spec.Dotted}
+func markOf(spec Spec, text string, x, y, degrees float64) codetest.Mark {
+	m := codetest.Mark{Format: string(spec.Format), Text: text, X: x, Y: y, ModulePx: 5, Degrees: degrees, Dotted: spec.Dotted}
 	if spec.Dotted {
 		m.ModulePx = spec.ModulePx
-	} else if spec.Format == inspection.Code128 {
+	} else if spec.Format == Code128 {
 		m.ModulePx = 2.5
 	}
 	return m

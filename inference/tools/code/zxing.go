@@ -48,19 +48,19 @@ type zxing struct {
 
 // formats gives each format its ZXing_BarcodeFormat, and the symbology identifiers that mean GS1. The second of a pair
 // is for a symbol with an ECI.
-var formats = map[inspection.CodeFormat]struct {
+var formats = map[Format]struct {
 	id  uint32
 	gs1 [2]string
 }{
-	inspection.CodeDataMatrix: {'d' | ' '<<8, [2]string{"]d2", "]d5"}},
-	inspection.CodeQR:         {'Q' | '2'<<8, [2]string{"]Q3", "]Q4"}},
-	inspection.Code128:        {'C' | ' '<<8, [2]string{"]C1", "]C1"}},
+	DataMatrix: {'d' | ' '<<8, [2]string{"]d2", "]d5"}},
+	QR:         {'Q' | '2'<<8, [2]string{"]Q3", "]Q4"}},
+	Code128:    {'C' | ' '<<8, [2]string{"]C1", "]C1"}},
 }
 
 // library is a loaded zxing-cpp. It is never unloaded, and safe for concurrent use.
 type library struct {
 	zxing
-	options map[inspection.CodeFormat]uintptr
+	options map[Format]uintptr
 }
 
 // loaded is global because a loaded library is.
@@ -107,7 +107,7 @@ func libraryPath() string {
 }
 
 func open(path string) (*library, error) {
-	l := &library{options: map[inspection.CodeFormat]uintptr{}}
+	l := &library{options: map[Format]uintptr{}}
 	err := bind(path, &l.zxing)
 	if err == nil && l.Version() != version {
 		err = fmt.Errorf("%s has version %s", path, l.Version())
@@ -124,7 +124,7 @@ func open(path string) (*library, error) {
 }
 
 // decode returns all symbols of a format that the library finds in an image as it is.
-func (l *library) decode(im *image.Gray, format inspection.CodeFormat) ([]inspection.Code, error) {
+func (l *library) decode(im *image.Gray, format Format) ([]Symbol, error) {
 	if len(im.Pix) < im.Stride*im.Rect.Dy() { // the library wants the padding of the last row too
 		im = compact(im)
 	}
@@ -143,12 +143,12 @@ func (l *library) decode(im *image.Gray, format inspection.CodeFormat) ([]inspec
 	}
 	defer l.DeleteResults(results)
 
-	codes := make([]inspection.Code, l.Count(results))
+	codes := make([]Symbol, l.Count(results))
 	for i := range codes {
 		symbol := l.At(results, int32(i))
 		identifier := l.identifier(symbol)
 		gs1 := formats[format].gs1
-		codes[i] = inspection.Code{Data: l.content(symbol), GS1: identifier == gs1[0] || identifier == gs1[1]}
+		codes[i] = Symbol{Data: l.content(symbol), GS1: identifier == gs1[0] || identifier == gs1[1]}
 	}
 	return codes, nil
 }

@@ -1,0 +1,103 @@
+package code
+
+import (
+	"regexp"
+	"unicode/utf8"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Format is a symbology, as a recipe names it.
+type Format string
+
+// The formats.
+const (
+	DataMatrix Format = "datamatrix" // ECC 200, square or rectangular
+	QR         Format = "qr"         // model 2
+	Code128    Format = "code128"
+)
+
+// Spec says which code a region must have.
+type Spec struct {
+	Format   Format
+	Dotted   bool    // the modules are separate dots, as from a laser or a dot peen marker
+	ModulePx float64 // the pitch of the dots, in pixels of the frame; set if Dotted is
+	// Pattern must match the text, and is anchored at both ends; nil: any text. Its groups named serial and lot
+	// select those values.
+	Pattern           *regexp.Regexp
+	HasSerial, HasLot bool // the code must give that value
+}
+
+// Symbol is a code as the reader decoded it.
+type Symbol struct {
+	Data []byte // the content, with GS (0x1D) for each FNC1 but the first
+	GS1  bool   // the symbology identifier says that Data is a GS1 element string
+}
+
+// Text returns the content as UTF-8. Other bytes are taken as ISO 8859-1, the default of all three formats.
+func (c Symbol) Text() string {
+	if utf8.Valid(c.Data) {
+		return string(c.Data)
+	}
+	runes := make([]rune, len(c.Data))
+	for i, b := range c.Data {
+		runes[i] = rune(b)
+	}
+	return string(runes)
+}
+
+// Load implements inspection.Checker.
+func (s *Spec) Load() error { return Load() }
+
+// Run implements inspection.Checker. Its output is a []Symbol.
+func (s *Spec) Run(crop inspection.Crop) (any, error) {
+	grey, err := crop.Grey()
+	if err != nil {
+		return nil, err
+	}
+	return Read(grey, s)
+}
+
+// Judge implements inspection.Checker. A code that was read is also the value "code".
+func (s *Spec) Judge(o inspection.Observation) inspection.ToolResult {
+	found, _ := o.Output.([]Symbol)
+	result := inspection.ToolResult{Reading: new(s.reading(found))}
+	if text := result.Reading.Text; text != "" {
+		result.Values = []inspection.Value{{Name: "code", Text: text}}
+	}
+	return result
+}
+
+func (s *Spec) reading(found []Symbol) (r inspection.CodeReading) {
+	if len(found) == 0 {
+		return r.WithFault(inspection.ClassCodeUnread, "no %s code can be read", s.Format)
+	}
+	text := found[0].Text()
+	for _, other := range found[1:] {
+		if other.Text() != text {
+			r.Serials = s.serials(found)
+			const problem = "there are two codes, %.64q and %.64q"
+			return r.WithFault(inspection.ClassCodeAmbiguous, problem, text, other.Text())
+		}
+	}
+	r.Text = inspection.CleanName(text)
+	id, err := s.identity(found[0])
+	if err != nil {
+		return r.WithFault(inspection.ClassCodeWrong, "code %.64q %v", r.Text, err)
+	}
+	r.Serial = id.Serial
+	r.Lot = id.Lot
+	if s.HasSerial {
+		r.Product = found[0].product()
+	}
+	return r
+}
+
+func (s *Spec) serials(found []Symbol) (serials []string) {
+	for _, c := range found {
+		if id, err := s.identity(c); err == nil && id.Serial != "" {
+			serials = append(serials, id.Serial)
+		}
+	}
+	return serials
+}

@@ -1,0 +1,37 @@
+// Package model is the kind of tool that checks a region with an ONNX model and class rules. The engine batches the
+// crops, and the recipe applies the rules, as they do for a whole image.
+package model
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func init() {
+	recipe.RegisterTool(recipe.ToolKind{Name: "model", Keys: toolKeys{}, Parse: parse})
+}
+
+type toolKeys struct {
+	// `name` or `name@version`, as at the top level. Required.
+	Model string `yaml:"model"`
+	// The rules for the model's labels, with the keys of `classes`. Required.
+	Classes map[string]any `yaml:"classes"`
+}
+
+func parse(s recipe.Settings) inspection.Tool {
+	return inspection.Tool{Checker: Checker{}, Model: s.Model(), Classes: s.Classes()}
+}
+
+// Checker hands a model's candidates to the class rules.
+type Checker struct{}
+
+// Load implements inspection.Checker. The engine loads Tool.Model.
+func (Checker) Load() error { return nil }
+
+// Run implements inspection.Checker. The engine runs Tool.Model, in batches.
+func (Checker) Run(inspection.Crop) (any, error) { return nil, nil }
+
+// Judge implements inspection.Checker.
+func (Checker) Judge(o inspection.Observation) inspection.ToolResult {
+	return inspection.ToolResult{Scored: &o}
+}

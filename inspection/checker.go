@@ -1,0 +1,50 @@
+package inspection
+
+import "image"
+
+// Checker is the part of a Tool that its kind supplies. It holds the kind's settings, is read-only, and is used by
+// several goroutines at once. Equal settings must be equal by reflect.DeepEqual. The kinds are in inference/tools.
+type Checker interface {
+	// Load makes the kind ready on this node, before its recipe gets frames. It may be called often. The error wraps
+	// ErrNotReady, and says what to install.
+	Load() error
+	// Run works on the pixels of one region, on an inference thread. Its output must not refer to them. An error gives
+	// the frame its fallback.
+	Run(Crop) (output any, err error)
+	// Judge turns the observation of one region into a result. It is a quick and pure function.
+	Judge(Observation) ToolResult
+}
+
+// Crop is the image of one region: Region.Rect, cut upright from the located part, at the frame's resolution.
+type Crop interface {
+	// Region returns the region. Pixel (0, 0) of the crop is at its Rect().Min.
+	Region() Region
+	// Grey returns the pixels as 8-bit luma. They are valid until Checker.Run returns, and must not be changed.
+	Grey() (*image.Gray, error)
+}
+
+// ToolResult is what a tool says of one region. The zero value has checked nothing, and is UNDETERMINED.
+type ToolResult struct {
+	// Values are recorded with the region. A number outside its limits fails it.
+	Values []Value
+	// Defects concern the whole region.
+	Defects []RegionDefect
+	// Scored has candidates with scores, on which Tool.Classes decide.
+	Scored *Observation
+	// Reading is the serial and the lot that the region shows, or a fault of identity, which fails it. The recipe
+	// fills in Tool and Region, and applies Tool.Identity.
+	Reading *CodeReading
+	// Undetermined says why the region cannot be judged, and the remedy. Empty: it can.
+	Undetermined string
+}
+
+// RegionDefect is a defect that a tool calls without a score.
+type RegionDefect struct {
+	Class  string
+	Detail string // explains it to a person
+	Review bool   // an operator decides; otherwise it is FAIL
+}
+
+func (r ToolResult) isEmpty() bool {
+	return len(r.Values) == 0 && len(r.Defects) == 0 && r.Scored == nil && r.Reading == nil
+}

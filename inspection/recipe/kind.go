@@ -1,0 +1,166 @@
+package recipe
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// ToolKind is a kind of region tool. See "Adding a tool" in CONTRIBUTING.md.
+type ToolKind struct {
+	// Name is the key by which a tool selects the kind. It is one of Keys.
+	Name string
+	// Keys is a struct that declares and documents the keys of such a tool, as Schema does.
+	Keys any
+	// Parse reads and checks a tool's settings. It reports faults to them, and its result is then dropped. The caller
+	// sets Kind and Bit.
+	Parse func(Settings) inspection.Tool
+}
+
+// kinds is written only while the program is initialised.
+var kinds = map[string]ToolKind{}
+
+// RegisterTool lets recipes use a kind. Call it from an init function. It panics if the name is taken.
+func RegisterTool(k ToolKind) {
+	if _, taken := kinds[k.Name]; taken {
+		panic("recipe: two kinds of tool are named " + k.Name)
+	}
+	kinds[k.Name] = k
+}
+
+// ToolKinds returns the registered kinds, sorted by name.
+func ToolKinds() (all []ToolKind) {
+	for _, name := range slices.Sorted(maps.Keys(kinds)) {
+		all = append(all, kinds[name])
+	}
+	return all
+}
+
+// tool reads a tool. The first of its keys that names a kind selects that kind.
+func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
+	o := d.object(n, path)
+	at := slices.IndexFunc(o.keys, func(key string) bool { return kinds[key].Parse != nil })
+	if at < 0 {
+		if n.Kind == yaml.MappingNode {
+			known := strings.Join(slices.Sorted(maps.Keys(kinds)), ", ")
+			d.fail(n, path, "give it one of the keys "+known+"; for another kind, upgrade Assay",
+				"it names no kind of tool that this version knows")
+		}
+		return inspection.Tool{}
+	}
+	kind := kinds[o.keys[at]]
+	s := Settings{parser: d, object: o}
+	allowed := append(keysOf[toolKeys](), keysOfType(reflect.TypeOf(kind.Keys))...)
+	for _, key := range o.keys {
+		if !slices.Contains(allowed, key) {
+			d.fail(o.at(key), o.name(clip(key)), suggest(key, allowed), "a %s tool has no such key", kind.Name)
+		}
+	}
+	t := kind.Parse(s)
+	t.Kind = kind.Name
+	t.Bit = o.integer("bit", 0, inspection.LastToolBit, noBit, "write one of the 32 bits of a PLC's double word")
+	return t
+}
+
+// Settings is the YAML mapping of a tool, or one within it. Each method reports a value of the wrong type or range with
+// its line. For such a value, and for a missing key, it returns the zero value.
+type Settings struct {
+	parser *recipeParser
+	object object
+}
+
+// Mapping returns the mapping under a key that is present. keys is the struct that declares its keys.
+func (s Settings) Mapping(key string, keys any) Settings {
+	s.object = s.parser.object(s.object.at(key), s.object.name(key), keysOfType(reflect.TypeOf(keys))...)
+	return s
+}
+
+// Has reports whether a key is present.
+func (s Settings) Has(key string) bool { return s.object.has(key) }
+
+// Require is Has, and reports a missing key as a fault.
+func (s Settings) Require(key, remedy string) bool { return s.object.require(key, remedy) }
+
+// Fail reports a fault at a key. format gives the reason.
+func (s Settings) Fail(key, remedy, format string, args ...any) {
+	s.parser.fail(s.object.at(key), s.object.name(key), remedy, format, args...)
+}
+
+// Flag reads true or false.
+func (s Settings) Flag(key string) bool { return s.object.flag(key) }
+
+// Choice reads one of the words.
+func (s Settings) Choice(key string, words ...string) string { return s.object.choice(key, words...) }
+
+// Number reads a number from lo to hi, both included.
+func (s Settings) Number(key string, lo, hi float64) float64 { return s.object.number(key, lo, hi, 0) }
+
+// Text reads any text. remedy is for a value of another type.
+func (s Settings) Text(key, remedy string) string {
+	if n := s.object.scalar(key, "text", remedy, "!!str", "!!int"); n != nil {
+		return n.Value
+	}
+	return ""
+}
+
+// Limits reads min and max of an inspection.Value that lies from lo to hi. Some values must pass, and some must fail.
+func (s Settings) Limits(lo, hi float64) (lower, upper *float64) {
+	before := len(s.parser.errs)
+	from := s.object.number("min", lo, hi, lo)
+	to := s.object.number("max", lo, hi, hi)
+	switch {
+	case len(s.parser.errs) > before || s.object.node.Kind != yaml.MappingNode:
+	case from > to:
+		s.Fail("min", "lower it, or raise max", "%g is above max %g: no part would pass", from, to)
+	case from == lo && to == hi:
+		s.Fail("min", "set min, max or both within that range", "every value from %g to %g would pass", lo, hi)
+	}
+	if s.Has("min") {
+		lower = &from
+	}
+	if s.Has("max") {
+		upper = &to
+	}
+	return lower, upper
+}
+
+// Model reads the required key model.
+func (s Settings) Model() inspection.ModelSelector { return s.parser.model(s.object) }
+
+// Classes reads the required key classes.
+func (s Settings) Classes() map[string]inspection.ClassRule { return s.parser.classes(s.object) }
+
+// Identity reads the keys sets and matches. Each is serial, lot, or a list of both.
+func (s Settings) Identity() (rule inspection.IdentityRule) {
+	s.identityUse("sets", inspection.IdentitySets, &rule)
+	s.identityUse("matches", inspection.IdentityMatches, &rule)
+	return rule
+}
+
+func (s Settings) identityUse(key string, use inspection.IdentityUse, rule *inspection.IdentityRule) {
+	tool := s.object
+	if !tool.has(key) {
+		return
+	}
+	fields := []*yaml.Node{tool.at(key)}
+	if fields[0].Kind == yaml.SequenceNode {
+		fields = tool.list(key)
+	}
+	uses := map[string]*inspection.IdentityUse{"serial": &rule.Serial, "lot": &rule.Lot}
+	for _, n := range fields {
+		switch known := uses[n.Value]; {
+		case known == nil:
+			tool.fail(n, tool.name(key), "write serial, lot or [serial, lot]", "%s is not allowed", describe(n))
+		case *known != inspection.IdentityUnused:
+			const remedy = "name it once: sets also compares it with a value that was announced"
+			tool.fail(n, tool.name(key), remedy, "%s is named twice", n.Value)
+		default:
+			*known = use
+		}
+	}
+}

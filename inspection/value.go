@@ -1,0 +1,74 @@
+package inspection
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Value is a named output of a tool: a number with its unit and limits, or a text.
+type Value struct {
+	Name string `json:"name"` // unique within its region
+	// Number is nil for a text. A tool rounds it to the digits that matter, so that people see what was compared.
+	Number *float64 `json:"number,omitempty"`
+	Unit   string   `json:"unit,omitempty"` // a symbol, such as mm; empty: none
+	Min    *float64 `json:"min,omitempty"`  // the lowest number that passes; nil: no limit
+	Max    *float64 `json:"max,omitempty"`  // the highest
+	Text   string   `json:"text,omitempty"`
+}
+
+// The classes of a defect that stands for a number outside its limits.
+const (
+	ClassBelowLimit = "below_limit"
+	ClassAboveLimit = "above_limit"
+)
+
+// Fault returns ClassBelowLimit or ClassAboveLimit for a number outside its limits, and otherwise "".
+func (v Value) Fault() string {
+	switch {
+	case v.Number == nil:
+	case v.Min != nil && *v.Number < *v.Min:
+		return ClassBelowLimit
+	case v.Max != nil && *v.Number > *v.Max:
+		return ClassAboveLimit
+	}
+	return ""
+}
+
+// isValid reports whether all numbers are finite, and limits have a number to compare.
+func (v Value) isValid() bool {
+	for _, x := range [...]*float64{v.Number, v.Min, v.Max} {
+		if x != nil && (v.Number == nil || !finite(*x)) {
+			return false
+		}
+	}
+	return true
+}
+
+// String writes "width 4.02 mm (3.9 to 4.1)" or "code PC01".
+func (v Value) String() string {
+	if v.Number == nil {
+		return v.Name + " " + v.Text
+	}
+	format := func(x *float64) string { return strconv.FormatFloat(*x, 'f', -1, 64) }
+	s := strings.TrimSpace(v.Name + " " + format(v.Number) + " " + v.Unit)
+	switch {
+	case v.Min != nil && v.Max != nil:
+		return s + " (" + format(v.Min) + " to " + format(v.Max) + ")"
+	case v.Min != nil:
+		return s + " (at least " + format(v.Min) + ")"
+	case v.Max != nil:
+		return s + " (at most " + format(v.Max) + ")"
+	}
+	return s
+}
+
+// MeasuredRegions returns a frame's regions with their values, from the first judgement that counts and has any
+// region. A repeated image gives none, because it shows an earlier part.
+func (r *Result) MeasuredRegions() []RegionResult {
+	for _, j := range r.Judgements {
+		if j.Role.Counts() && !j.Frozen() && len(j.Regions) > 0 {
+			return j.Regions
+		}
+	}
+	return nil
+}

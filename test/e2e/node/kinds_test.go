@@ -1,0 +1,124 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func lampRecipe(tool string) string {
+	return fmt.Sprintf(`name: lamp
+budget: %v
+image: {size: [80, 40]}
+regions: [{name: led, tool: lit, box: [40, 0, 80, 40]}]
+tools: {lit: {%s}}
+`, testutil.LongBudget, tool)
+}
+
+// lampFrame is black, but for the grey value in its right half.
+func lampFrame(serial string, grey byte) inspection.Frame {
+	im := image.NewGray(image.Rect(0, 0, 80, 40))
+	for i := range im.Pix {
+		if i%80 >= 40 {
+			im.Pix[i] = grey
+		}
+	}
+	return inspection.Frame{Recipe: "lamp", Serial: serial, Image: codetest.Raw(im)}
+}
+
+func TestValuesReachRecordExportAndMessage(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.Start().WaitReady()
+	file := testutil.TempFile(t, "lamp.yaml", lampRecipe("brightness: {min: 100, max: 200}"))
+	n.MustAssay("recipes", "apply", file, "--reason", "new")
+	n.WaitRecipeReady("lamp")
+	cam := n.NewCamera("cam-1")
+	for grey, fault := range map[byte]string{0: "below_limit", 100: "", 201: "above_limit"} {
+		serial := fmt.Sprint("L", grey)
+		o := n.Judge(cam, lampFrame(serial, grey))
+		if (o.Verdict == inspection.Pass) != (fault == "") {
+			t.Errorf("grey value %d: got %v, want the fault %q", grey, o.Verdict, fault)
+		}
+		shown := n.MustAssay("results", "show", string(o.Answer.ID))
+		testutil.WantText(t, shown, fmt.Sprintf("brightness %d (100 to 200)", grey))
+
+		table := n.MustAssay("export", "values", "--serial", serial, "--out", "-")
+		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s\r\n", grey, fault))
+
+		var list assayv1.ListPartsResponse
+		n.MustCall("GET", "/v1/parts?details=true&serial="+serial, "", &list)
+		values := list.GetParts()[0].GetDetails().GetValues()
+		if len(values) != 1 || values[0].GetValue().Number == nil || values[0].GetValue().GetNumber() != float64(grey) {
+			t.Errorf("grey value %d: the part's message has %v", grey, values)
+		}
+	}
+}
+
+// laterKind stands for a kind of a later version. Nodes in this process know it, and child processes do not.
+type laterKind struct {
+	Later bool `yaml:"later"`
+}
+
+func init() {
+	parse := func(recipe.Settings) inspection.Tool { return inspection.Tool{Checker: laterKind{}} }
+	recipe.RegisterTool(recipe.ToolKind{Name: "later", Keys: laterKind{}, Parse: parse})
+}
+
+func (laterKind) Load() error                      { return nil }
+func (laterKind) Run(inspection.Crop) (any, error) { return nil, nil }
+func (laterKind) Judge(inspection.Observation) inspection.ToolResult {
+	return inspection.ToolResult{Values: []inspection.Value{{Name: "state", Text: "on"}}}
+}
+
+func TestNodeWithoutAKindJudgesNoneOfItsFrames(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := testutil.NewNode(t, func(c *config.Config) { c.Inference.Threads = 1 })
+	a.WriteRecipe("lamp.yaml", lampRecipe("brightness: {min: 100}"))
+	joinCluster(a, "a", db).Start().WaitRecipeReady("lamp")
+	old := joinCluster(testutil.NewChildNode(t), "old", db, a).Start()
+	old.WaitRecipeReady("lamp")
+	waitMembers(t, a, "old")
+	atOld := old.NewCamera("cam-2", func(c *camera.StreamConfig) {
+		c.Station = "cell"
+		c.DialOptions = append(c.DialOptions, reachOnly(old))
+	})
+	if o := old.Judge(atOld, lampFrame("before", 150)); o.Verdict != inspection.Pass {
+		t.Fatalf("with a kind that it knows, the old node gives %v (%s)", o.Verdict, o.Reason)
+	}
+
+	body := fmt.Sprintf(`{"yaml": %q, "base": 1, "by": "Li", "reason": "new"}`, lampRecipe("later: true"))
+	a.MustCall("POST", "/v1/recipes", body, &assayv1.ApplyRecipeResponse{})
+	a.WaitRecipeReady("lamp")
+	testutil.Eventually(t, "the old node says what it lacks", func() error {
+		if status := old.Recipe("lamp").String(); !strings.Contains(status, "upgrade Assay") {
+			return errors.New(status)
+		}
+		return nil
+	})
+	if o := old.Judge(atOld, lampFrame("after", 151)); o.Verdict == inspection.Pass {
+		t.Errorf("the old node passes a part: %+v", o.Answer.Judgement)
+	}
+	cam := a.NewCamera("cam-1")
+	var tickets []*camera.Ticket
+	for i := range 16 {
+		tickets = append(tickets, a.Send(cam, lampFrame(fmt.Sprint("L", i), byte(i))))
+	}
+	for _, ticket := range tickets {
+		if j := a.WaitAnswer(ticket).Answer.Judgement; j.Verdict != inspection.Pass || j.Node != "a" {
+			t.Errorf("got %v (%s) from node %s, want PASS from a", j.Verdict, j.Detail, j.Node)
+		}
+	}
+}
