@@ -164,6 +164,32 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   })
 })
 
+test('a brightness tool is set in its form, and an operator sees its value', async ({ node, page, review }) => {
+  await open(review, node, 'eva', 'products/lid')
+  await review.button(/^plate/).click()
+  await page.getByRole('combobox', { name: 'Tool', exact: true }).selectOption('new:brightness')
+  await page.getByLabel('Highest brightness').fill('')
+  await page.getByLabel('Lowest brightness').fill('250')
+  await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
+  const measured = /\d+(\.\d)? \(≥ 250\)/
+  await expect(page.getByRole('row', { name: /^plate brightness/ })).toContainText(measured)
+  await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
+  await page.screenshot({ path: '/tmp/shot1.png', fullPage: true })
+
+  await review.button('Save as draft').click()
+  await review.dialog.getByLabel('Reason').fill('check the plate')
+  await review.button('Save and review').click()
+  await expect(page).toHaveURL(/draft=[0-9a-f]{12}$/)
+  await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
+  await node.stream([goodCovers(node)[0]], { line: 'L2', station: 'lids', recipe: 'lid' })
+  const [{ id }] = await node.resultsFromCli('--line=L2')
+  await page.goto(`${node.url}#results?id=${id}`)
+  await expect(page.getByRole('heading', { name: 'Below the limit' })).toBeVisible()
+  await expect(page.getByRole('definition').filter({ hasText: measured })).toBeVisible()
+  await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
+  await page.screenshot({ path: '/tmp/shot2.png' })
+})
+
 test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
   node,
   page,

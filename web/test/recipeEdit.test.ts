@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as recipes from '../src/console/products/editor/recipe.ts'
+import { toolPresets } from '../src/console/products/editor/toolKinds.ts'
 import { parse, removeValue, setValue, valueAt } from '../src/console/products/editor/yamlEdit.ts'
 
 const taught = `# The recipe of a taught product.
@@ -78,7 +79,8 @@ test('any sequence of edits gives the intended values, and keeps the other comme
 
 test('the first tool leaves the whole image checked as before', () => {
   const drawn = recipes.addShape(taught, 'region', recipes.boxOutline([10, 10, 90, 90]), {})
-  const text = recipes.addTool(recipes.toTools(drawn, size), ['regions', 0], 'presence', [
+  const presence = toolPresets.find(({ name }) => name === 'presence')!
+  const text = recipes.addTool(recipes.toTools(drawn, size), ['regions', 0], presence, [
     'lid-presence',
   ])
   expect(parse(text)).toMatchObject({

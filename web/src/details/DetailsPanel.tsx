@@ -5,10 +5,8 @@ import { formatDateTime, formatDuration, type Texts } from '../i18n/index.ts'
 import {
   activeDispositions,
   foundByContainment,
-  hasScore,
   operatorOf,
   parseVerdict,
-  readCode,
   type CalledDefect,
   type Disposition,
   type ReviewItem,
@@ -24,6 +22,7 @@ import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
 import { RegionList } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
+import { formatValues, valuesTitle } from './values.ts'
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
@@ -102,7 +101,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <VerdictBadge verdict={defect.verdict} />
       <h1>{classLabel(item, defect.class, defect.tool)}</h1>
       {wrongCount && <p className="wrong-count">{wrongCount}</p>}
-      {hasScore(defect) && (
+      {defect.hasScore && (
         <div className="score-gauge" role="img" aria-label={score}>
           <b>{score}</b>
           {rule && <ThresholdTrack rule={rule} score={defect.score} />}
@@ -110,8 +109,8 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       )}
       <DefinitionList
         rows={[
-          [t.size, hasScore(defect) ? formatSize(defect) : ''],
-          [t.codeRead, readCode(item.result, defect.region)],
+          [t.size, defect.hasScore ? formatSize(defect) : ''],
+          [valuesTitle(defect.values, t), formatValues(defect.values)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],

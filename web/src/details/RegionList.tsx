@@ -1,8 +1,9 @@
 import { useApp } from '../app/context.ts'
-import { parseVerdict, readCode, regionResults, type ReviewItem } from '../state/item.ts'
+import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
+import { formatValues } from './values.ts'
 
-/** What each tool found in its regions, with the codes that were read. */
+/** What each tool found in its regions, with the values. */
 export function RegionList({ item }: { item: ReviewItem }) {
   const { t } = useApp()
   const regions = regionResults(item.result)
@@ -11,10 +12,10 @@ export function RegionList({ item }: { item: ReviewItem }) {
     <section>
       <h2>{t.checkedRegions}</h2>
       <ul className="region-list">
-        {regions.map(({ name, tool, verdict }) => (
+        {regions.map(({ name, tool, verdict, values }) => (
           <li key={name} title={`${t.tool}: ${tool}`}>
             <span>{name}</span>
-            <bdi className="muted">{readCode(item.result, name)}</bdi>
+            <bdi className="muted" title={formatValues(values)}>{formatValues(values)}</bdi>
             <VerdictBadge verdict={parseVerdict(verdict)} />
           </li>
         ))}

@@ -1,5 +1,5 @@
 import { useApp } from '../app/context.ts'
-import { hasScore, type CalledDefect, type ReviewItem } from '../state/item.ts'
+import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 
@@ -57,7 +57,7 @@ function DefectCard({
           {disposition ? (
             <DispositionBadge kind={disposition.kind} />
           ) : (
-            hasScore(defect) && <ScoreMeter item={item} defect={defect} />
+            defect.hasScore && <ScoreMeter item={item} defect={defect} />
           )}
         </span>
       </span>

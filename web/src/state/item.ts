@@ -33,6 +33,9 @@ export interface CalledDefect {
   code: string
   severity: number
   score: number
+  hasScore: boolean
+  /** What its tool has measured or read in its region. */
+  values: wire.ToolValue[]
   box: wire.Box
   mask?: wire.Mask
   boxMm?: wire.Box
@@ -159,7 +162,7 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
           intersectionOverUnion(other.box, box) > sameDefectIoU,
       )
       if (!match) {
-        merged.push(toCalledDefect(defect, box, ref))
+        merged.push(toCalledDefect(defect, judgement, box, ref))
         continue
       }
       match.refs.push(ref)
@@ -172,13 +175,15 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
   return merged.sort((a, b) => b.score - a.score)
 }
 
-function toCalledDefect(defect: wire.Defect, box: wire.Box, ref: DefectRef): CalledDefect {
+function toCalledDefect(defect: wire.Defect, judgement: wire.Judgement, box: wire.Box, ref: DefectRef): CalledDefect {
   return {
     refs: [ref],
     class: defect.class,
     code: defect.code,
     severity: defect.severity,
     score: defect.score,
+    hasScore: hasScore(defect, judgement),
+    values: judgement.regions.find((it) => it.name === defect.region)?.values ?? [],
     box,
     mask: defect.mask ?? undefined,
     boxMm: defect.boxMm ?? undefined,
@@ -197,13 +202,9 @@ const judgementOfTools = (result: wire.Result) =>
 /** What tools found in their regions. It is empty for a recipe without tools. */
 export const regionResults = (result: wire.Result) => judgementOfTools(result)?.regions ?? []
 
-/** The text of the code that was read in a region. */
-export const readCode = (result: wire.Result, region: string) =>
-  judgementOfTools(result)?.codes.find((code) => code.region === region)?.text
-
-/** A wrong count and a wrong code come from a rule, so their score says nothing. */
-export const hasScore = (defect: CalledDefect) =>
-  !defect.count && !(defect.tool && defect.class.startsWith('code_'))
+/** Only a model gives a score. A wrong count has none, and neither has a defect of a tool without a model. */
+export const hasScore = (defect: wire.Defect, judgement: wire.Judgement) =>
+  !defect.count && !judgement.regions.some((it) => it.name === defect.region && !it.model?.name)
 
 export function intersectionOverUnion(a: wire.Box, b: wire.Box): number {
   const width = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1)

@@ -1,6 +1,6 @@
 // What is drawn over an image. Each outline lies on a wider halo, so that it shows on black, white and copper.
 import { useApp } from '../app/context.ts'
-import { hasScore, type CalledDefect, type ReviewItem } from '../state/item.ts'
+import type { CalledDefect, ReviewItem } from '../state/item.ts'
 import type { Box } from '../wire.gen.ts'
 import { imageToPane, scaleBar, type Point, type Size } from './geometry.ts'
 import { maskToPath } from './mask.ts'
@@ -128,7 +128,7 @@ function DefectLabel({
       {isSelected && (
         <>
           {' '}
-          {label} {hasScore(defect) && <i>{defect.score.toFixed(2)}</i>}
+          {label} {defect.hasScore && <i>{defect.score.toFixed(2)}</i>}
         </>
       )}
     </span>

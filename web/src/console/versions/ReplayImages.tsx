@@ -3,8 +3,9 @@ import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { formatValues } from '../../details/values.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
-import { parseVerdict } from '../../state/item.ts'
+import { hasScore, parseVerdict } from '../../state/item.ts'
 import { rulesOf } from '../../state/rules.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { squareAround } from '../../viewer/geometry.ts'
@@ -53,6 +54,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
   const size = [image.draft, image.baseline].find((it) => it?.imageStats?.width)?.imageStats
   const side = (title: string, judgement: Judgement | null) => {
     const called = judgement?.defects.filter((it) => it.called) ?? []
+    const measured = judgement?.regions.filter((it) => it.values.length > 0) ?? []
     const classOf = (verdict: string) => parseVerdict(verdict).toLowerCase()
     return (
       <figure aria-label={title}>
@@ -74,10 +76,13 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
               disabled={!size}
               onClick={() => setCrop(roundOutwards(squareAround(it.box, size!)))}
             >
-              {`${labelOf(it)} ${it.score.toFixed(2)}`}
+              {hasScore(it, judgement!) ? `${labelOf(it)} ${it.score.toFixed(2)}` : labelOf(it)}
             </Button>
           ))}
         </div>
+        {measured.map(({ name, values }) => (
+          <p key={name} className="muted">{`${name}: ${formatValues(values)}`}</p>
+        ))}
         {called.length === 0 && judgement?.detail && <p lang="en">{judgement.detail}</p>}
       </figure>
     )

@@ -1,5 +1,6 @@
 // The forms of a shape and of the locator.
 import { Copy, Trash2 } from 'lucide-react'
+import { useApp } from '../../../app/context.ts'
 import type { Size } from '../../../viewer/geometry.ts'
 import { Card, Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -8,8 +9,9 @@ import { ChoiceSetting, Input, NumberSetting, TextSetting } from './controls.tsx
 import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { addTool, boundsOf, boxOutline, cropsOf, keysAt, listAt, modelOf } from './recipe.ts'
-import { newTools, setAlign, setPurpose, textAt, toTools } from './recipe.ts'
+import { setAlign, setPurpose, textAt, toTools } from './recipe.ts'
 import type { NewTool, Outline, Recipe } from './recipe.ts'
+import { toolPresets } from './toolKinds.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
 /** By which a copy is moved, as a share of the image's width. */
@@ -107,16 +109,17 @@ export function ShapeSettings({ shape, image, onChanged, onCopy, onRemove }: Pro
 
 /** Chooses a region's tool or kind. */
 function Purpose({ region, image }: { region: Path; image?: Size }) {
+  const { t } = useApp()
   const text = useTexts(texts)
   const { recipe, models, change, changeText } = useEditing()
   const tools = keysAt(recipe, ['tools'])
   const key = textAt(recipe, [...region, 'tool']) ? 'tool' : 'kind'
   const value = textAt(recipe, [...region, key])
 
-  const create = (kind: NewTool) =>
+  const create = (preset: NewTool) =>
     change((edit) => {
       const names = models.map(({ ref }) => ref.name)
-      const yaml = addTool(toTools(edit.yaml, image!), region, kind, names)
+      const yaml = addTool(toTools(edit.yaml, image!), region, preset, names)
       // Without a mask, the model of the whole image sees as a tool what it saw before.
       const model = modelOf(recipe, '')
       const fits =
@@ -128,7 +131,7 @@ function Purpose({ region, image }: { region: Path; image?: Size }) {
     })
   const choose = (option: string) => {
     const [, group, name] = /^(\w+):(.*)$/s.exec(option)!
-    if (group === 'new') create(name as NewTool)
+    if (group === 'new') create(toolPresets.find((preset) => preset.name === name)!)
     else changeText((yaml) => setPurpose(yaml, region, group as typeof key, name))
   }
   return (
@@ -145,9 +148,9 @@ function Purpose({ region, image }: { region: Path; image?: Size }) {
           </optgroup>
         )}
         <optgroup label={text.newTool} disabled={!image && recipe.model !== undefined}>
-          {newTools.map((kind) => (
-            <option key={kind} value={`new:${kind}`}>
-              {text.newTools[kind]}
+          {toolPresets.map(({ name, title }) => (
+            <option key={name} value={`new:${name}`}>
+              {title(text, t)}
             </option>
           ))}
         </optgroup>

@@ -1,14 +1,11 @@
-// The form of a tool: its model with the rules of its classes, or its code reader.
-import { Trash2 } from 'lucide-react'
-import { useState } from 'react'
-import { Card, Field, Note } from '../../ui/layout.tsx'
+// A tool's name, and the form of its kind.
+import { Card, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing } from './context.ts'
-import { ChoiceSetting, FlagSetting, NameSetting, NumberSetting, TextSetting } from './controls.tsx'
+import { NameSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
-import { cropsOf, freeName, keysAt, modelOf, renameTool, toolPath } from './recipe.ts'
-import { TeachDialog, withVersion } from './TeachDialog.tsx'
-import { removeValue, renameKey, setValue, valueAt, type Path } from './yamlEdit.ts'
+import { keysAt, renameTool, toolPath } from './recipe.ts'
+import { toolKinds } from './toolKinds.ts'
 
 export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: string }) {
   const text = useTexts(texts)
@@ -16,7 +13,7 @@ export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: strin
   const path = toolPath(tool)
   const tools = keysAt(recipe, ['tools'])
   if (tool && !tools.includes(tool)) return null
-  const readsCode = valueAt(recipe, [...path, 'code']) !== undefined
+  const kind = toolKinds.find(({ name }) => keysAt(recipe, path).includes(name))
   return (
     <Card title={tool ? text.toolSettings : text.wholeImage}>
       {tool && (
@@ -27,227 +24,8 @@ export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: strin
           onRenamed={(name) => changeText((yaml) => renameTool(yaml, tool, name), 'tool name')}
         />
       )}
-      {readsCode ? <CodeSettings path={path} /> : <ModelSettings tool={tool} shownKey={shownKey} />}
+      {kind ? <kind.Form tool={tool} path={path} shownKey={shownKey} /> : <Note>{text.noForm}</Note>}
     </Card>
   )
 }
 
-function CodeSettings({ path }: { path: Path }) {
-  const text = useTexts(texts)
-  const { recipe, changeText } = useEditing()
-  const at = (key: string) => [...path, 'code', key]
-  const values = Object.entries(text.codeValues)
-  const setList = (key: string) => (chosen: string) =>
-    changeText((yaml) => {
-      const names = chosen.split(',')
-      const to = [...path, key]
-      return chosen ? setValue(yaml, to, names.length > 1 ? names : chosen) : removeValue(yaml, to)
-    })
-  return (
-    <>
-      <div className="pair">
-        <ChoiceSetting
-          label={text.codeFormat}
-          path={at('format')}
-          options={[
-            ['datamatrix', 'Data Matrix'],
-            ['qr', 'QR'],
-            ['code128', 'Code 128'],
-          ]}
-        />
-        <TextSetting label={text.codePattern} path={at('pattern')} placeholder={text.anyText} />
-        <ChoiceSetting
-          label={text.sets}
-          path={[...path, 'sets']}
-          options={values}
-          onChosen={setList('sets')}
-        />
-        <ChoiceSetting
-          label={text.matches}
-          path={[...path, 'matches']}
-          options={values}
-          onChosen={setList('matches')}
-        />
-      </div>
-      <FlagSetting
-        label={text.dotted}
-        path={at('dotted')}
-        onChanged={(on) =>
-          changeText((yaml) =>
-            on
-              ? setValue(yaml, at('dotted'), true)
-              : removeValue(removeValue(yaml, at('dotted')), at('module_px')),
-          )
-        }
-      />
-      {valueAt(recipe, at('dotted')) === true && (
-        <NumberSetting label={text.modulePx} path={at('module_px')} />
-      )}
-    </>
-  )
-}
-
-function ModelSettings({ tool, shownKey }: { tool: string; shownKey: string }) {
-  const text = useTexts(texts)
-  const { edit, recipe, readOnly, models, missing, outdated, change, changeText } = useEditing()
-  const [teaching, setTeaching] = useState(false)
-  const path = toolPath(tool)
-  const name = modelOf(recipe, tool)
-  const versions = models.filter(({ ref }) => ref.name === name)
-  const pending = edit.models.find((label) => label.startsWith(`${name}@`))?.split('@')[1]
-  const model = versions.find(({ ref, active }) => (pending ? ref.version === pending : active))
-  const isMissing = missing.includes(name)
-  const unused = isMissing ? versions.at(-1)?.ref : undefined
-  const canTeach = name && !name.includes('@') && versions.every(({ task }) => task === 'anomaly')
-
-  const classes = keysAt(recipe, [...path, 'classes'])
-  const addClass = () => {
-    const label =
-      model?.labels.find((known) => !classes.includes(known)) ?? freeName('class', classes)
-    changeText((yaml) => setValue(yaml, [...path, 'classes', label], { review_at: 0.5 }))
-  }
-  const names = [...new Set(models.map(({ ref }) => ref.name))]
-  return (
-    <>
-      <ChoiceSetting
-        label={text.model}
-        path={[...path, 'model']}
-        hint={pending ? text.newVersion(pending) : model && text.activeVersion(model.ref.version)}
-        options={names.map((known) => [known, known])}
-        onChosen={(chosen) => changeText((yaml) => setValue(yaml, [...path, 'model'], chosen))}
-      />
-      {!name && (
-        <a className="button-secondary" href="#versions?upload=1">
-          {text.upload}
-        </a>
-      )}
-      {isMissing && canTeach && <Note tone="warning">{text.needsTeaching}</Note>}
-      {outdated.includes(name) && <Note tone="warning">{text.outdated}</Note>}
-      {!readOnly && (
-        <div className="button-row">
-          {canTeach && (
-            <button
-              className={isMissing ? 'button-primary' : 'button-secondary'}
-              onClick={() => setTeaching(true)}
-            >
-              {isMissing ? text.teach : text.teachAgain}
-            </button>
-          )}
-          {unused && (
-            <button
-              className="button-secondary"
-              onClick={() => change((now) => withVersion(now, unused, cropsOf(now)[name]))}
-            >
-              {text.useVersion(unused.version)}
-            </button>
-          )}
-        </div>
-      )}
-      {classes.map((label, i) => (
-        <ClassRule key={i} path={[...path, 'classes', label]} labels={classes} />
-      ))}
-      {!readOnly && (
-        <button className="button-secondary" onClick={addClass}>
-          {text.addClass}
-        </button>
-      )}
-      {teaching && (
-        <TeachDialog tool={tool} shownKey={shownKey} onClose={() => setTeaching(false)} />
-      )}
-    </>
-  )
-}
-
-/** The keys that a rule of each kind starts with. The kinds exclude each other. */
-const ruleKinds: Record<string, Record<string, unknown>> = {
-  call: { review_at: 0.5 },
-  count: { expect: 1 },
-  ignore: { ignore: true },
-}
-const exclusiveKeys = ['review_at', 'reject_at', 'max_count', 'expect', 'present_at', 'ignore']
-
-function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
-  const text = useTexts(texts)
-  const { recipe, readOnly, changeText } = useEditing()
-  const label = String(path.at(-1))
-  const at = (...keys: string[]) => ({ path: [...path, ...keys], keep: path.length })
-  const expected = valueAt(recipe, [...path, 'expect'])
-  const countsOrCalls = expected === undefined ? 'call' : 'count'
-  const kind = valueAt(recipe, [...path, 'ignore']) === true ? 'ignore' : countsOrCalls
-  const setKind = (chosen: string) =>
-    changeText((yaml) => {
-      const [[key, value]] = Object.entries(ruleKinds[chosen])
-      return exclusiveKeys
-        .filter((other) => other !== key)
-        .reduce(
-          (rest, other) => removeValue(rest, [...path, other]),
-          setValue(yaml, [...path, key], value),
-        )
-    })
-  const score = { step: 0.05, placeholder: text.never }
-  return (
-    <div className="class-rule" role="group" aria-label={text.ruleFor(label)}>
-      <div className="rule-heading">
-        {label === '*' ? (
-          <b>{labels.length > 1 ? text.otherClasses : text.allClasses}</b>
-        ) : (
-          <NameSetting
-            label={text.className}
-            name={label}
-            taken={labels}
-            onRenamed={(name) => changeText((yaml) => renameKey(yaml, path, name), 'class name')}
-          />
-        )}
-        <Field label={text.rule}>
-          <select value={kind} onChange={({ target }) => setKind(target.value)}>
-            {Object.keys(ruleKinds).map((option) => (
-              <option key={option} value={option} disabled={option === 'count' && label === '*'}>
-                {text.ruleKinds[option]}
-              </option>
-            ))}
-          </select>
-        </Field>
-        {!readOnly && labels.length > 1 && (
-          <button
-            className="tool-button"
-            title={text.removeRule}
-            aria-label={text.removeRule}
-            onClick={() => changeText((yaml) => removeValue(yaml, path))}
-          >
-            <Trash2 size={17} />
-          </button>
-        )}
-      </div>
-      {kind === 'call' && (
-        <div className="pair">
-          <NumberSetting label={text.reviewAt} {...at('review_at')} {...score} />
-          <NumberSetting label={text.rejectAt} {...at('reject_at')} {...score} />
-          <NumberSetting label={text.minSize} {...at('min_size_px')} placeholder={text.noLimit} />
-          <NumberSetting label={text.maxCount} {...at('max_count')} placeholder={text.noLimit} />
-        </div>
-      )}
-      {kind === 'count' && (
-        <div className="pair">
-          {typeof expected === 'object' ? (
-            <>
-              <NumberSetting label={text.atLeast} {...at('expect', 'min')} placeholder="0" />
-              <NumberSetting
-                label={text.atMost}
-                {...at('expect', 'max')}
-                placeholder={text.noLimit}
-              />
-            </>
-          ) : (
-            <NumberSetting label={text.expect} {...at('expect')} required />
-          )}
-          <NumberSetting
-            label={text.presentAt}
-            {...at('present_at')}
-            step={0.05}
-            placeholder="0.5"
-          />
-        </div>
-      )}
-    </div>
-  )
-}

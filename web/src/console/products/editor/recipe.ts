@@ -193,18 +193,11 @@ export const toolsOf = (recipe: Recipe) =>
 export const modelOf = (recipe: Recipe, tool: string) =>
   textAt(recipe, [...toolPath(tool), 'model'])
 
-export const newTools = ['surface', 'presence', 'code', 'model'] as const
-export type NewTool = (typeof newTools)[number]
-
-function settingsOf(kind: NewTool, model: string): Recipe {
-  const review = { '*': { review_at: 0.5 } }
-  const present = { item: { expect: 1, present_at: 0.5 }, '*': { ignore: true } }
-  return {
-    surface: { model, classes: review },
-    presence: { model, classes: present },
-    code: { code: { format: 'datamatrix' } },
-    model: { model: '', classes: review },
-  }[kind]
+export interface NewTool {
+  /** A number is added if the recipe has that name already. */
+  name: string
+  /** model is a free name for a model that is still to be taught. */
+  settings(model: string): Recipe
 }
 
 /**
@@ -236,13 +229,13 @@ export function setPurpose(
 }
 
 /** Gives a region of a recipe with tools a new tool. models are the names that its model must not take. */
-export function addTool(yaml: string, region: Path, kind: NewTool, models: string[]): string {
+export function addTool(yaml: string, region: Path, preset: NewTool, models: string[]): string {
   const recipe = parseRecipe(yaml)!
-  const tool = freeName(kind, toolsOf(recipe))
+  const tool = freeName(preset.name, toolsOf(recipe))
   const stem = `${textAt(recipe, ['name']).slice(0, 40)}-${tool}`.toLowerCase()
   const taken = [...models, ...toolsOf(recipe).map((other) => modelOf(recipe, other))]
   const model = freeName(stem.replace(/[^a-z0-9_-]+/g, '-').replace(/^[_-]+/, ''), taken)
-  return setPurpose(setValue(yaml, ['tools', tool], settingsOf(kind, model)), region, 'tool', tool)
+  return setPurpose(setValue(yaml, ['tools', tool], preset.settings(model)), region, 'tool', tool)
 }
 
 export const renameTool = (yaml: string, from: string, to: string) =>

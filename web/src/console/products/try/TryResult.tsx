@@ -1,6 +1,7 @@
 import { useMemo } from 'react'
 import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
+import { formatValues } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
@@ -106,13 +107,13 @@ export function computeTime({ timings: t }: Judgement): number {
   return Math.ceil(stages.reduce((sum, stage) => sum + milliseconds(stage), 0))
 }
 
-type Row = Pick<RegionResult, 'name' | 'tool' | 'verdict' | 'score'>
+type Row = Pick<RegionResult, 'name' | 'tool' | 'verdict' | 'score' | 'model' | 'values'>
 
 function Findings({ response, stale }: { response: TryImageResponse; stale?: boolean }) {
   const { t } = useApp()
   const text = useTexts(texts)
   const { judgement } = response
-  const { defects, regions, codes, imageStats } = judgement
+  const { defects, regions, imageStats } = judgement
   const verdict = parseVerdict(judgement.verdict)
   const took = computeTime(judgement)
   const budget = milliseconds(response.budget)
@@ -120,16 +121,17 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
   const whole: Row = {
     name: '',
     tool: judgement.model?.name ?? '',
+    model: judgement.model,
+    values: [],
     verdict: judgement.verdict,
     score: Math.max(0, ...defects.map((defect) => defect.score)),
   }
   const rows: Row[] = regions.length > 0 || verdict === 'UNDETERMINED' ? regions : [whole]
-  const codeOf = (row: Row) => codes.find((code) => code.region === row.name)
   const describe = ({ class: name, count }: Defect) =>
     count ? `${builtInLabel(name, t)}: ${count.class}` : builtInLabel(name, t)
   const foundIn = (row: Row) => {
     const own = defects.filter((d) => d.called && (!row.name || d.region === row.name))
-    return [...new Set([codeOf(row)?.text, ...own.map(describe)])].filter(Boolean).join(', ')
+    return [...new Set([formatValues(row.values), ...own.map(describe)])].filter(Boolean).join(', ')
   }
   return (
     <div className="findings">
@@ -177,7 +179,7 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
             {
               title: text.score,
               kind: 'number',
-              cell: (row) => (codeOf(row) ? '–' : row.score.toFixed(2)),
+              cell: (row) => (row.model?.name ? row.score.toFixed(2) : '–'),
             },
           ]}
         />

@@ -76,6 +76,7 @@ export const en = {
   kinds: { exclude: 'Ignore defects', include: 'Look only here' },
   kindShort: byValue({ exclude: 'ignored', include: 'only here' }),
   toolSettings: 'Settings of the tool',
+  noForm: 'This kind of tool is set in the YAML tab.',
   toolName: 'Tool name',
   codeFormat: 'Kind of code',
   codePattern: 'Regular expression',

@@ -66,6 +66,7 @@ export const zh: typeof en = {
   kinds: { exclude: '忽略缺陷', include: '只检查此处' },
   kindShort: { exclude: '已忽略', include: '仅此处' },
   toolSettings: '工具设置',
+  noForm: '此类工具请在 YAML 页中设置。',
   toolName: '工具名称',
   codeFormat: '码制',
   codePattern: '正则表达式',
