@@ -44,25 +44,26 @@ func (r *Relay) Close(context.Context) error {
 }
 
 // Send asks one member to commit a request. After an error the outcome is unknown, and the next call asks another.
-func (r *Relay) Send(ctx context.Context, request []byte) error {
+func (r *Relay) Send(ctx context.Context, request []byte) (reply []byte, err error) {
 	members := r.members()
 	r.conns.retain(members)
 	m, ok := r.choose(members)
 	if !ok {
-		return errors.New("no other node of this version is available")
+		return nil, errors.New("no other node of this version is available")
 	}
+	var resp *assayv1.WriteResponse
 	conn, err := r.conns.get(m)
 	if err == nil {
-		_, err = assayv1.NewPeerServiceClient(conn).Write(ctx, &assayv1.WriteRequest{Transaction: request})
+		resp, err = assayv1.NewPeerServiceClient(conn).Write(ctx, &assayv1.WriteRequest{Transaction: request})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
 		r.failed[m.ID] = time.Now()
-		return fmt.Errorf("node %s: %w", m.Name, err)
+		return nil, fmt.Errorf("node %s: %w", m.Name, err)
 	}
 	r.current = m.ID
-	return nil
+	return resp.GetOutcome(), nil
 }
 
 // choose leaves out other versions, which could drop a field of the request without an error.

@@ -23,7 +23,7 @@ const (
 )
 
 // Relay passes a request to Journal.WriteForPeer of another node. After an error the outcome is unknown.
-type Relay func(ctx context.Context, request []byte) error
+type Relay func(ctx context.Context, request []byte) (reply []byte, err error)
 
 // relayRequest is a transaction of another node. Both nodes run the same version of the program.
 type relayRequest struct {
@@ -40,6 +40,13 @@ type relayedShipment struct {
 	From, To         int64
 	Entries          []inspection.Entry // of all records, with their final capture times
 	Records          []journalRecord    // without entries
+}
+
+// relayedVeto is an entry of the reply. Without it, each PASS of a far node would wait for a read of its own, and a few
+// frames a second would use up its connections.
+type relayedVeto struct {
+	Key  inspection.FrameKey
+	Veto inspection.Veto
 }
 
 // roundTrip is the shortest recent round trip to the shared database.
@@ -78,7 +85,14 @@ func (j *Journal) tryRelay(ctx context.Context, request func() relayRequest) boo
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, shipTime+3*j.store.roundTrip())
 		defer cancel()
-		err = relay(ctx, body)
+		body, err = relay(ctx, body)
+	}
+	var vetoes []relayedVeto
+	if err == nil {
+		err = json.Unmarshal(body, &vetoes)
+	}
+	for _, v := range vetoes {
+		j.store.w.vetoes.put(v.Key, v.Veto)
 	}
 	if err != nil {
 		j.store.m.farWrites.Inc()
@@ -129,13 +143,13 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 
 // WriteForPeer commits what another node has passed to its Relay, in that node's name. A request may be repeated or
 // come late. ErrRefused: this node is far from the database too. ErrStale: the database is not as that node expects.
-func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
+func (j *Journal) WriteForPeer(ctx context.Context, request []byte) (reply []byte, err error) {
 	if j.store.isFar() {
-		return fmt.Errorf("%w: node %s is far from the database too", inspection.ErrRefused, j.store.cfg.Node)
+		return nil, fmt.Errorf("%w: node %s is far from the database too", inspection.ErrRefused, j.store.cfg.Node)
 	}
 	var r relayRequest
 	if err := json.Unmarshal(request, &r); err != nil {
-		return fmt.Errorf("%w: the request of another node: %w", inspection.ErrInvalid, err)
+		return nil, fmt.Errorf("%w: the request of another node: %w", inspection.ErrInvalid, err)
 	}
 	s := r.Shipment
 	if s == nil {
@@ -143,7 +157,7 @@ func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
 	}
 	items, err := prepare(s.Entries)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b := shipment{records: s.Records}
 	err = j.writer.transactFirst(ctx, func(t *Tx) {
@@ -166,10 +180,16 @@ func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
 		return t.changeImageStates(r.Images)
 	})
 	if err != nil {
-		return fmt.Errorf("store: write for node %s: %w", r.Node, err)
+		return nil, fmt.Errorf("store: write for node %s: %w", r.Node, err)
 	}
 	j.store.changes.Notify()
-	return nil
+	var vetoes []relayedVeto
+	for _, e := range s.Entries {
+		if v, ok := j.writer.vetoes.take(e.Key); ok {
+			vetoes = append(vetoes, relayedVeto{e.Key, v})
+		}
+	}
+	return json.Marshal(vetoes)
 }
 
 func (t *Tx) continueJournal(s *relayedShipment, b shipment, items []preparedEntry) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -38,8 +39,8 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 	var mu sync.Mutex
 	var committed []string
 	// relayed repeats write until near has committed a request that contains what write returns.
-	relayed := func(what string, relay func(ctx context.Context, request string) error, write func() string) string {
-		far.journal.SetRelay(func(ctx context.Context, request []byte) error { return relay(ctx, string(request)) })
+	relayed := func(what string, relay store.Relay, write func() string) string {
+		far.journal.SetRelay(relay)
 		var found string
 		far.eventually(what, func() error {
 			mark := write()
@@ -54,14 +55,14 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 		})
 		return found
 	}
-	pass := func(ctx context.Context, request string) error {
-		err := near.journal.WriteForPeer(ctx, []byte(request))
+	pass := func(ctx context.Context, request []byte) ([]byte, error) {
+		reply, err := near.journal.WriteForPeer(ctx, request)
 		if err == nil {
 			mu.Lock()
 			defer mu.Unlock()
-			committed = append(committed, request)
+			committed = append(committed, string(request))
 		}
-		return err
+		return reply, err
 	}
 	var last inspection.Entry
 	measure := func() string {
@@ -81,8 +82,9 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 
 	request := relayed("a frame is relayed", pass, measure)
 	check(inspection.ImagePending)
-	relayed("the answer of the relay is lost", func(ctx context.Context, request string) error {
-		return errors.Join(pass(ctx, request), context.DeadlineExceeded)
+	relayed("the answer of the relay is lost", func(ctx context.Context, request []byte) ([]byte, error) {
+		_, err := pass(ctx, request)
+		return nil, errors.Join(err, context.DeadlineExceeded)
 	}, measure)
 	check(inspection.ImagePending)
 	relayed("an image's state is relayed", pass, func() string {
@@ -93,12 +95,24 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 	})
 	check(inspection.ImageShed)
 
+	noRead, cancel := context.WithCancel(t.Context())
+	cancel()
+	relayed("a good image of a bad part gets its veto from the relay", pass, func() string {
+		measure()
+		again := entryAt("S1", last.Frame.Serial, inspection.Pass)
+		far.commit(again)
+		if veto, err := far.store.Veto(noRead, again.Key, true); err != nil || veto.Reason == "" {
+			return "no veto"
+		}
+		return again.Image.XXH128
+	})
+
 	for what, request := range map[string]string{
 		"a request that comes late":     request,
 		"a request for another primary": `{"Node": "far", "Generation": "other"}`,
 	} {
 		near.eventually(what+" is refused", func() error {
-			err := near.journal.WriteForPeer(t.Context(), []byte(request))
+			_, err := near.journal.WriteForPeer(t.Context(), []byte(request))
 			if err == nil {
 				t.Fatalf("%s was committed", what)
 			}
@@ -108,7 +122,7 @@ func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
 			return err // on a busy machine it may seem far for a moment
 		})
 	}
-	if err := far.journal.WriteForPeer(t.Context(), []byte(request)); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := far.journal.WriteForPeer(t.Context(), []byte(request)); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a far node as the relay: got %v, want ErrRefused", err)
 	}
 }

@@ -10,17 +10,18 @@ import (
 
 // PeerWriter commits the transactions of nodes that are far from the shared database. store.Journal implements it.
 type PeerWriter interface {
-	WriteForPeer(ctx context.Context, request []byte) error
+	WriteForPeer(ctx context.Context, request []byte) (reply []byte, err error)
 }
 
 // Write commits a transaction of another node.
 func (s *PeerService) Write(ctx context.Context, req *assayv1.WriteRequest) (*assayv1.WriteResponse, error) {
+	var reply []byte
 	err := fmt.Errorf("%w: node %s has no shared database", inspection.ErrRefused, s.node)
 	if s.deps.Writer != nil {
-		err = s.deps.Writer.WriteForPeer(ctx, req.GetTransaction())
+		reply, err = s.deps.Writer.WriteForPeer(ctx, req.GetTransaction())
 	}
 	if err != nil {
 		return nil, s.deps.Errors.Status(ctx, "Write", err)
 	}
-	return &assayv1.WriteResponse{}, nil
+	return &assayv1.WriteResponse{Outcome: reply}, nil
 }
