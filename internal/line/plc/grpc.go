@@ -147,7 +147,7 @@ func (s *Server) Write(
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	from := origin{controller: req.GetController(), via: via}
+	from := origin{controller: req.GetController(), via: route{node: via}}
 	var p *partRequest
 	switch command := req.GetCommand().(type) {
 	case *assayv1.WriteHandshakeRequest_Request:
@@ -252,7 +252,7 @@ func (s *Server) Select(
 		lot:          req.GetLot(),
 	}
 	who := inspection.Actor{Name: req.GetBy(), Role: call.GetRole(), From: call.GetPeer()}
-	chosen, err := u.chooseInOrder(c, who, via) //nolint:contextcheck // a selection outlives its call
+	chosen, err := u.chooseInOrder(c, who, route{node: via}) //nolint:contextcheck // a selection outlives its call
 	if err != nil {
 		return nil, err
 	}
@@ -269,7 +269,7 @@ func (s *Server) Select(
 }
 
 // chooseInOrder needs no control of the station: an HMI or an MES may select while a PLC requests.
-func (u *unit) chooseInOrder(c choice, who inspection.Actor, via string) (*selection, error) {
+func (u *unit) chooseInOrder(c choice, who inspection.Actor, via route) (*selection, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if err := u.selections.grpc.checkOrder(via, c.number); err != nil {

@@ -130,7 +130,7 @@ func TestCyclicSelectionIsNeverRepeated(t *testing.T) {
 
 	f.choose(3, 1, "", "")
 	f.await(9, 1, 3, 2)
-	late := origin{host: netip.MustParseAddr("127.0.0.1"), via: "frozen"}
+	late := origin{host: netip.MustParseAddr("127.0.0.1"), via: route{node: "frozen"}}
 	if err := f.server.unitOf(f.Station).write(late, 96, []uint16{2, 2}); !errors.Is(err, errServerDeviceBusy) {
 		t.Errorf("an overtaken selection: got %v, want busy", err)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // respond returns the response PDU to a request at this node's port. The registers are in the station's holder.
-func (s *Server) respond(ctx context.Context, host netip.Addr, unitID uint8, pdu []byte) []byte {
+func (s *Server) respond(ctx context.Context, conn *connection, unitID uint8, pdu []byte) []byte {
 	cfg, ok := s.cfg.Units[unitID]
 	if !ok {
 		return responsePDU(pdu, nil, errTargetFailed)
@@ -18,14 +18,16 @@ func (s *Server) respond(ctx context.Context, host netip.Addr, unitID uint8, pdu
 	name := cfg.Station.Name()
 	holder := s.cfg.Router.Remote(name.Line, name.Station)
 	if holder == "" {
+		from := origin{host: conn.host, format: cfg.Format, via: route{connection: conn.number}}
 		//nolint:contextcheck // a request outlives its connection
-		values, err := s.unitOf(cfg.Station).execute(origin{host: host, format: cfg.Format}, pdu)
+		values, err := s.unitOf(cfg.Station).execute(from, pdu)
 		return responsePDU(pdu, values, err)
 	}
 	response, err := s.cfg.Router.ForwardModbus(ctx, holder, &assayv1.ForwardModbusRequest{
 		Line:         name.Line,
 		Station:      name.Station,
-		Host:         host.String(),
+		Host:         conn.host.String(),
+		Connection:   conn.number,
 		LowByteFirst: cfg.Format.LowByteFirst,
 		S7Header:     cfg.Format.S7Header,
 		Pdu:          pdu,
@@ -52,6 +54,7 @@ func (s *Server) ServeForwarded(via string, req *assayv1.ForwardModbusRequest) (
 		return nil, fmt.Errorf("%w: this node does not hold the station: see assay status", inspection.ErrNotReady)
 	}
 	format := StringFormat{LowByteFirst: req.GetLowByteFirst(), S7Header: req.GetS7Header()}
-	values, err := s.unitOf(station).execute(origin{host: host, via: via, format: format}, pdu)
+	from := origin{host: host, format: format, via: route{node: via, connection: req.GetConnection()}}
+	values, err := s.unitOf(station).execute(from, pdu)
 	return responsePDU(pdu, values, err), nil
 }

@@ -2,6 +2,7 @@ package plc
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func TestDelayedWriteByAnotherNodeIsIgnored(t *testing.T) {
 	f.beginTerm(false)
 	u := f.server.unitOf(f.Station)
 	write := func(via string, number uint16) error {
-		return u.write(origin{host: netip.IPv6Loopback(), via: via}, 0, block("A", number))
+		return u.write(origin{host: netip.IPv6Loopback(), via: route{node: via}}, 0, block("A", number))
 	}
 	must(t, write("a", 2))
 	must(t, write("b", 2))
@@ -79,4 +80,23 @@ func TestDelayedWriteByAnotherNodeIsIgnored(t *testing.T) {
 	}
 	must(t, write("b", 0))
 	must(t, write("b", 1))
+}
+
+func TestDelayedWriteByAnOlderConnectionIsIgnored(t *testing.T) {
+	f := startInCluster(t)
+	f.beginTerm(false)
+	must(t, f.writeRequest(6, "F"))
+	connect := func() *modbus.ModbusClient {
+		url := fmt.Sprint("tcp://", f.server.modbusAddr)
+		client, err := modbus.NewClient(&modbus.ClientConfiguration{URL: url, Timeout: waitTimeout})
+		must(t, err)
+		must(t, client.Open())
+		t.Cleanup(func() { client.Close() })
+		return client
+	}
+	must(t, connect().WriteRegisters(HoldingSerial, block("M", 13)))
+	if err := f.writeRequest(6, "F"); !errors.Is(err, modbus.ErrServerDeviceBusy) {
+		t.Errorf("request 6 after request 13: got %v, want busy", err)
+	}
+	must(t, connect().WriteRegisters(HoldingSerial, block("N", 1))) // the PLC has restarted
 }

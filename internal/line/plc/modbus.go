@@ -32,7 +32,7 @@ func (s *Server) serveModbus(ctx context.Context, conn *connection) {
 			return
 		}
 		conn.addCalls(1)
-		response := s.respond(ctx, conn.host, h.Unit, request)
+		response := s.respond(ctx, conn, h.Unit, request)
 		accepted := response[0] == request[0] // an exception has another function code
 		if c, _ := parseCall(request); accepted && c.write.quantity > 0 {
 			conn.markController(h.Unit)

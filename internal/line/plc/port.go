@@ -18,6 +18,7 @@ const maxConnections = 256
 // port has the connections of one listener.
 type port struct {
 	mu          sync.Mutex
+	accepted    uint64
 	open        []*connection
 	controllers map[uint8]*connection // by unit id, which is 0 for text
 }
@@ -27,6 +28,7 @@ type connection struct {
 	net.Conn
 	port   *port
 	host   netip.Addr
+	number uint64             // from 1, in the order in which the port has accepted them
 	cancel context.CancelFunc // closes it
 
 	// Guarded by port.mu.
@@ -41,6 +43,8 @@ func (p *port) add(c *connection) (evicted string, held int) {
 	if len(p.open) == maxConnections {
 		evicted, held = p.evict()
 	}
+	p.accepted++
+	c.number = p.accepted
 	p.open = append(p.open, c)
 	return evicted, held
 }

@@ -69,7 +69,7 @@ type selections struct {
 // numbering follows the selection numbers of one interface.
 type numbering struct {
 	last    *selection // the last one with a number, since the PLC wrote 0
-	via     string     // the node that forwarded that one
+	via     route      // of that one
 	written bool       // a PLC has stated a selection number in this term
 }
 
@@ -77,15 +77,15 @@ type numbering struct {
 func (n *numbering) reset() { *n = numbering{written: true} }
 
 // checkOrder refuses a selection number that later ones have overtaken.
-func (n *numbering) checkOrder(via string, number uint16) error {
-	if n.last != nil && via != n.via && isBehind(number, n.last.number) {
+func (n *numbering) checkOrder(via route, number uint16) error {
+	if n.last != nil && via.mayTrail(n.via) && isBehind(number, n.last.number) {
 		return overtaken("selection", number, n.last.number)
 	}
 	return nil
 }
 
 // choose begins a selection, unless it repeats the last one of its numbering. It is called under mu.
-func (u *unit) choose(n *numbering, c choice, who inspection.Actor, via string) *selection {
+func (u *unit) choose(n *numbering, c choice, who inspection.Actor, via route) *selection {
 	all := &u.selections
 	if s := n.last; s != nil && s.number == c.number {
 		s.reused = s.choice != c

@@ -29,7 +29,19 @@ type origin struct {
 	host       netip.Addr   // of a Modbus client
 	format     StringFormat // of its strings
 	controller string       // of a gRPC call
-	via        string       // the node that forwarded it; empty: none
+	via        route
+}
+
+// route is the way by which a command has come. Commands keep their order only within one route.
+type route struct {
+	node       string // that forwarded it; empty: none
+	connection uint64 // connection.number of a Modbus client at that node
+}
+
+// mayTrail reports whether a command may have been sent before one that has already come by the route last. A PLC
+// that gets no answer connects again, and a node that was frozen then reads all those connections at once.
+func (r route) mayTrail(last route) bool {
+	return r.node != last.node || r.connection < last.connection
 }
 
 func (o origin) name() string { return cmp.Or(o.controller, o.host.String()) }
@@ -47,7 +59,7 @@ type unit struct {
 	requests                 map[*partRequest]watchedRequest // of the slots
 	numberWritten            bool                            // a PLC has stated a request number in this term
 	writer                   string                          // origin.name
-	via                      string                          // the node that forwarded the last request
+	via                      route                           // of the last request
 	lastWrite, lastHeartbeat time.Time
 	selections               selections
 }
@@ -124,7 +136,7 @@ func (u *unit) view() stationView {
 // admit makes the sender of a command the unit's writer, or returns why not. request and selection are the numbers that
 // the command states, or 0; only a Modbus write has the second. It is called under mu.
 func (u *unit) admit(from origin, request, selection uint16) error {
-	if time.Since(u.lastWrite) < idleTimeout && from.via != u.via &&
+	if time.Since(u.lastWrite) < idleTimeout && from.via.mayTrail(u.via) &&
 		isBehind(request, numberOf(u.registers.lastNumbered)) {
 		return overtaken("request", request, u.registers.lastNumbered.number)
 	}
@@ -151,8 +163,8 @@ func isBehind(number, last uint16) bool {
 }
 
 func overtaken(what string, number, last uint16) error {
-	return fmt.Errorf("%s %d came by another node after %s %d, and is ignored: write 0 when the PLC starts",
-		what, number, what, last)
+	return fmt.Errorf("%s %d came by another node or an older connection after %s %d, and is ignored: "+
+		"write 0 when the PLC starts", what, number, what, last)
 }
 
 // dropReplaced cancels the requests that have lost their slot. It is called under mu.
