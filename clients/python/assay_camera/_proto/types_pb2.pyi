@@ -142,7 +142,7 @@ class WrongCount(_message.Message):
     def __init__(self, found: _Optional[int] = ..., expected: _Optional[_Union[CountRange, _Mapping]] = ..., **kwargs) -> None: ...
 
 class RegionResult(_message.Message):
-    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score")
+    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     MODEL_FIELD_NUMBER: _ClassVar[int]
@@ -150,6 +150,7 @@ class RegionResult(_message.Message):
     CROP_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SCORE_FIELD_NUMBER: _ClassVar[int]
+    VALUES_FIELD_NUMBER: _ClassVar[int]
     name: str
     tool: str
     model: ModelRef
@@ -157,7 +158,24 @@ class RegionResult(_message.Message):
     crop: Box
     verdict: Verdict
     score: float
-    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ...) -> None: ...
+    values: _containers.RepeatedCompositeFieldContainer[ToolValue]
+    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ...) -> None: ...
+
+class ToolValue(_message.Message):
+    __slots__ = ("name", "number", "unit", "min", "max", "text")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    UNIT_FIELD_NUMBER: _ClassVar[int]
+    MIN_FIELD_NUMBER: _ClassVar[int]
+    MAX_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    number: float
+    unit: str
+    min: float
+    max: float
+    text: str
+    def __init__(self, name: _Optional[str] = ..., number: _Optional[float] = ..., unit: _Optional[str] = ..., min: _Optional[float] = ..., max: _Optional[float] = ..., text: _Optional[str] = ...) -> None: ...
 
 class CodeReading(_message.Message):
     __slots__ = ("tool", "region", "text", "serial", "lot", "fault", "detail", "product", "serials")
