@@ -3172,7 +3172,7 @@ paths:
       parameters:
         - name: table
           in: path
-          description: parts, results, defects or labels.
+          description: parts, results, defects, values or labels.
           required: true
           schema:
             type: string
@@ -3180,6 +3180,7 @@ paths:
               - parts
               - results
               - defects
+              - values
               - labels
         - name: format
           in: query
@@ -11821,7 +11822,16 @@ components:
         link:
           type: string
           description: Opens the part on the page, at its worst frame. See the setting delivery.page_url.
-      description: 'What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut at its end if needed, and keeps its first entry.'
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartValue'
+          description: What tools have measured or read in the run's frames; numbers outside their limits first.
+        valueCount:
+          type: integer
+          description: The length of `values` before any cut.
+          format: int32
+      description: 'What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 48 KiB: a list is cut at its end if needed, and keeps its first entry.'
       required:
         - defects
         - defectCount
@@ -11831,6 +11841,8 @@ components:
         - codeCount
         - truncated
         - link
+        - values
+        - valueCount
     PartFindings:
       type: object
       properties:
@@ -11872,6 +11884,25 @@ components:
           type: boolean
           description: Fires the station's software-triggered cameras once it is armed. If that fails, the request is withdrawn.
       description: A request of the handshake.
+    PartValue:
+      type: object
+      properties:
+        view:
+          type: string
+          description: Empty where the frame states none.
+        region:
+          type: string
+          description: The recipe's region.
+        value:
+          allOf:
+            - $ref: '#/components/schemas/ToolValue'
+          description: Beyond 512 bytes its text is cut, and ends with an ellipsis.
+          nullable: true
+      description: A value of a part.
+      required:
+        - view
+        - region
+        - value
     PartView:
       type: object
       properties:
@@ -12559,7 +12590,7 @@ components:
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
-          description: Empty for a code tool.
+          description: Empty if the tool has none.
           nullable: true
         box:
           allOf:
@@ -12579,6 +12610,11 @@ components:
           type: number
           description: The highest of a defect class, called or not; 0 below report_at.
           format: double
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/ToolValue'
+          description: What the tool has measured or read.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -12588,6 +12624,7 @@ components:
         - crop
         - verdict
         - score
+        - values
     ReleaseDraftRequest:
       type: object
       properties:
@@ -14841,7 +14878,7 @@ components:
       properties:
         modelSelector:
           type: string
-          description: model or model@version, as written. Empty for a code tool.
+          description: model or model@version, as written. Empty if the tool has none.
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
@@ -14852,20 +14889,49 @@ components:
           additionalProperties:
             $ref: '#/components/schemas/ClassRule'
           description: As in Recipe.
-        codeFormat:
+        kind:
           type: string
-          description: datamatrix, qr or code128. Empty for a tool with a model.
+          description: As the recipe names it, such as model or code.
         bit:
           type: integer
           description: Its bit in PartFindings.failed_tools, 0 to 31.
           format: int64
-      description: 'How the regions that name it are checked: by a model, or by reading a code.'
+      description: How the regions that name it are checked.
       required:
         - modelSelector
         - model
         - classes
-        - codeFormat
+        - kind
         - bit
+    ToolValue:
+      type: object
+      properties:
+        name:
+          type: string
+          description: Unique within its region.
+        number:
+          type: number
+          description: Absent for a text.
+          format: double
+        unit:
+          type: string
+          description: 'A symbol, such as mm. Empty: none.'
+        min:
+          type: number
+          description: 'The lowest number that passes. Absent: no limit.'
+          format: double
+        max:
+          type: number
+          description: 'The highest number that passes. Absent: no limit.'
+          format: double
+        text:
+          type: string
+          description: Empty for a number.
+      description: 'A named output of a tool: a number with its unit and limits, or a text. A number outside its limits is also a defect, of the class below_limit or above_limit.'
+      required:
+        - name
+        - unit
+        - text
     Truth:
       description: |-
         What operators found on a part: the ground truth for one class.

@@ -164,7 +164,11 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   })
 })
 
-test('a brightness tool is set in its form, and an operator sees its value', async ({ node, page, review }) => {
+test('a brightness tool is set in its form, and an operator sees its value', async ({
+  node,
+  page,
+  review,
+}) => {
   await open(review, node, 'eva', 'products/lid')
   await review.button(/^plate/).click()
   await page.getByRole('combobox', { name: 'Tool', exact: true }).selectOption('new:brightness')

@@ -5243,7 +5243,7 @@ export interface components {
             /** @description REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision. */
             decision: components["schemas"]["DispositionKind"];
         };
-        /** @description What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut at its end if needed, and keeps its first entry. */
+        /** @description What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 48 KiB: a list is cut at its end if needed, and keeps its first entry. */
         PartDetails: {
             /** @description The called and the missed defects of the run, and those that stand from other runs. Missed defects come first, and those that an operator dismissed last. The others are sorted by severity, then score, the highest first. */
             defects: components["schemas"]["PartDefect"][];
@@ -5270,6 +5270,13 @@ export interface components {
             truncated: boolean;
             /** @description Opens the part on the page, at its worst frame. See the setting delivery.page_url. */
             link: string;
+            /** @description What tools have measured or read in the run's frames; numbers outside their limits first. */
+            values: components["schemas"]["PartValue"][];
+            /**
+             * Format: int32
+             * @description The length of `values` before any cut.
+             */
+            valueCount: number;
         };
         /** @description What a part's images showed, in the terms of a PLC. */
         PartFindings: {
@@ -5301,6 +5308,15 @@ export interface components {
             serial?: string;
             /** @description Fires the station's software-triggered cameras once it is armed. If that fails, the request is withdrawn. */
             trigger?: boolean;
+        };
+        /** @description A value of a part. */
+        PartValue: {
+            /** @description Empty where the frame states none. */
+            view: string;
+            /** @description The recipe's region. */
+            region: string;
+            /** @description Beyond 512 bytes its text is cut, and ends with an ellipsis. */
+            value: components["schemas"]["ToolValue"] | null;
         };
         PartView: {
             /** @description Empty where the frames state none. */
@@ -5693,7 +5709,7 @@ export interface components {
         RegionResult: {
             name: string;
             tool: string;
-            /** @description Empty for a code tool. */
+            /** @description Empty if the tool has none. */
             model: components["schemas"]["ModelRef"] | null;
             /** @description Around the region, in pixels of the frame. */
             box: components["schemas"]["Box"] | null;
@@ -5706,6 +5722,8 @@ export interface components {
              * @description The highest of a defect class, called or not; 0 below report_at.
              */
             score: number;
+            /** @description What the tool has measured or read. */
+            values: components["schemas"]["ToolValue"][];
         };
         ReleaseDraftRequest: {
             /** @description The name of the caller's credential takes its place. */
@@ -6961,9 +6979,9 @@ export interface components {
             /** @example 1.5s */
             commit: string | null;
         };
-        /** @description How the regions that name it are checked: by a model, or by reading a code. */
+        /** @description How the regions that name it are checked. */
         Tool: {
-            /** @description model or model@version, as written. Empty for a code tool. */
+            /** @description model or model@version, as written. Empty if the tool has none. */
             modelSelector: string;
             /** @description What the selector resolves to now. */
             model: components["schemas"]["ModelRef"] | null;
@@ -6971,13 +6989,37 @@ export interface components {
             classes: {
                 [key: string]: components["schemas"]["ClassRule"];
             };
-            /** @description datamatrix, qr or code128. Empty for a tool with a model. */
-            codeFormat: string;
+            /** @description As the recipe names it, such as model or code. */
+            kind: string;
             /**
              * Format: int64
              * @description Its bit in PartFindings.failed_tools, 0 to 31.
              */
             bit: number;
+        };
+        /** @description A named output of a tool: a number with its unit and limits, or a text. A number outside its limits is also a defect, of the class below_limit or above_limit. */
+        ToolValue: {
+            /** @description Unique within its region. */
+            name: string;
+            /**
+             * Format: double
+             * @description Absent for a text.
+             */
+            number?: number;
+            /** @description A symbol, such as mm. Empty: none. */
+            unit: string;
+            /**
+             * Format: double
+             * @description The lowest number that passes. Absent: no limit.
+             */
+            min?: number;
+            /**
+             * Format: double
+             * @description The highest number that passes. Absent: no limit.
+             */
+            max?: number;
+            /** @description Empty for a number. */
+            text: string;
         };
         /**
          * @description What operators found on a part: the ground truth for one class.
@@ -7437,6 +7479,7 @@ export type PartDefect = components['schemas']['PartDefect'];
 export type PartDetails = components['schemas']['PartDetails'];
 export type PartFindings = components['schemas']['PartFindings'];
 export type PartRequest = components['schemas']['PartRequest'];
+export type PartValue = components['schemas']['PartValue'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
 export type Point = components['schemas']['Point'];
@@ -7568,6 +7611,7 @@ export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
 export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
 export type Tool = components['schemas']['Tool'];
+export type ToolValue = components['schemas']['ToolValue'];
 export type Truth = components['schemas']['Truth'];
 export type TryImageForm = components['schemas']['TryImageForm'];
 export type TryImageRequest = components['schemas']['TryImageRequest'];
@@ -10067,8 +10111,8 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description parts, results, defects or labels. */
-                table: "parts" | "results" | "defects" | "labels";
+                /** @description parts, results, defects, values or labels. */
+                table: "parts" | "results" | "defects" | "values" | "labels";
             };
             cookie?: never;
         };

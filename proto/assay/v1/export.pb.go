@@ -23,7 +23,7 @@ const (
 
 type ExportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// parts, results, defects or labels.
+	// parts, results, defects, values or labels.
 	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
 	// csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive.
 	Format string `protobuf:"bytes,2,opt,name=format,proto3" json:"format,omitempty"`

@@ -156,7 +156,9 @@ type ForwardModbusRequest struct {
 	LowByteFirst bool `protobuf:"varint,4,opt,name=low_byte_first,json=lowByteFirst,proto3" json:"low_byte_first,omitempty"`
 	S7Header     bool `protobuf:"varint,5,opt,name=s7_header,json=s7Header,proto3" json:"s7_header,omitempty"`
 	// Function code and data.
-	Pdu           []byte `protobuf:"bytes,6,opt,name=pdu,proto3" json:"pdu,omitempty"`
+	Pdu []byte `protobuf:"bytes,6,opt,name=pdu,proto3" json:"pdu,omitempty"`
+	// The number of the client's connection at the node that forwards. A later connection has a higher one.
+	Connection    uint64 `protobuf:"varint,7,opt,name=connection,proto3" json:"connection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -231,6 +233,13 @@ func (x *ForwardModbusRequest) GetPdu() []byte {
 		return x.Pdu
 	}
 	return nil
+}
+
+func (x *ForwardModbusRequest) GetConnection() uint64 {
+	if x != nil {
+		return x.Connection
+	}
+	return 0
 }
 
 type ForwardModbusResponse struct {
@@ -669,14 +678,17 @@ const file_assay_v1_holder_proto_rawDesc = "" +
 	"\atrigger\x18\x04 \x01(\bR\atrigger\"W\n" +
 	"\x12ForwardArmResponse\x12+\n" +
 	"\x05state\x18\x01 \x01(\v2\x15.assay.v1.ArmResponseR\x05state\x12\x14\n" +
-	"\x05armed\x18\x02 \x01(\bR\x05armed\"\xad\x01\n" +
+	"\x05armed\x18\x02 \x01(\bR\x05armed\"\xcd\x01\n" +
 	"\x14ForwardModbusRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x12\n" +
 	"\x04host\x18\x03 \x01(\tR\x04host\x12$\n" +
 	"\x0elow_byte_first\x18\x04 \x01(\bR\flowByteFirst\x12\x1b\n" +
 	"\ts7_header\x18\x05 \x01(\bR\bs7Header\x12\x10\n" +
-	"\x03pdu\x18\x06 \x01(\fR\x03pdu\")\n" +
+	"\x03pdu\x18\x06 \x01(\fR\x03pdu\x12\x1e\n" +
+	"\n" +
+	"connection\x18\a \x01(\x04R\n" +
+	"connection\")\n" +
 	"\x15ForwardModbusResponse\x12\x10\n" +
 	"\x03pdu\x18\x01 \x01(\fR\x03pdu\"C\n" +
 	"\x13GetHandshakeRequest\x12\x12\n" +

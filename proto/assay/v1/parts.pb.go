@@ -384,7 +384,7 @@ func (x *Part) GetDetails() *PartDetails {
 	return nil
 }
 
-// What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut
+// What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 48 KiB: a list is cut
 // at its end if needed, and keeps its first entry.
 type PartDetails struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -406,7 +406,11 @@ type PartDetails struct {
 	// ResultService.GetResult has each frame in full.
 	Truncated bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
 	// Opens the part on the page, at its worst frame. See the setting delivery.page_url.
-	Link          string `protobuf:"bytes,8,opt,name=link,proto3" json:"link,omitempty"`
+	Link string `protobuf:"bytes,8,opt,name=link,proto3" json:"link,omitempty"`
+	// What tools have measured or read in the run's frames; numbers outside their limits first.
+	Values []*PartValue `protobuf:"bytes,9,rep,name=values,proto3" json:"values,omitempty"`
+	// The length of `values` before any cut.
+	ValueCount    int32 `protobuf:"varint,10,opt,name=value_count,json=valueCount,proto3" json:"value_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -495,6 +499,20 @@ func (x *PartDetails) GetLink() string {
 		return x.Link
 	}
 	return ""
+}
+
+func (x *PartDetails) GetValues() []*PartValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *PartDetails) GetValueCount() int32 {
+	if x != nil {
+		return x.ValueCount
+	}
+	return 0
 }
 
 // A defect of a part.
@@ -706,6 +724,70 @@ func (x *PartCause) GetDetail() string {
 	return ""
 }
 
+// A value of a part.
+type PartValue struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty where the frame states none.
+	View string `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
+	// The recipe's region.
+	Region string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// Beyond 512 bytes its text is cut, and ends with an ellipsis.
+	Value         *ToolValue `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartValue) Reset() {
+	*x = PartValue{}
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartValue) ProtoMessage() {}
+
+func (x *PartValue) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartValue.ProtoReflect.Descriptor instead.
+func (*PartValue) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PartValue) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *PartValue) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *PartValue) GetValue() *ToolValue {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
 // What a code tool read in one region.
 type PartCode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -723,7 +805,7 @@ type PartCode struct {
 
 func (x *PartCode) Reset() {
 	*x = PartCode{}
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +817,7 @@ func (x *PartCode) String() string {
 func (*PartCode) ProtoMessage() {}
 
 func (x *PartCode) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +830,7 @@ func (x *PartCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartCode.ProtoReflect.Descriptor instead.
 func (*PartCode) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PartCode) GetView() string {
@@ -801,7 +883,7 @@ type StandingFinding struct {
 
 func (x *StandingFinding) Reset() {
 	*x = StandingFinding{}
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +895,7 @@ func (x *StandingFinding) String() string {
 func (*StandingFinding) ProtoMessage() {}
 
 func (x *StandingFinding) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +908,7 @@ func (x *StandingFinding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandingFinding.ProtoReflect.Descriptor instead.
 func (*StandingFinding) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StandingFinding) GetPartId() string {
@@ -909,7 +991,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +1003,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +1016,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Repair) GetId() string {
@@ -1001,7 +1083,7 @@ type RecordRepairRequest struct {
 
 func (x *RecordRepairRequest) Reset() {
 	*x = RecordRepairRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1013,7 +1095,7 @@ func (x *RecordRepairRequest) String() string {
 func (*RecordRepairRequest) ProtoMessage() {}
 
 func (x *RecordRepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1026,7 +1108,7 @@ func (x *RecordRepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRepairRequest.ProtoReflect.Descriptor instead.
 func (*RecordRepairRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RecordRepairRequest) GetSerial() string {
@@ -1088,7 +1170,7 @@ type RecordRepairResponse struct {
 
 func (x *RecordRepairResponse) Reset() {
 	*x = RecordRepairResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1100,7 +1182,7 @@ func (x *RecordRepairResponse) String() string {
 func (*RecordRepairResponse) ProtoMessage() {}
 
 func (x *RecordRepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1113,7 +1195,7 @@ func (x *RecordRepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRepairResponse.ProtoReflect.Descriptor instead.
 func (*RecordRepairResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RecordRepairResponse) GetParts() []*Part {
@@ -1139,7 +1221,7 @@ type PartView struct {
 
 func (x *PartView) Reset() {
 	*x = PartView{}
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1151,7 +1233,7 @@ func (x *PartView) String() string {
 func (*PartView) ProtoMessage() {}
 
 func (x *PartView) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1164,7 +1246,7 @@ func (x *PartView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartView.ProtoReflect.Descriptor instead.
 func (*PartView) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PartView) GetView() string {
@@ -1219,7 +1301,7 @@ type PartFilter struct {
 
 func (x *PartFilter) Reset() {
 	*x = PartFilter{}
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1231,7 +1313,7 @@ func (x *PartFilter) String() string {
 func (*PartFilter) ProtoMessage() {}
 
 func (x *PartFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1244,7 +1326,7 @@ func (x *PartFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartFilter.ProtoReflect.Descriptor instead.
 func (*PartFilter) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PartFilter) GetSerial() string {
@@ -1343,7 +1425,7 @@ type GetPartRequest struct {
 
 func (x *GetPartRequest) Reset() {
 	*x = GetPartRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1355,7 +1437,7 @@ func (x *GetPartRequest) String() string {
 func (*GetPartRequest) ProtoMessage() {}
 
 func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1368,7 +1450,7 @@ func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartRequest.ProtoReflect.Descriptor instead.
 func (*GetPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetPartRequest) GetId() string {
@@ -1394,7 +1476,7 @@ type GetPartResponse struct {
 
 func (x *GetPartResponse) Reset() {
 	*x = GetPartResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1488,7 @@ func (x *GetPartResponse) String() string {
 func (*GetPartResponse) ProtoMessage() {}
 
 func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1501,7 @@ func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartResponse.ProtoReflect.Descriptor instead.
 func (*GetPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetPartResponse) GetPart() *Part {
@@ -1442,7 +1524,7 @@ type ListPartsRequest struct {
 
 func (x *ListPartsRequest) Reset() {
 	*x = ListPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1454,7 +1536,7 @@ func (x *ListPartsRequest) String() string {
 func (*ListPartsRequest) ProtoMessage() {}
 
 func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1467,7 +1549,7 @@ func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsRequest.ProtoReflect.Descriptor instead.
 func (*ListPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListPartsRequest) GetFilter() *PartFilter {
@@ -1502,7 +1584,7 @@ type ListPartsResponse struct {
 
 func (x *ListPartsResponse) Reset() {
 	*x = ListPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1596,7 @@ func (x *ListPartsResponse) String() string {
 func (*ListPartsResponse) ProtoMessage() {}
 
 func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1609,7 @@ func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsResponse.ProtoReflect.Descriptor instead.
 func (*ListPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListPartsResponse) GetParts() []*Part {
@@ -1559,7 +1641,7 @@ type WatchPartsRequest struct {
 
 func (x *WatchPartsRequest) Reset() {
 	*x = WatchPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1653,7 @@ func (x *WatchPartsRequest) String() string {
 func (*WatchPartsRequest) ProtoMessage() {}
 
 func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1666,7 @@ func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsRequest.ProtoReflect.Descriptor instead.
 func (*WatchPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WatchPartsRequest) GetFilter() *PartFilter {
@@ -1632,7 +1714,7 @@ type ListPartChangesRequest struct {
 
 func (x *ListPartChangesRequest) Reset() {
 	*x = ListPartChangesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1726,7 @@ func (x *ListPartChangesRequest) String() string {
 func (*ListPartChangesRequest) ProtoMessage() {}
 
 func (x *ListPartChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1739,7 @@ func (x *ListPartChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartChangesRequest.ProtoReflect.Descriptor instead.
 func (*ListPartChangesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListPartChangesRequest) GetCursor() string {
@@ -1707,7 +1789,7 @@ type WatchPartsResponse struct {
 
 func (x *WatchPartsResponse) Reset() {
 	*x = WatchPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1719,7 +1801,7 @@ func (x *WatchPartsResponse) String() string {
 func (*WatchPartsResponse) ProtoMessage() {}
 
 func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1732,7 +1814,7 @@ func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsResponse.ProtoReflect.Descriptor instead.
 func (*WatchPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchPartsResponse) GetParts() []*Part {
@@ -1760,7 +1842,7 @@ type SetSerialRequest struct {
 
 func (x *SetSerialRequest) Reset() {
 	*x = SetSerialRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1772,7 +1854,7 @@ func (x *SetSerialRequest) String() string {
 func (*SetSerialRequest) ProtoMessage() {}
 
 func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1785,7 +1867,7 @@ func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialRequest.ProtoReflect.Descriptor instead.
 func (*SetSerialRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetSerialRequest) GetId() string {
@@ -1811,7 +1893,7 @@ type SetSerialResponse struct {
 
 func (x *SetSerialResponse) Reset() {
 	*x = SetSerialResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1823,7 +1905,7 @@ func (x *SetSerialResponse) String() string {
 func (*SetSerialResponse) ProtoMessage() {}
 
 func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1836,7 +1918,7 @@ func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialResponse.ProtoReflect.Descriptor instead.
 func (*SetSerialResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetSerialResponse) GetPart() *Part {
@@ -1860,7 +1942,7 @@ type RecordPartDispositionsRequest struct {
 
 func (x *RecordPartDispositionsRequest) Reset() {
 	*x = RecordPartDispositionsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1954,7 @@ func (x *RecordPartDispositionsRequest) String() string {
 func (*RecordPartDispositionsRequest) ProtoMessage() {}
 
 func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1967,7 @@ func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsRequest.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecordPartDispositionsRequest) GetId() string {
@@ -1919,7 +2001,7 @@ type RecordPartDispositionsResponse struct {
 
 func (x *RecordPartDispositionsResponse) Reset() {
 	*x = RecordPartDispositionsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2013,7 @@ func (x *RecordPartDispositionsResponse) String() string {
 func (*RecordPartDispositionsResponse) ProtoMessage() {}
 
 func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2026,7 @@ func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsResponse.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecordPartDispositionsResponse) GetPart() *Part {
@@ -1974,7 +2056,7 @@ type CheckInterlockRequest struct {
 
 func (x *CheckInterlockRequest) Reset() {
 	*x = CheckInterlockRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2068,7 @@ func (x *CheckInterlockRequest) String() string {
 func (*CheckInterlockRequest) ProtoMessage() {}
 
 func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2081,7 @@ func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockRequest.ProtoReflect.Descriptor instead.
 func (*CheckInterlockRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckInterlockRequest) GetSerial() string {
@@ -2075,7 +2157,7 @@ type CheckInterlockResponse struct {
 
 func (x *CheckInterlockResponse) Reset() {
 	*x = CheckInterlockResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2087,7 +2169,7 @@ func (x *CheckInterlockResponse) String() string {
 func (*CheckInterlockResponse) ProtoMessage() {}
 
 func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2100,7 +2182,7 @@ func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockResponse.ProtoReflect.Descriptor instead.
 func (*CheckInterlockResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CheckInterlockResponse) GetAllowed() bool {
@@ -2178,7 +2260,7 @@ type PartFindings struct {
 
 func (x *PartFindings) Reset() {
 	*x = PartFindings{}
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2190,7 +2272,7 @@ func (x *PartFindings) String() string {
 func (*PartFindings) ProtoMessage() {}
 
 func (x *PartFindings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2203,7 +2285,7 @@ func (x *PartFindings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartFindings.ProtoReflect.Descriptor instead.
 func (*PartFindings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PartFindings) GetDefectClass() string {
@@ -2255,7 +2337,7 @@ type UnitResult struct {
 
 func (x *UnitResult) Reset() {
 	*x = UnitResult{}
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2267,7 +2349,7 @@ func (x *UnitResult) String() string {
 func (*UnitResult) ProtoMessage() {}
 
 func (x *UnitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2280,7 +2362,7 @@ func (x *UnitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
 func (*UnitResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UnitResult) GetUnit() string {
@@ -2317,7 +2399,7 @@ type FreePartsRequest struct {
 
 func (x *FreePartsRequest) Reset() {
 	*x = FreePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2411,7 @@ func (x *FreePartsRequest) String() string {
 func (*FreePartsRequest) ProtoMessage() {}
 
 func (x *FreePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2424,7 @@ func (x *FreePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreePartsRequest.ProtoReflect.Descriptor instead.
 func (*FreePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FreePartsRequest) GetSerials() []string {
@@ -2374,7 +2456,7 @@ type FreePartsResponse struct {
 
 func (x *FreePartsResponse) Reset() {
 	*x = FreePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2386,7 +2468,7 @@ func (x *FreePartsResponse) String() string {
 func (*FreePartsResponse) ProtoMessage() {}
 
 func (x *FreePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2399,7 +2481,7 @@ func (x *FreePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreePartsResponse.ProtoReflect.Descriptor instead.
 func (*FreePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
 }
 
 type ListDeliveriesRequest struct {
@@ -2410,7 +2492,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2504,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2517,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
 }
 
 type ListDeliveriesResponse struct {
@@ -2447,7 +2529,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2541,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2554,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -2502,7 +2584,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2514,7 +2596,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2527,7 +2609,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Delivery) GetName() string {
@@ -2591,7 +2673,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2685,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2698,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -2658,7 +2740,7 @@ type RedeliverRequest struct {
 
 func (x *RedeliverRequest) Reset() {
 	*x = RedeliverRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
+	mi := &file_assay_v1_parts_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2670,7 +2752,7 @@ func (x *RedeliverRequest) String() string {
 func (*RedeliverRequest) ProtoMessage() {}
 
 func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
+	mi := &file_assay_v1_parts_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2683,7 +2765,7 @@ func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
 func (*RedeliverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RedeliverRequest) GetName() string {
@@ -2708,7 +2790,7 @@ type RedeliverResponse struct {
 
 func (x *RedeliverResponse) Reset() {
 	*x = RedeliverResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[33]
+	mi := &file_assay_v1_parts_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2720,7 +2802,7 @@ func (x *RedeliverResponse) String() string {
 func (*RedeliverResponse) ProtoMessage() {}
 
 func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[33]
+	mi := &file_assay_v1_parts_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2733,7 +2815,7 @@ func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
 func (*RedeliverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{33}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{34}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
@@ -2774,7 +2856,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
 	"\acarrier\x18\x1d \x01(\bR\acarrier\x12\x16\n" +
 	"\x06master\x18\x1e \x01(\bR\x06master\x12/\n" +
-	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\"\xa9\x02\n" +
+	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\"\xf7\x02\n" +
 	"\vPartDetails\x12.\n" +
 	"\adefects\x18\x01 \x03(\v2\x14.assay.v1.PartDefectR\adefects\x12!\n" +
 	"\fdefect_count\x18\x02 \x01(\x05R\vdefectCount\x12+\n" +
@@ -2785,7 +2867,11 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
 	"code_count\x18\x06 \x01(\x05R\tcodeCount\x12\x1c\n" +
 	"\ttruncated\x18\a \x01(\bR\ttruncated\x12\x12\n" +
-	"\x04link\x18\b \x01(\tR\x04link\"\x9b\x02\n" +
+	"\x04link\x18\b \x01(\tR\x04link\x12+\n" +
+	"\x06values\x18\t \x03(\v2\x13.assay.v1.PartValueR\x06values\x12\x1f\n" +
+	"\vvalue_count\x18\n" +
+	" \x01(\x05R\n" +
+	"valueCount\"\x9b\x02\n" +
 	"\n" +
 	"PartDefect\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x10\n" +
@@ -2804,7 +2890,11 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
 	"\x04view\x18\x03 \x01(\tR\x04view\x128\n" +
 	"\teffective\x18\x04 \x01(\v2\x1a.assay.v1.EffectiveVerdictR\teffective\x12\x16\n" +
-	"\x06detail\x18\x05 \x01(\tR\x06detail\"`\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\"b\n" +
+	"\tPartValue\x12\x12\n" +
+	"\x04view\x18\x01 \x01(\tR\x04view\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12)\n" +
+	"\x05value\x18\x03 \x01(\v2\x13.assay.v1.ToolValueR\x05value\"`\n" +
 	"\bPartCode\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
@@ -2991,121 +3081,125 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
 	(*PartDetails)(nil),                    // 2: assay.v1.PartDetails
 	(*PartDefect)(nil),                     // 3: assay.v1.PartDefect
 	(*PartCause)(nil),                      // 4: assay.v1.PartCause
-	(*PartCode)(nil),                       // 5: assay.v1.PartCode
-	(*StandingFinding)(nil),                // 6: assay.v1.StandingFinding
-	(*Repair)(nil),                         // 7: assay.v1.Repair
-	(*RecordRepairRequest)(nil),            // 8: assay.v1.RecordRepairRequest
-	(*RecordRepairResponse)(nil),           // 9: assay.v1.RecordRepairResponse
-	(*PartView)(nil),                       // 10: assay.v1.PartView
-	(*PartFilter)(nil),                     // 11: assay.v1.PartFilter
-	(*GetPartRequest)(nil),                 // 12: assay.v1.GetPartRequest
-	(*GetPartResponse)(nil),                // 13: assay.v1.GetPartResponse
-	(*ListPartsRequest)(nil),               // 14: assay.v1.ListPartsRequest
-	(*ListPartsResponse)(nil),              // 15: assay.v1.ListPartsResponse
-	(*WatchPartsRequest)(nil),              // 16: assay.v1.WatchPartsRequest
-	(*ListPartChangesRequest)(nil),         // 17: assay.v1.ListPartChangesRequest
-	(*WatchPartsResponse)(nil),             // 18: assay.v1.WatchPartsResponse
-	(*SetSerialRequest)(nil),               // 19: assay.v1.SetSerialRequest
-	(*SetSerialResponse)(nil),              // 20: assay.v1.SetSerialResponse
-	(*RecordPartDispositionsRequest)(nil),  // 21: assay.v1.RecordPartDispositionsRequest
-	(*RecordPartDispositionsResponse)(nil), // 22: assay.v1.RecordPartDispositionsResponse
-	(*CheckInterlockRequest)(nil),          // 23: assay.v1.CheckInterlockRequest
-	(*CheckInterlockResponse)(nil),         // 24: assay.v1.CheckInterlockResponse
-	(*PartFindings)(nil),                   // 25: assay.v1.PartFindings
-	(*UnitResult)(nil),                     // 26: assay.v1.UnitResult
-	(*FreePartsRequest)(nil),               // 27: assay.v1.FreePartsRequest
-	(*FreePartsResponse)(nil),              // 28: assay.v1.FreePartsResponse
-	(*ListDeliveriesRequest)(nil),          // 29: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),         // 30: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),                       // 31: assay.v1.Delivery
-	(*RefusedPart)(nil),                    // 32: assay.v1.RefusedPart
-	(*RedeliverRequest)(nil),               // 33: assay.v1.RedeliverRequest
-	(*RedeliverResponse)(nil),              // 34: assay.v1.RedeliverResponse
-	(Verdict)(0),                           // 35: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 36: google.protobuf.Timestamp
-	(*Box)(nil),                            // 37: assay.v1.Box
-	(DispositionKind)(0),                   // 38: assay.v1.DispositionKind
-	(*EffectiveVerdict)(nil),               // 39: assay.v1.EffectiveVerdict
-	(*durationpb.Duration)(nil),            // 40: google.protobuf.Duration
-	(*NewDisposition)(nil),                 // 41: assay.v1.NewDisposition
+	(*PartValue)(nil),                      // 5: assay.v1.PartValue
+	(*PartCode)(nil),                       // 6: assay.v1.PartCode
+	(*StandingFinding)(nil),                // 7: assay.v1.StandingFinding
+	(*Repair)(nil),                         // 8: assay.v1.Repair
+	(*RecordRepairRequest)(nil),            // 9: assay.v1.RecordRepairRequest
+	(*RecordRepairResponse)(nil),           // 10: assay.v1.RecordRepairResponse
+	(*PartView)(nil),                       // 11: assay.v1.PartView
+	(*PartFilter)(nil),                     // 12: assay.v1.PartFilter
+	(*GetPartRequest)(nil),                 // 13: assay.v1.GetPartRequest
+	(*GetPartResponse)(nil),                // 14: assay.v1.GetPartResponse
+	(*ListPartsRequest)(nil),               // 15: assay.v1.ListPartsRequest
+	(*ListPartsResponse)(nil),              // 16: assay.v1.ListPartsResponse
+	(*WatchPartsRequest)(nil),              // 17: assay.v1.WatchPartsRequest
+	(*ListPartChangesRequest)(nil),         // 18: assay.v1.ListPartChangesRequest
+	(*WatchPartsResponse)(nil),             // 19: assay.v1.WatchPartsResponse
+	(*SetSerialRequest)(nil),               // 20: assay.v1.SetSerialRequest
+	(*SetSerialResponse)(nil),              // 21: assay.v1.SetSerialResponse
+	(*RecordPartDispositionsRequest)(nil),  // 22: assay.v1.RecordPartDispositionsRequest
+	(*RecordPartDispositionsResponse)(nil), // 23: assay.v1.RecordPartDispositionsResponse
+	(*CheckInterlockRequest)(nil),          // 24: assay.v1.CheckInterlockRequest
+	(*CheckInterlockResponse)(nil),         // 25: assay.v1.CheckInterlockResponse
+	(*PartFindings)(nil),                   // 26: assay.v1.PartFindings
+	(*UnitResult)(nil),                     // 27: assay.v1.UnitResult
+	(*FreePartsRequest)(nil),               // 28: assay.v1.FreePartsRequest
+	(*FreePartsResponse)(nil),              // 29: assay.v1.FreePartsResponse
+	(*ListDeliveriesRequest)(nil),          // 30: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),         // 31: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),                       // 32: assay.v1.Delivery
+	(*RefusedPart)(nil),                    // 33: assay.v1.RefusedPart
+	(*RedeliverRequest)(nil),               // 34: assay.v1.RedeliverRequest
+	(*RedeliverResponse)(nil),              // 35: assay.v1.RedeliverResponse
+	(Verdict)(0),                           // 36: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 37: google.protobuf.Timestamp
+	(*Box)(nil),                            // 38: assay.v1.Box
+	(DispositionKind)(0),                   // 39: assay.v1.DispositionKind
+	(*EffectiveVerdict)(nil),               // 40: assay.v1.EffectiveVerdict
+	(*ToolValue)(nil),                      // 41: assay.v1.ToolValue
+	(*durationpb.Duration)(nil),            // 42: google.protobuf.Duration
+	(*NewDisposition)(nil),                 // 43: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	35, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
-	10, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	36, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	36, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	36, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
-	6,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
-	7,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
+	36, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	11, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
+	37, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	37, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	37, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	7,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
+	8,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
 	3,  // 8: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
 	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
-	5,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
-	37, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	38, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	39, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
-	0,  // 14: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	35, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	36, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
-	1,  // 17: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	35, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	35, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	36, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	36, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 22: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	11, // 23: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 24: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	11, // 25: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	40, // 26: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
-	11, // 27: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 28: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 29: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	41, // 30: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 31: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	36, // 32: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 33: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	36, // 34: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	26, // 35: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	25, // 36: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	31, // 37: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	36, // 38: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	32, // 39: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	36, // 40: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	36, // 41: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
-	12, // 42: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	14, // 43: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	16, // 44: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	17, // 45: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	23, // 46: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	19, // 47: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	21, // 48: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	8,  // 49: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	27, // 50: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	29, // 51: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	33, // 52: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
-	13, // 53: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	15, // 54: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	18, // 55: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	18, // 56: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	24, // 57: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	20, // 58: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	22, // 59: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	9,  // 60: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	28, // 61: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	30, // 62: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	34, // 63: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
-	53, // [53:64] is the sub-list for method output_type
-	42, // [42:53] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	6,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
+	5,  // 11: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
+	38, // 12: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	39, // 13: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	40, // 14: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	41, // 15: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
+	0,  // 16: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	36, // 17: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	37, // 18: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 19: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	36, // 20: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	36, // 21: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	37, // 22: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	37, // 23: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 24: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	12, // 25: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 26: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	12, // 27: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	42, // 28: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	12, // 29: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 30: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 31: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	43, // 32: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 33: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	37, // 34: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 35: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	37, // 36: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	27, // 37: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	26, // 38: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	32, // 39: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	37, // 40: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	33, // 41: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	37, // 42: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	37, // 43: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
+	13, // 44: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 45: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 46: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 47: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 48: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 49: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 50: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 51: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	28, // 52: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	30, // 53: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	34, // 54: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
+	14, // 55: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 56: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 57: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 58: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 59: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 60: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 61: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 62: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	29, // 63: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	31, // 64: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	35, // 65: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
+	55, // [55:66] is the sub-list for method output_type
+	44, // [44:55] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -3122,7 +3216,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -218,17 +218,17 @@ func (x *Recipe) GetNumber() uint32 {
 	return 0
 }
 
-// How the regions that name it are checked: by a model, or by reading a code.
+// How the regions that name it are checked.
 type Tool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// model or model@version, as written. Empty for a code tool.
+	// model or model@version, as written. Empty if the tool has none.
 	ModelSelector string `protobuf:"bytes,1,opt,name=model_selector,json=modelSelector,proto3" json:"model_selector,omitempty"`
 	// What the selector resolves to now.
 	Model *ModelRef `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`
 	// As in Recipe.
 	Classes map[string]*ClassRule `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// datamatrix, qr or code128. Empty for a tool with a model.
-	CodeFormat string `protobuf:"bytes,4,opt,name=code_format,json=codeFormat,proto3" json:"code_format,omitempty"`
+	// As the recipe names it, such as model or code.
+	Kind string `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Its bit in PartFindings.failed_tools, 0 to 31.
 	Bit           uint32 `protobuf:"varint,5,opt,name=bit,proto3" json:"bit,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -286,9 +286,9 @@ func (x *Tool) GetClasses() map[string]*ClassRule {
 	return nil
 }
 
-func (x *Tool) GetCodeFormat() string {
+func (x *Tool) GetKind() string {
 	if x != nil {
-		return x.CodeFormat
+		return x.Kind
 	}
 	return ""
 }
@@ -1545,13 +1545,12 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
-	"\aclasses\x18\x03 \x03(\v2\x1b.assay.v1.Tool.ClassesEntryR\aclasses\x12\x1f\n" +
-	"\vcode_format\x18\x04 \x01(\tR\n" +
-	"codeFormat\x12\x10\n" +
+	"\aclasses\x18\x03 \x03(\v2\x1b.assay.v1.Tool.ClassesEntryR\aclasses\x12\x12\n" +
+	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03bit\x18\x05 \x01(\rR\x03bit\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +

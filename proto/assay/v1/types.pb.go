@@ -741,7 +741,7 @@ type RegionResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Tool  string                 `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
-	// Empty for a code tool.
+	// Empty if the tool has none.
 	Model *ModelRef `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
 	// Around the region, in pixels of the frame.
 	Box *Box `protobuf:"bytes,4,opt,name=box,proto3" json:"box,omitempty"`
@@ -750,7 +750,9 @@ type RegionResult struct {
 	// Of this region alone.
 	Verdict Verdict `protobuf:"varint,6,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// The highest of a defect class, called or not; 0 below report_at.
-	Score         float64 `protobuf:"fixed64,7,opt,name=score,proto3" json:"score,omitempty"`
+	Score float64 `protobuf:"fixed64,7,opt,name=score,proto3" json:"score,omitempty"`
+	// What the tool has measured or read.
+	Values        []*ToolValue `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -834,6 +836,105 @@ func (x *RegionResult) GetScore() float64 {
 	return 0
 }
 
+func (x *RegionResult) GetValues() []*ToolValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// A named output of a tool: a number with its unit and limits, or a text. A number outside its limits is also a defect,
+// of the class below_limit or above_limit.
+type ToolValue struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Unique within its region.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Absent for a text.
+	Number *float64 `protobuf:"fixed64,2,opt,name=number,proto3,oneof" json:"number,omitempty"`
+	// A symbol, such as mm. Empty: none.
+	Unit string `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
+	// The lowest number that passes. Absent: no limit.
+	Min *float64 `protobuf:"fixed64,4,opt,name=min,proto3,oneof" json:"min,omitempty"`
+	// The highest number that passes. Absent: no limit.
+	Max *float64 `protobuf:"fixed64,5,opt,name=max,proto3,oneof" json:"max,omitempty"`
+	// Empty for a number.
+	Text          string `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ToolValue) Reset() {
+	*x = ToolValue{}
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ToolValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ToolValue) ProtoMessage() {}
+
+func (x *ToolValue) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ToolValue.ProtoReflect.Descriptor instead.
+func (*ToolValue) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ToolValue) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ToolValue) GetNumber() float64 {
+	if x != nil && x.Number != nil {
+		return *x.Number
+	}
+	return 0
+}
+
+func (x *ToolValue) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *ToolValue) GetMin() float64 {
+	if x != nil && x.Min != nil {
+		return *x.Min
+	}
+	return 0
+}
+
+func (x *ToolValue) GetMax() float64 {
+	if x != nil && x.Max != nil {
+		return *x.Max
+	}
+	return 0
+}
+
+func (x *ToolValue) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // What a code tool found in one of its regions.
 type CodeReading struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -858,7 +959,7 @@ type CodeReading struct {
 
 func (x *CodeReading) Reset() {
 	*x = CodeReading{}
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +971,7 @@ func (x *CodeReading) String() string {
 func (*CodeReading) ProtoMessage() {}
 
 func (x *CodeReading) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +984,7 @@ func (x *CodeReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
 func (*CodeReading) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CodeReading) GetTool() string {
@@ -964,7 +1065,7 @@ type Pose struct {
 
 func (x *Pose) Reset() {
 	*x = Pose{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1077,7 @@ func (x *Pose) String() string {
 func (*Pose) ProtoMessage() {}
 
 func (x *Pose) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1090,7 @@ func (x *Pose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pose.ProtoReflect.Descriptor instead.
 func (*Pose) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Pose) GetX() float64 {
@@ -1033,7 +1134,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1045,7 +1146,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1058,7 +1159,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -1099,7 +1200,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1212,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1225,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -1180,7 +1281,7 @@ type ImageStats struct {
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1293,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1306,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -1295,7 +1396,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1408,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1421,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -1393,7 +1494,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1506,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1519,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1457,7 +1558,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1570,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1583,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1539,7 +1640,7 @@ type Judgement struct {
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1551,7 +1652,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1564,7 +1665,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -1698,7 +1799,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1811,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1824,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -1766,7 +1867,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1879,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1892,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -1877,7 +1978,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xe7\x01\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x94\x02\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -1885,7 +1986,18 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03box\x18\x04 \x01(\v2\r.assay.v1.BoxR\x03box\x12!\n" +
 	"\x04crop\x18\x05 \x01(\v2\r.assay.v1.BoxR\x04crop\x12+\n" +
 	"\averdict\x18\x06 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x14\n" +
-	"\x05score\x18\a \x01(\x01R\x05score\"\xb9\x02\n" +
+	"\x05score\x18\a \x01(\x01R\x05score\x12+\n" +
+	"\x06values\x18\b \x03(\v2\x13.assay.v1.ToolValueR\x06values\"\xad\x01\n" +
+	"\tToolValue\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
+	"\x06number\x18\x02 \x01(\x01H\x00R\x06number\x88\x01\x01\x12\x12\n" +
+	"\x04unit\x18\x03 \x01(\tR\x04unit\x12\x15\n" +
+	"\x03min\x18\x04 \x01(\x01H\x01R\x03min\x88\x01\x01\x12\x15\n" +
+	"\x03max\x18\x05 \x01(\x01H\x02R\x03max\x88\x01\x01\x12\x12\n" +
+	"\x04text\x18\x06 \x01(\tR\x04textB\t\n" +
+	"\a_numberB\x06\n" +
+	"\x04_minB\x06\n" +
+	"\x04_max\"\xb9\x02\n" +
 	"\vCodeReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
@@ -2016,7 +2128,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2029,63 +2141,65 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*CountRange)(nil),            // 8: assay.v1.CountRange
 	(*WrongCount)(nil),            // 9: assay.v1.WrongCount
 	(*RegionResult)(nil),          // 10: assay.v1.RegionResult
-	(*CodeReading)(nil),           // 11: assay.v1.CodeReading
-	(*Pose)(nil),                  // 12: assay.v1.Pose
-	(*Mask)(nil),                  // 13: assay.v1.Mask
-	(*Heatmap)(nil),               // 14: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 15: assay.v1.ImageStats
-	(*Timings)(nil),               // 16: assay.v1.Timings
-	(*ModelRef)(nil),              // 17: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 18: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 19: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 20: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 21: assay.v1.StationHolder
-	nil,                           // 22: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*ToolValue)(nil),             // 11: assay.v1.ToolValue
+	(*CodeReading)(nil),           // 12: assay.v1.CodeReading
+	(*Pose)(nil),                  // 13: assay.v1.Pose
+	(*Mask)(nil),                  // 14: assay.v1.Mask
+	(*Heatmap)(nil),               // 15: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 16: assay.v1.ImageStats
+	(*Timings)(nil),               // 17: assay.v1.Timings
+	(*ModelRef)(nil),              // 18: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 19: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 20: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 21: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 22: assay.v1.StationHolder
+	nil,                           // 23: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	13, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	14, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
 	9,  // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
 	8,  // 6: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	17, // 7: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	18, // 7: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
 	6,  // 8: assay.v1.RegionResult.box:type_name -> assay.v1.Box
 	6,  // 9: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 10: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	22, // 11: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 12: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	12, // 13: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	23, // 14: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	23, // 15: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	23, // 16: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	23, // 17: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	23, // 18: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	23, // 19: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	23, // 20: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	23, // 21: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 22: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 23: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 24: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 25: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	15, // 26: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	17, // 27: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	18, // 28: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	16, // 29: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	24, // 30: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	14, // 31: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	10, // 32: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	11, // 33: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 34: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 35: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	11, // 11: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	23, // 12: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 13: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	13, // 14: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	24, // 15: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	24, // 16: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	24, // 17: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	24, // 18: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	24, // 19: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	24, // 20: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	24, // 21: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	24, // 22: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 23: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 24: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 25: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 26: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	16, // 27: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	18, // 28: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	19, // 29: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	17, // 30: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	25, // 31: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	15, // 32: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	10, // 33: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	12, // 34: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 35: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 36: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2093,13 +2207,14 @@ func file_assay_v1_types_proto_init() {
 	if File_assay_v1_types_proto != nil {
 		return
 	}
+	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -175,7 +175,12 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
   return merged.sort((a, b) => b.score - a.score)
 }
 
-function toCalledDefect(defect: wire.Defect, judgement: wire.Judgement, box: wire.Box, ref: DefectRef): CalledDefect {
+function toCalledDefect(
+  defect: wire.Defect,
+  judgement: wire.Judgement,
+  box: wire.Box,
+  ref: DefectRef,
+): CalledDefect {
   return {
     refs: [ref],
     class: defect.class,

@@ -24,8 +24,11 @@ export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: strin
           onRenamed={(name) => changeText((yaml) => renameTool(yaml, tool, name), 'tool name')}
         />
       )}
-      {kind ? <kind.Form tool={tool} path={path} shownKey={shownKey} /> : <Note tone="neutral">{text.noForm}</Note>}
+      {kind ? (
+        <kind.Form tool={tool} path={path} shownKey={shownKey} />
+      ) : (
+        <Note tone="neutral">{text.noForm}</Note>
+      )}
     </Card>
   )
 }
-

@@ -64,6 +64,11 @@ function CodeSettings({ path }: ToolFormProps) {
 export default {
   name: 'code',
   Form: CodeSettings,
-  presets: [{
-  name: 'code', title: (text) => text.newTools.code, settings: () => ({ code: { format: 'datamatrix' } }) }],
+  presets: [
+    {
+      name: 'code',
+      title: (text) => text.newTools.code,
+      settings: () => ({ code: { format: 'datamatrix' } }),
+    },
+  ],
 } satisfies ToolKind

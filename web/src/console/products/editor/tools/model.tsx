@@ -182,8 +182,20 @@ export default {
   name: 'model',
   Form: ModelSettings,
   presets: [
-    { name: 'surface', title: (text) => text.newTools.surface, settings: (model) => ({ model, classes: review }) },
-    { name: 'presence', title: (text) => text.newTools.presence, settings: (model) => ({ model, classes: present }) },
-    { name: 'model', title: (text) => text.newTools.model, settings: () => ({ model: '', classes: review }) },
+    {
+      name: 'surface',
+      title: (text) => text.newTools.surface,
+      settings: (model) => ({ model, classes: review }),
+    },
+    {
+      name: 'presence',
+      title: (text) => text.newTools.presence,
+      settings: (model) => ({ model, classes: present }),
+    },
+    {
+      name: 'model',
+      title: (text) => text.newTools.model,
+      settings: () => ({ model: '', classes: review }),
+    },
   ],
 } satisfies ToolKind
