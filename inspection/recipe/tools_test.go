@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/assay-vision/assay/inference/tools"
 	"github.com/assay-vision/assay/inspection"
 )
 

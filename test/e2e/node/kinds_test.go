@@ -39,8 +39,7 @@ func lampFrame(serial string, grey byte) inspection.Frame {
 
 func TestValuesReachRecordExportAndMessage(t *testing.T) {
 	t.Parallel()
-	n := testutil.NewNode(t)
-	n.Start().WaitReady()
+	n := testutil.NewNode(t).Start()
 	file := testutil.TempFile(t, "lamp.yaml", lampRecipe("brightness: {min: 100, max: 200}"))
 	n.MustAssay("recipes", "apply", file, "--reason", "new")
 	n.WaitRecipeReady("lamp")
