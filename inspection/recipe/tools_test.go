@@ -33,7 +33,12 @@ func TestParseTools(t *testing.T) {
 	}
 	seated, _ := r.RuleByKey("screws/seated")
 	if *seated.Expect != (inspection.Count{Min: 1, Max: 1}) || seated.PresentAt != 0.8 ||
-		r.Regions[1].Rect() != image.Rect(880, 210, 976, 306) || r.Tools["serial"].Code.Serial != inspection.CodeSets {
+		r.Regions[1].Rect() != image.Rect(
+			880,
+			210,
+			976,
+			306,
+		) || r.Tools["serial"].Identity.Serial != inspection.IdentitySets {
 		t.Errorf("got %+v with %+v", r, seated)
 	}
 }

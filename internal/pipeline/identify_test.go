@@ -11,8 +11,10 @@ var marked = inspection.Recipe{
 	Name:     "board",
 	Fallback: inspection.Review,
 	Budget:   budget,
-	Tools:    map[string]inspection.Tool{"serial": {Identity: inspection.IdentityRule{Serial: inspection.IdentitySets}}},
-	Regions:  []inspection.Region{{Name: "mark", Tool: "serial"}},
+	Tools: map[string]inspection.Tool{
+		"serial": {Identity: inspection.IdentityRule{Serial: inspection.IdentitySets}},
+	},
+	Regions: []inspection.Region{{Name: "mark", Tool: "serial"}},
 }
 
 // reading returns an engine that takes a while to find a defect and a code. Like the real one, it may drop a frame that

@@ -14,6 +14,7 @@ const side = 480
 const lid = `name: lid
 model: cover
 reference: {folder: lid-template}
+image: {size: [${side}, ${side}]}
 regions:
   - {name: plate, kind: exclude, box: [200, 300, 280, 340]}   # its print differs
 classes:
@@ -175,10 +176,9 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await page.getByLabel('Highest brightness').fill('')
   await page.getByLabel('Lowest brightness').fill('250')
   await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
-  const measured = /\d+(\.\d)? \(≥ 250\)/
+  const measured = /\d+(\.\d)? \(minimum 250\)/
   await expect(page.getByRole('row', { name: /^plate brightness/ })).toContainText(measured)
   await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
-  await page.screenshot({ path: '/tmp/shot1.png', fullPage: true })
 
   await review.button('Save as draft').click()
   await review.dialog.getByLabel('Reason').fill('check the plate')
@@ -191,7 +191,6 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await expect(page.getByRole('heading', { name: 'Below the limit' })).toBeVisible()
   await expect(page.getByRole('definition').filter({ hasText: measured })).toBeVisible()
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
-  await page.screenshot({ path: '/tmp/shot2.png' })
 })
 
 test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({

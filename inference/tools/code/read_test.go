@@ -33,7 +33,15 @@ var specs = map[string]Spec{
 }
 
 func markOf(spec Spec, text string, x, y, degrees float64) codetest.Mark {
-	m := codetest.Mark{Format: string(spec.Format), Text: text, X: x, Y: y, ModulePx: 5, Degrees: degrees, Dotted: spec.Dotted}
+	m := codetest.Mark{
+		Format:   string(spec.Format),
+		Text:     text,
+		X:        x,
+		Y:        y,
+		ModulePx: 5,
+		Degrees:  degrees,
+		Dotted:   spec.Dotted,
+	}
 	if spec.Dotted {
 		m.ModulePx = spec.ModulePx
 	} else if spec.Format == Code128 {

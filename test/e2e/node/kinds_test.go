@@ -50,15 +50,15 @@ func TestValuesReachRecordExportAndMessage(t *testing.T) {
 		if (o.Verdict == inspection.Pass) != (fault == "") {
 			t.Errorf("grey value %d: got %v, want the fault %q", grey, o.Verdict, fault)
 		}
-		shown := n.MustAssay("results", "show", string(o.Answer.ID))
+		shown := n.MustAssay("results", string(o.Answer.ID))
 		testutil.WantText(t, shown, fmt.Sprintf("brightness %d (100 to 200)", grey))
 
 		table := n.MustAssay("export", "values", "--serial", serial, "--out", "-")
-		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s\r\n", grey, fault))
+		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s\n", grey, fault))
 
-		var list assayv1.ListPartsResponse
-		n.MustCall("GET", "/v1/parts?details=true&serial="+serial, "", &list)
-		values := list.GetParts()[0].GetDetails().GetValues()
+		var part assayv1.Part
+		n.MustCall("GET", "/v1/parts/"+string(o.Answer.ID)+"?details=true", "", &part)
+		values := part.GetDetails().GetValues()
 		if len(values) != 1 || values[0].GetValue().Number == nil || values[0].GetValue().GetNumber() != float64(grey) {
 			t.Errorf("grey value %d: the part's message has %v", grey, values)
 		}

@@ -110,7 +110,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <DefinitionList
         rows={[
           [t.size, defect.hasScore ? formatSize(defect) : ''],
-          [valuesTitle(defect.values, t), formatValues(defect.values)],
+          [valuesTitle(defect.values, t), formatValues(defect.values, t)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],

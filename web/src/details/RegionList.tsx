@@ -15,9 +15,7 @@ export function RegionList({ item }: { item: ReviewItem }) {
         {regions.map(({ name, tool, verdict, values }) => (
           <li key={name} title={`${t.tool}: ${tool}`}>
             <span>{name}</span>
-            <bdi className="muted" title={formatValues(values)}>
-              {formatValues(values)}
-            </bdi>
+            <bdi className="muted">{formatValues(values, t)}</bdi>
             <VerdictBadge verdict={parseVerdict(verdict)} />
           </li>
         ))}

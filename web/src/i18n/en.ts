@@ -71,6 +71,11 @@ export const en = (part: string) => ({
   checkedRegions: 'Regions checked',
   textRead: 'Text read',
   measured: 'Measured',
+  valueLimits: {
+    min: (min: number) => `(minimum ${min})`,
+    max: (max: number) => `(maximum ${max})`,
+    both: (min: number, max: number) => `(limits ${min} to ${max})`,
+  },
   turnedBy: 'Rotation',
   counted: (found: number, expected: string) => `${found} found, ${expected} expected`,
   builtInClasses: {

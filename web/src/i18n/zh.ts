@@ -63,6 +63,11 @@ export const zh = (part: string): Texts => ({
   checkedRegions: '已检测区域',
   textRead: '读取内容',
   measured: '测量值',
+  valueLimits: {
+    min: (min) => `（下限 ${min}）`,
+    max: (max) => `（上限 ${max}）`,
+    both: (min, max) => `（限值 ${min} 至 ${max}）`,
+  },
   turnedBy: '旋转角度',
   counted: (found, expected) => `实有 ${found} 个，应有 ${expected} 个`,
   builtInClasses: {

@@ -81,7 +81,7 @@ function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage 
           ))}
         </div>
         {measured.map(({ name, values }) => (
-          <p key={name} className="muted">{`${name}: ${formatValues(values)}`}</p>
+          <p key={name} className="muted">{`${name}: ${formatValues(values, t)}`}</p>
         ))}
         {called.length === 0 && judgement?.detail && <p lang="en">{judgement.detail}</p>}
       </figure>

@@ -3,7 +3,7 @@ import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
 import { formatValues } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
-import { parseVerdict } from '../../../state/item.ts'
+import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { applyColormap } from '../../../viewer/colormap.ts'
 import { identity, toFrame } from '../../../viewer/pose.ts'
@@ -57,8 +57,9 @@ function MarkedImage({ image, response }: Props) {
   const source = 'file' in image ? image.file : previewURL(image.result, maxViewWidth)
   const { value: bitmap } = useBitmap(source)
   const called = judgement?.defects.filter((defect) => defect.called) ?? []
-  // On a good part, the map would only tint what is slightly unusual.
-  const heatmap = called.length > 0 ? judgement?.heatmap : undefined
+  // If no model has called anything, the map would only tint what is slightly unusual.
+  const byModel = called.some((defect) => defect.count || hasScore(defect, judgement!))
+  const heatmap = byModel ? judgement?.heatmap : undefined
   const heat = useAnswer(
     useMemo(() => (heatmap?.png ? () => colourHeatmap(heatmap.png) : undefined), [heatmap]),
   )
@@ -131,7 +132,9 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
     count ? `${builtInLabel(name, t)}: ${count.class}` : builtInLabel(name, t)
   const foundIn = (row: Row) => {
     const own = defects.filter((d) => d.called && (!row.name || d.region === row.name))
-    return [...new Set([formatValues(row.values), ...own.map(describe)])].filter(Boolean).join(', ')
+    return [...new Set([formatValues(row.values, t), ...own.map(describe)])]
+      .filter(Boolean)
+      .join(', ')
   }
   return (
     <div className="findings">
