@@ -98,7 +98,7 @@ linters:
             - pkg: github.com/assay-vision/assay/inference
             - pkg: github.com/assay-vision/assay/internal/server
             - pkg: github.com/assay-vision/assay/internal/store
-        # The handlers get their dependencies as interfaces.
+        # The handlers get their dependencies as interfaces. Features mount themselves.
         server:
           files:
             - "${base-path}/internal/server/**"
@@ -108,6 +108,9 @@ linters:
             - pkg: github.com/assay-vision/assay/cluster
             - pkg: github.com/assay-vision/assay/inference$
             - pkg: github.com/assay-vision/assay/internal/pipeline
+            - pkg: github.com/assay-vision/assay/internal/quality
+            - pkg: github.com/assay-vision/assay/internal/report
+            - pkg: github.com/assay-vision/assay/internal/teach
             - pkg: github.com/assay-vision/assay/internal/store
         # The camera side needs no C library, and sees a node only through its API.
         camera:

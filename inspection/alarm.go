@@ -98,36 +98,3 @@ func (a Alarm) At() time.Time {
 
 // EventID identifies this event, so that a receiver can drop a repeated delivery.
 func (a Alarm) EventID() string { return a.ID + "." + a.State() }
-
-// AlarmQuery selects recorded alarm events. Zero fields do not limit.
-type AlarmQuery struct {
-	Line, Station string   // see AlarmKey.Concerns
-	Lines         []string // the lines that the caller may see; empty: all
-	Before        uint64   // only events with a smaller Event
-	Limit         int      // 1..1000; 0 means 100
-}
-
-// Matches reports whether an alarm concerns the query's lines and station.
-func (q AlarmQuery) Matches(k AlarmKey) bool {
-	return k.Concerns(q.Line, q.Station) && (k.Station == "" || len(q.Lines) == 0 || slices.Contains(q.Lines, k.Line))
-}
-
-// AlarmRule turns one kind of alarm on or off. A zero limit takes the kind's default.
-type AlarmRule struct {
-	Kind          AlarmKind
-	Line, Station string // empty: all; the most specific rule of a kind applies
-	Disabled      bool   // exempts a line or station from a wider rule, or the plant from a default
-
-	Count  int           // parts or frames that raise the alarm
-	Of     int           // size of the sliding window in which Count is counted
-	Radius float64       // pixels between the centres of two defects at the same place
-	For    time.Duration // how long the condition must last
-	Days   float64       // until the disk is full
-}
-
-// AlarmSettings is one revision of the plant's section alarms.
-type AlarmSettings struct {
-	Rules      []AlarmRule
-	ClearAfter time.Duration
-	Revision   int
-}

@@ -60,3 +60,8 @@ type errImageTooLarge struct{}
 
 func (errImageTooLarge) Error() string        { return "image too large" }
 func (errImageTooLarge) Is(target error) bool { return target == ErrImage }
+
+// NoReplay returns the ErrNotFound for the id of a replay.
+func NoReplay(id string) error {
+	return fmt.Errorf("%w: there is no replay %.40q: see 'assay replay list'", ErrNotFound, id)
+}

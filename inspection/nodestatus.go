@@ -63,26 +63,6 @@ type JoinSecrets struct {
 	RecordPassword []byte // contents of the password file
 }
 
-// DeliveryStatus is the delivery state of one consumer: a webhook, a broker or a folder.
-type DeliveryStatus struct {
-	Name         string
-	URL          string    // without path and query
-	Behind       int       // undelivered parts, including those that the filter excludes
-	FailingSince time.Time // zero while deliveries succeed
-	LastError    string
-	Refused      int // rejected parts that are set aside for retries
-	Latest       []RefusedPart
-}
-
-// RefusedPart is a dead-letter entry: a revision of a part that a receiver rejected.
-type RefusedPart struct {
-	Consumer string // the consumer's name
-	Part     ResultID
-	Revision uint64
-	Error    string
-	At       time.Time
-}
-
 // Load is how busy a node's engine is. In a cluster each node gossips its own once a second.
 type Load struct {
 	Waiting  int           // queued samples; a tiled frame is several

@@ -53,28 +53,6 @@ func (p ScoredPart) Missed(t Thresholds) bool {
 		!reaches(p.DefectScore, t.ReviewAt)
 }
 
-// ThresholdOutcome counts parts by what would have happened to them.
-type ThresholdOutcome struct {
-	Thresholds
-	Pass, Review, Fail int
-	Unknown            int // depends on scores that were not recorded; with the three above, all parts
-	Missed             int // see ScoredPart.Missed
-	FalseCalls         int // good, and REVIEW or FAIL
-	FalseRejects       int // good, and FAIL
-	Saved              int // good, called by the current thresholds, and PASS by these
-	UndecidedReleased  int // undecided, called by the current thresholds, and PASS by these
-}
-
-// ClassScores shows how parts scored under one entry of a recipe's classes.
-type ClassScores struct {
-	Class    string
-	Parts    []ScoredPart // newest first
-	Current  ThresholdOutcome
-	Proposal *ThresholdOutcome // nil: there are too few operator decisions
-	// WeakestConfirmed may be older than Parts, or scored by an earlier version of the model. nil: there is none.
-	WeakestConfirmed *ConfirmedDefect
-}
-
 // ConfirmedDefect is a defect that an operator found, and that the current thresholds call.
 type ConfirmedDefect struct {
 	Result ResultID
@@ -84,29 +62,4 @@ type ConfirmedDefect struct {
 // CalledBy reports whether thresholds would call the defect.
 func (d ConfirmedDefect) CalledBy(t Thresholds) bool {
 	return reaches(d.Score, t.ReviewAt)
-}
-
-// ScoreReport shows how the last parts of a recipe scored.
-type ScoreReport struct {
-	Recipe  RecipeRef
-	Model   ModelRef
-	Classes []ClassScores // by name, without ignored ones
-	History []string      // the recipe's latest revisions with time, author and reason, newest first
-
-	Parts         int // that were read; the next three are left out of Classes
-	NotJudged     int // incomplete, or a frame got a fallback or was refused
-	OtherModel    int // scored by another model version
-	OtherSettings int // scored with another template, alignment or tiling
-}
-
-// ThresholdChange asks for new thresholds of one class.
-type ThresholdChange struct {
-	Recipe      string
-	Digest      string // of the revision that the author saw
-	ModelDigest string // of the version whose scores the author saw; empty: not checked
-	Class       string
-	To          Thresholds
-	By, Reason  string
-	DryRun      bool // check that the recipe can be edited so, and make no revision
-	Override    bool // see ReleaseRequest
 }

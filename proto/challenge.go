@@ -7,7 +7,7 @@ import (
 
 // FromChallenges returns the states of stations' checks as messages.
 func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
-	return mapSlice(all, func(s inspection.ChallengeStatus) *assayv1.Challenge {
+	return MapSlice(all, func(s inspection.ChallengeStatus) *assayv1.Challenge {
 		return &assayv1.Challenge{
 			Line:      s.Line,
 			Station:   s.Station,
@@ -20,7 +20,7 @@ func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
 			Awaited:   s.Awaited,
 			LastGood:  FromTime(s.LastGood),
 			Failure:   s.Failure,
-			Suspects:  mapSlice(s.Suspects, fromSuspectRange),
+			Suspects:  MapSlice(s.Suspects, fromSuspectRange),
 			Etag:      s.ETag,
 		}
 	})
@@ -28,7 +28,7 @@ func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
 
 // FromChallengeEvents returns the history of checks as messages.
 func FromChallengeEvents(all []inspection.ChallengeEvent) []*assayv1.ChallengeEvent {
-	return mapSlice(all, func(e inspection.ChallengeEvent) *assayv1.ChallengeEvent {
+	return MapSlice(all, func(e inspection.ChallengeEvent) *assayv1.ChallengeEvent {
 		return &assayv1.ChallengeEvent{
 			Number:  e.Number,
 			Line:    e.Line,

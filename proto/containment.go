@@ -19,7 +19,7 @@ func FromContainment(c inspection.Containment) *assayv1.Containment {
 			Lines:   c.Scope.Lines,
 		},
 		ReplayIds:     c.Replays,
-		State:         enumByName[assayv1.ContainmentState](c.State),
+		State:         EnumByName[assayv1.ContainmentState](c.State),
 		Detail:        c.Detail,
 		HoldsUnjudged: c.HoldsUnjudged,
 		Created:       fromContainmentStep(c.Created),
@@ -41,10 +41,10 @@ func fromContainmentStep(s inspection.ContainmentStep) *assayv1.ContainmentStep 
 
 func fromContainmentCount(n inspection.ContainmentCount) *assayv1.ContainmentCount {
 	return &assayv1.ContainmentCount{
-		Frames:             fromInt(n.Frames),
-		Parts:              fromInt(n.Parts),
-		PartsWithoutSerial: fromInt(n.NoSerial),
-		HeldFrames:         fromInt(n.Held),
+		Frames:             FromInt(n.Frames),
+		Parts:              FromInt(n.Parts),
+		PartsWithoutSerial: FromInt(n.NoSerial),
+		HeldFrames:         FromInt(n.Held),
 	}
 }
 
@@ -54,8 +54,8 @@ func ToContainmentScope(s *assayv1.ContainmentScope) inspection.ContainmentScope
 		Line:    inspection.CleanName(s.GetLine()),
 		Station: inspection.CleanName(s.GetStation()),
 		Lot:     inspection.CleanName(s.GetLot()),
-		Recipes: mapSlice(s.GetRecipes(), inspection.CleanName),
-		Lines:   mapSlice(s.GetLines(), inspection.CleanName),
+		Recipes: MapSlice(s.GetRecipes(), inspection.CleanName),
+		Lines:   MapSlice(s.GetLines(), inspection.CleanName),
 		From:    ToTime(s.GetFrom()),
 		To:      ToTime(s.GetTo()),
 	}
@@ -65,7 +65,7 @@ func ToContainmentScope(s *assayv1.ContainmentScope) inspection.ContainmentScope
 func FromContainmentItem(it inspection.ContainmentItem) *assayv1.ContainmentItem {
 	return &assayv1.ContainmentItem{
 		ResultId: string(it.Result),
-		Kind:     enumByName[assayv1.ContainmentKind](it.Kind),
+		Kind:     EnumByName[assayv1.ContainmentKind](it.Kind),
 		Why:      it.Why,
 		Line:     it.Line,
 		Station:  it.Station,

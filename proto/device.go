@@ -7,7 +7,7 @@ import (
 
 // FromDevices returns the messages for a node's devices.
 func FromDevices(devices []inspection.DeviceStatus) []*assayv1.Device {
-	return mapSlice(devices, func(d inspection.DeviceStatus) *assayv1.Device {
+	return MapSlice(devices, func(d inspection.DeviceStatus) *assayv1.Device {
 		return &assayv1.Device{
 			Id:       d.ID,
 			Provider: d.Provider,

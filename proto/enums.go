@@ -15,7 +15,7 @@ import (
 
 // FromDispositionKind returns the wire's disposition kind.
 func FromDispositionKind(k inspection.DispositionKind) assayv1.DispositionKind {
-	return enumByName[assayv1.DispositionKind](k)
+	return EnumByName[assayv1.DispositionKind](k)
 }
 
 // ToDispositionKind returns the empty kind, which is refused, for an unknown number.
@@ -25,7 +25,7 @@ func ToDispositionKind(k assayv1.DispositionKind) inspection.DispositionKind {
 
 // FromActivationKind returns the wire's action.
 func FromActivationKind(k inspection.ActivationKind) assayv1.ActivationAction {
-	return enumByName[assayv1.ActivationAction](k)
+	return EnumByName[assayv1.ActivationAction](k)
 }
 
 // EnumName returns the name of an enum value in lower case and without the enum's prefix, such as "false_call". It is
@@ -38,8 +38,8 @@ func EnumName(e protoreflect.Enum) string {
 	return strings.ToLower(strings.TrimPrefix(string(value.Name()), enumPrefix(e)))
 }
 
-// enumByName is the inverse of EnumName.
-func enumByName[E interface {
+// EnumByName is the inverse of EnumName.
+func EnumByName[E interface {
 	~int32
 	protoreflect.Enum
 }, S ~string](name S) E {
@@ -54,4 +54,13 @@ func enumByName[E interface {
 
 func enumPrefix(e protoreflect.Enum) string {
 	return strings.TrimSuffix(string(e.Descriptor().Values().ByNumber(0).Name()), "UNSPECIFIED")
+}
+
+// ParseReplayImageState reads a name such as "changed" or "REPLAY_IMAGE_STATE_CHANGED". An unknown one gives
+// UNSPECIFIED.
+func ParseReplayImageState(name string) assayv1.ReplayImageState {
+	if number, ok := assayv1.ReplayImageState_value[name]; ok {
+		return assayv1.ReplayImageState(number)
+	}
+	return EnumByName[assayv1.ReplayImageState](name)
 }

@@ -196,3 +196,13 @@ func ToDrop(key inspection.FrameKey, d *assayv1.Dropped) inspection.Drop {
 		Detail:    d.GetDetail(),
 	}
 }
+
+// FromLabelledImage describes an image that is sent in chunks after f.
+func FromLabelledImage(f *assayv1.LabelledFile, im inspection.Image) *assayv1.LabelledFile {
+	f.Format = FromImageFormat(im.Format)
+	f.PixelFormat = uint32(im.PixelFormat)
+	f.Width = fromSize(im.Width)
+	f.Height = fromSize(im.Height)
+	f.Stride = fromSize(im.Stride)
+	return f
+}

@@ -7,7 +7,7 @@ import (
 
 // FromJobOrders returns the messages for job orders.
 func FromJobOrders(orders []inspection.JobOrder) []*assayv1.JobOrder {
-	return mapSlice(orders, FromJobOrder)
+	return MapSlice(orders, FromJobOrder)
 }
 
 // FromJobOrder returns the message for a job order.
@@ -19,8 +19,8 @@ func FromJobOrder(o inspection.JobOrder) *assayv1.JobOrder {
 		WorkOrder:  o.WorkOrder,
 		Product:    o.Product,
 		Recipe:     o.Recipe,
-		Expected:   fromInt(o.Expected),
-		Count:      fromInt(o.Count),
+		Expected:   FromInt(o.Expected),
+		Count:      FromInt(o.Count),
 		Time:       FromTime(o.At),
 		By:         o.By,
 		Peer:       o.Peer,

@@ -13,7 +13,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Source:     FromSource(j.Source),
 		Reason:     string(j.Reason),
 		Detail:     j.Detail,
-		Defects:    mapSlice(j.Defects, FromDefect),
+		Defects:    MapSlice(j.Defects, FromDefect),
 		ImageStats: FromImageStats(j.Facts),
 		Model:      FromModelRef(j.Model),
 		Recipe:     FromRecipeRef(j.Recipe),
@@ -23,8 +23,8 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Timings:    FromTimings(j.Timings),
 		At:         FromTime(j.At),
 		Heatmap:    FromHeatmap(j.Heatmap),
-		Regions:    mapSlice(j.Regions, fromRegionResult),
-		Codes:      mapSlice(j.Codes, fromCodeReading),
+		Regions:    MapSlice(j.Regions, fromRegionResult),
+		Codes:      MapSlice(j.Codes, fromCodeReading),
 	}
 }
 
@@ -36,7 +36,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Source:    ToSource(j.GetSource()),
 		Reason:    inspection.Reason(j.GetReason()),
 		Detail:    j.GetDetail(),
-		Defects:   mapSlice(j.GetDefects(), ToDefect),
+		Defects:   MapSlice(j.GetDefects(), ToDefect),
 		Facts:     ToImageStats(j.GetImageStats()),
 		Model:     ToModelRef(j.GetModel()),
 		Recipe:    ToRecipeRef(j.GetRecipe()),
@@ -46,13 +46,13 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Timings:   ToTimings(j.GetTimings()),
 		At:        ToTime(j.GetAt()),
 		Heatmap:   ToHeatmap(j.GetHeatmap()),
-		Regions:   mapSlice(j.GetRegions(), toRegionResult),
-		Codes:     mapSlice(j.GetCodes(), toCodeReading),
+		Regions:   MapSlice(j.GetRegions(), toRegionResult),
+		Codes:     MapSlice(j.GetCodes(), toCodeReading),
 	}
 }
 
-// mapSlice converts a list and keeps an empty one nil.
-func mapSlice[A, B any](in []A, convert func(A) B) []B {
+// MapSlice converts a list and keeps an empty one nil.
+func MapSlice[A, B any](in []A, convert func(A) B) []B {
 	if len(in) == 0 {
 		return nil
 	}
@@ -66,10 +66,10 @@ func mapSlice[A, B any](in []A, convert func(A) B) []B {
 // FromDefect returns the message for a defect.
 func FromDefect(d inspection.Defect) *assayv1.Defect {
 	return &assayv1.Defect{
-		Id:          fromInt(d.ID),
+		Id:          FromInt(d.ID),
 		Class:       d.Class,
 		Code:        d.Code,
-		Severity:    fromInt(d.Severity),
+		Severity:    FromInt(d.Severity),
 		Score:       d.Score,
 		Box:         FromBox(d.Box),
 		Region:      d.Region,
@@ -111,8 +111,8 @@ func FromMask(m *inspection.Mask) *assayv1.Mask {
 		return nil
 	}
 	return &assayv1.Mask{
-		Width:  fromInt(m.Width),
-		Height: fromInt(m.Height),
+		Width:  FromInt(m.Width),
+		Height: FromInt(m.Height),
 		Counts: m.Counts,
 	}
 }
@@ -176,8 +176,8 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		return nil
 	}
 	return &assayv1.ImageStats{
-		Width:     fromInt(f.Width),
-		Height:    fromInt(f.Height),
+		Width:     FromInt(f.Width),
+		Height:    FromInt(f.Height),
 		Mean:      f.Mean,
 		Contrast:  f.Contrast,
 		Sharpness: f.Sharpness,
@@ -230,7 +230,7 @@ func ToModelRef(m *assayv1.ModelRef) inspection.ModelRef {
 func FromRecipeRef(r inspection.RecipeRef) *assayv1.RecipeRef {
 	return &assayv1.RecipeRef{
 		Name:     r.Name,
-		Revision: fromInt(r.Revision),
+		Revision: FromInt(r.Revision),
 		Digest:   r.Digest,
 	}
 }

@@ -456,66 +456,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Free parts
-  /v1/deliveries:
-    get:
-      tags:
-        - Parts
-      description: Lists the consumers (webhooks, brokers, folders) and their backlog.
-      operationId: listDeliveries
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/ListDeliveriesResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: List deliveries
-  /v1/deliveries/redeliver:
-    post:
-      tags:
-        - Parts
-      description: Resends parts to a consumer. NOT_FOUND for an unknown name.
-      operationId: redeliver
-      requestBody:
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/RedeliverRequest'
-        required: true
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RedeliverResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Redeliver
   /v1/interlock:
     get:
       tags:
@@ -586,6 +526,66 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Check interlock
+  /v1/deliveries:
+    get:
+      tags:
+        - Parts
+      description: Lists the consumers (webhooks, brokers, folders) and their backlog.
+      operationId: listDeliveries
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListDeliveriesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List deliveries
+  /v1/deliveries/redeliver:
+    post:
+      tags:
+        - Parts
+      description: Resends parts to a consumer. NOT_FOUND for an unknown name.
+      operationId: redeliver
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RedeliverRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RedeliverResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Redeliver
   /v1/job:
     get:
       tags:
@@ -932,41 +932,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Record dispositions
-  /v1/results/{id}/taught:
-    get:
-      tags:
-        - Results
-      description: Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
-      operationId: findTaughtImage
-      parameters:
-        - name: id
-          in: path
-          description: 'The result id: 32 hexadecimal digits.'
-          required: true
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/TaughtImageResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-      summary: Find taught image
   /v1/results/watch:
     get:
       tags:
@@ -1852,7 +1817,7 @@ paths:
       tags:
         - Review
       description: Withdraws all dispositions of a bulk decision. Only its author may.
-      operationId: withdrawBulkDecision
+      operationId: removeBulkDecision
       parameters:
         - name: id
           in: path
@@ -1864,7 +1829,7 @@ paths:
         content:
           application/json:
             schema:
-              $ref: '#/components/schemas/WithdrawBulkDecisionRequest'
+              $ref: '#/components/schemas/RemoveBulkDecisionRequest'
         required: true
       responses:
         "200":
@@ -1889,7 +1854,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "507":
           $ref: '#/components/responses/DiskFull'
-      summary: Withdraw bulk decision
+      summary: Remove bulk decision
   /v1/containments:
     get:
       tags:
@@ -6157,6 +6122,41 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Activate proposal
+  /v1/results/{id}/taught:
+    get:
+      tags:
+        - Products
+      description: Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+      operationId: findTaughtImage
+      parameters:
+        - name: id
+          in: path
+          description: 'The result id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TaughtImageResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Find taught image
   /v1/sample/{kind}/{number}:
     get:
       tags:
@@ -12688,6 +12688,12 @@ components:
     RemoveAccountResponse:
       type: object
       properties: {}
+    RemoveBulkDecisionRequest:
+      type: object
+      properties:
+        operator:
+          type: string
+          description: Required without a credential. With one, its name or empty.
     RemoveClaimResponse:
       type: object
       properties: {}
@@ -15165,12 +15171,6 @@ components:
       required:
         - parts
         - cursor
-    WithdrawBulkDecisionRequest:
-      type: object
-      properties:
-        operator:
-          type: string
-          description: Required without a credential. With one, its name or empty.
     WriteHandshakeRequest:
       type: object
       properties:

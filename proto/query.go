@@ -33,7 +33,7 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		Recipe:       f.GetRecipe(),
 		Model:        f.GetModel(),
 		ModelVersion: f.GetModelVersion(),
-		Verdicts:     mapSlice(f.GetVerdicts(), ToVerdict),
+		Verdicts:     MapSlice(f.GetVerdicts(), ToVerdict),
 		DefectClass:  f.GetDefectClass(),
 		From:         ToTime(f.GetFrom()),
 		To:           ToTime(f.GetTo()),

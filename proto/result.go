@@ -27,9 +27,9 @@ func FromResult(r inspection.Result) *assayv1.Result {
 			Budget:     FromDuration(f.Budget),
 		},
 		Image:        FromImageInfo(r.Image),
-		Judgements:   mapSlice(r.Judgements, FromJudgement),
-		Announced:    mapSlice(r.Announced, fromAnnouncement),
-		Dispositions: mapSlice(r.Dispositions, fromDisposition),
+		Judgements:   MapSlice(r.Judgements, FromJudgement),
+		Announced:    MapSlice(r.Announced, fromAnnouncement),
+		Dispositions: MapSlice(r.Dispositions, fromDisposition),
 		Received:     FromTime(r.Received),
 		Recorded:     FromTime(r.Recorded),
 		Revision:     r.Revision,
@@ -70,9 +70,9 @@ func ToResult(m *assayv1.Result) inspection.Result {
 			},
 		},
 		Image:        image,
-		Judgements:   mapSlice(m.GetJudgements(), ToJudgement),
-		Announced:    mapSlice(m.GetAnnounced(), toAnnouncement),
-		Dispositions: mapSlice(m.GetDispositions(), toDisposition),
+		Judgements:   MapSlice(m.GetJudgements(), ToJudgement),
+		Announced:    MapSlice(m.GetAnnounced(), toAnnouncement),
+		Dispositions: MapSlice(m.GetDispositions(), toDisposition),
 		Effective:    ToEffectiveVerdict(m.GetEffective()),
 		Received:     ToTime(m.GetReceived()),
 		Recorded:     ToTime(m.GetRecorded()),
@@ -143,8 +143,8 @@ func fromDisposition(d inspection.Disposition) *assayv1.Disposition {
 	return &assayv1.Disposition{
 		Id:          d.ID,
 		Kind:        FromDispositionKind(d.Kind),
-		Judgement:   fromInt(d.Judgement),
-		DefectId:    fromInt(d.DefectID),
+		Judgement:   FromInt(d.Judgement),
+		DefectId:    FromInt(d.DefectID),
 		WithdrawnId: d.Of,
 		Class:       d.Class,
 		Code:        d.Code,
@@ -187,7 +187,7 @@ func toDisposition(d *assayv1.Disposition) inspection.Disposition {
 
 // ToDispositions returns one operator's dispositions, without timestamps.
 func ToDispositions(operator string, dispositions []*assayv1.NewDisposition) []inspection.Disposition {
-	return mapSlice(dispositions, func(d *assayv1.NewDisposition) inspection.Disposition {
+	return MapSlice(dispositions, func(d *assayv1.NewDisposition) inspection.Disposition {
 		return inspection.Disposition{
 			ID:        d.GetId(),
 			Kind:      ToDispositionKind(d.GetKind()),

@@ -117,4 +117,17 @@ func toBudget(d *durationpb.Duration) time.Duration {
 
 // Sizes are int here and 32 bits on the wire. Values out of range are clamped.
 func fromSize(n int) uint32 { return uint32(min(max(n, 0), math.MaxUint32)) }
-func fromInt(n int) int32   { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }
+
+// FromInt clamps a count to the 32 bits of the wire.
+func FromInt(n int) int32 { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }
+
+// FromRate returns the message for a rate with its interval.
+func FromRate(r inspection.Rate) *assayv1.Rate {
+	return &assayv1.Rate{
+		Value: r.Value,
+		Low:   r.Low,
+		High:  r.High,
+		Count: int32(r.Count),
+		Of:    int32(r.Of),
+	}
+}

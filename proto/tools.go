@@ -23,13 +23,13 @@ func toOptional[M, A any](m *M, convert func(*M) A) *A {
 
 // FromCount returns the message for a range.
 func FromCount(c inspection.Count) *assayv1.CountRange {
-	return &assayv1.CountRange{Min: fromInt(c.Min), Max: fromInt(c.Max)}
+	return &assayv1.CountRange{Min: FromInt(c.Min), Max: FromInt(c.Max)}
 }
 
 func fromWrongCount(c inspection.WrongCount) *assayv1.WrongCount {
 	return &assayv1.WrongCount{
 		Class:    c.Class,
-		Found:    fromInt(c.Found),
+		Found:    FromInt(c.Found),
 		Expected: FromCount(c.Expected),
 	}
 }
@@ -51,7 +51,7 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Crop:    FromBox(g.Crop),
 		Verdict: FromVerdict(g.Verdict),
 		Score:   g.Score,
-		Values:  mapSlice(g.Values, FromValue),
+		Values:  MapSlice(g.Values, FromValue),
 	}
 }
 
@@ -64,7 +64,7 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Crop:    ToBox(m.GetCrop()),
 		Verdict: ToVerdict(m.GetVerdict()),
 		Score:   m.GetScore(),
-		Values:  mapSlice(m.GetValues(), ToValue),
+		Values:  MapSlice(m.GetValues(), ToValue),
 	}
 }
 

@@ -9,12 +9,13 @@ import (
 	"text/tabwriter"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func printReport(out io.Writer, r *assayv1.LearningReport) {
-	outcome := inspection.LearningOutcome(proto.EnumName(r.GetOutcome()))
+	outcome := learn.Outcome(proto.EnumName(r.GetOutcome()))
 	if r.GetDisputed()+r.GetUnusable()+r.GetRetracted() > 0 {
 		fmt.Fprintf(out, "Not used: %d disputed, %d without a usable image, %d retracted.\n",
 			r.GetDisputed(), r.GetUnusable(), r.GetRetracted())
@@ -22,7 +23,7 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 	for _, note := range r.GetNotes() {
 		fmt.Fprintf(out, "Note: %s\n", note)
 	}
-	if outcome != inspection.OutcomeTooFew {
+	if outcome != learn.OutcomeTooFew {
 		printCandidate(out, r)
 		printComparison(out, r)
 	}
@@ -53,26 +54,26 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 	}
 }
 
-func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome inspection.LearningOutcome) {
+func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome learn.Outcome) {
 	proposed := func(why string) { fmt.Fprintf(out, "Version %s is proposed: %s.\n", r.GetVersion(), why) }
 	switch outcome {
-	case inspection.OutcomeBetter:
+	case learn.OutcomeBetter:
 		proposed("it is better")
-	case inspection.OutcomeTradeOff:
+	case learn.OutcomeTradeOff:
 		proposed("but it misses held-out defects that are found today. Weigh that against the rest")
-	case inspection.OutcomeExtended:
+	case learn.OutcomeExtended:
 		proposed("it has the new images, classes or grade, but is not measurably better")
-	case inspection.OutcomeCorrected:
+	case learn.OutcomeCorrected:
 		proposed("it drops retracted decisions")
-	case inspection.OutcomeTooFew:
+	case learn.OutcomeTooFew:
 		fmt.Fprintln(out, "Nothing is new. Next: decide parts in the review queue, or name a folder of images.")
-	case inspection.OutcomeNotBetter:
+	case learn.OutcomeNotBetter:
 		fmt.Fprintln(out, "Not proposed: it is not better.\n"+
 			"Next: decide more parts and learn again. A kind of false call needs several examples.")
 		if r.GetGrade() != "fine" {
 			fmt.Fprintln(out, "If that does not help, try --grade fine.")
 		}
-	case inspection.OutcomeLosesDefects:
+	case learn.OutcomeLosesDefects:
 		printLabels(
 			out,
 			r.GetLost(),

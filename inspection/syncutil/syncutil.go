@@ -4,6 +4,7 @@ package syncutil
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 )
@@ -51,5 +52,33 @@ func (b *Broadcast) Notify() {
 	if b.next != nil {
 		close(b.next)
 		b.next = nil
+	}
+}
+
+// Repeat calls do now and at each interval until ctx ends. It logs the first of consecutive errors as failure.
+func Repeat(
+	ctx context.Context,
+	every time.Duration,
+	log *slog.Logger,
+	failure string,
+	do func(context.Context) error,
+) {
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	failing := false
+	for {
+		err := do(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil && !failing {
+			log.Error(failure, "error", err)
+		}
+		failing = err != nil
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
 	}
 }

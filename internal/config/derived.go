@@ -79,7 +79,7 @@ func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
 }
 
 // NewAlarms is the inverse of ParseRules.
-func NewAlarms(s inspection.AlarmSettings) Alarms {
+func NewAlarms(s alarm.Settings) Alarms {
 	c := Alarms{ClearAfter: s.ClearAfter}
 	for _, r := range s.Rules {
 		rule := AlarmRule{

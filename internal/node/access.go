@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/config"
@@ -83,7 +84,7 @@ func (n *Node) startAccessTasks(ctx context.Context, work *sync.WaitGroup) {
 	if n.journal != nil {
 		const failure = "logouts are not exchanged with the other nodes: the known sessions stay valid"
 		work.Go(func() {
-			n.runEvery(ctx, syncSessionsEvery, failure, n.access.SyncSessions)
+			syncutil.Repeat(ctx, syncSessionsEvery, n.log, failure, n.access.SyncSessions)
 		})
 	}
 	if n.certs != nil {

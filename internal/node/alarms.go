@@ -26,7 +26,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 		Rules:      rules.Effective(),
 		ClearAfter: c.ClearAfter,
 	}
-	n.alarms, err = alarm.New(ctx, cfg, n.alarmStore(), alarm.Sources{
+	n.alarms, err = alarm.New(ctx, cfg, alarm.SQLStore{Store: n.store}, alarm.Sources{
 		Orders:  n.productionOrders,
 		Failing: n.failingConsumers,
 		Disk:    n.diskForecaster(),
@@ -38,8 +38,6 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	}, n.log, n.reg)
 	return err
 }
-
-func (n *Node) alarmStore() alarm.SQLStore { return alarm.SQLStore{Store: n.store} }
 
 func (n *Node) liveCameras() alarm.Cameras {
 	connected, ended := n.cameras.Live()
@@ -85,48 +83,21 @@ func (n *Node) diskForecaster() func(context.Context) (images.DiskForecast, erro
 	}
 }
 
-// alarmView implements api.Alarms. A change shows at this node when its call returns.
-type alarmView struct{ n *Node }
+// alarmRules implements alarm.RuleStore.
+type alarmRules struct{ n *Node }
 
-func (v alarmView) Active() []inspection.Alarm { return v.n.alarms.Active() }
-
-func (v alarmView) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error) {
-	return v.n.alarmStore().AlarmHistory(ctx, q)
-}
-
-func (v alarmView) Acknowledge(ctx context.Context, ids []string, by string) ([]inspection.Alarm, error) {
-	active, err := v.n.alarmStore().AcknowledgeAlarms(ctx, ids, by)
-	if err == nil {
-		v.n.alarms.Refresh(ctx)
-	}
-	return active, err
-}
-
-func (v alarmView) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
-	err := v.n.alarmStore().ForgetCamera(ctx, name, by)
-	if err == nil {
-		v.n.cameras.Forget(name)
-		v.n.alarms.Refresh(ctx)
-	}
-	return err
-}
-
-func (alarmView) DefaultRules() []inspection.AlarmRule { return alarm.Defaults() }
-
-func (v alarmView) Rules() (inspection.AlarmSettings, error) {
+func (v alarmRules) Rules() (alarm.Settings, error) {
 	now := v.n.settings.Current()
-	s := inspection.AlarmSettings{ClearAfter: now.Alarms.ClearAfter, Revision: now.Revisions[config.SectionAlarms]}
+	s := alarm.Settings{ClearAfter: now.Alarms.ClearAfter, Revision: now.Revisions[config.SectionAlarms]}
 	rules, err := now.Alarms.ParseRules()
-	for _, r := range rules {
-		s.Rules = append(s.Rules, inspection.AlarmRule(r))
-	}
+	s.Rules = rules
 	return s, err
 }
 
-func (v alarmView) SetRules(
+func (v alarmRules) SetRules(
 	ctx context.Context,
 	req inspection.SettingsRequest,
-	s inspection.AlarmSettings,
+	s alarm.Settings,
 ) (int, error) {
 	text, _, err := config.Plant{Alarms: config.NewAlarms(s)}.EncodeSection(config.SectionAlarms)
 	if err != nil {

@@ -71,7 +71,7 @@ func (c *cutOff) refusal() string {
 
 // watchCutOff keeps n.cutOff up to date until ctx ends. It asks nobody while the database answers.
 func (n *Node) watchCutOff(ctx context.Context, work *sync.WaitGroup) {
-	work.Go(func() { n.runEvery(ctx, followEvery, "this node is still cut off", n.observeOwnContact) })
+	work.Go(func() { syncutil.Repeat(ctx, followEvery, n.log, "this node is still cut off", n.observeOwnContact) })
 	work.Go(func() {
 		for logged := false; syncutil.Sleep(ctx, followEvery); {
 			refusing := n.cutOff.refusal() != ""

@@ -30,19 +30,17 @@ import (
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/quality/containment"
-	"github.com/assay-vision/assay/internal/quality/release"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/report/export"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
-	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/web"
 )
 
@@ -69,15 +67,13 @@ type Node struct {
 	versions     *catalog.Versions
 	catalog      *catalog.Catalog
 	served       *catalog.ServedModels
-	learner      *learn.Service
-	testSets     *testset.Service
 	alarms       *alarm.Monitor
 	server       *server.Server
 	members      *cluster.Membership // nil: standalone
 	router       *routing.Router     // nil: standalone
 	outbox       *delivery.Outbox
 	containments *containment.Service
-	replays      *replay.Service
+	features     []api.Feature
 	jobs         *jobOrders
 	cameras      *cameras.Registry
 	peers        *cluster.Peers // nil: standalone
@@ -290,9 +286,6 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Pipeline:   n.pipeline,
 		Catalog:    n.catalog,
 		Versions:   n.versions,
-		Drafts:     n.catalog,
-		PeerModels: n.versions,
-		Deliveries: n.outbox,
 		JobOrders:  n.jobs,
 		Status:     n,
 		Cluster:    clusterView{n},
@@ -303,13 +296,11 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		PeerWriter: n.peerWriter(),
 		PeerState:  ingest.PeerState{Contact: n.store.Contact, Unrecorded: n.pipeline.Unrecorded},
 		Log:        n.log,
-		Registerer: n.reg,
-		Gatherer:   n.reg,
+		Metrics:    n.reg,
 	}
 	deps.Access = n.access
 	n.firstAdmin = n.newFirstAdmin()
 	deps.FirstAdmin = n.firstAdmin
-	deps.Fresh = n.catalog.Fresh
 	deps.SSOGroups = n.ssoGroups
 	deps.Audit = n.audit
 	deps.Served = n.served
@@ -317,11 +308,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.Certificates = n.certs
 	}
 	deps.NodesBehind = n.store.NodesBehind
-	deps.RestoreWaivers = n.store
 	deps.Challenges = n.store
-	deps.Alarms = alarmView{n}
 	deps.Modes = n.store
-	deps.InSetup = n.store.InSetup
 	deps.Directory = newStationDirectory(n)
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar
@@ -339,32 +327,16 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
-	n.openQualityServices(&deps)
-	srv, err := server.New(sc, deps) //nolint:contextcheck // its goroutines end with Close
+	deps.Exporter = export.New(n.store, deps.Images)
+	n.openFeatures(deps.Images)
+	deps.Containments = n.containments
+	srv, err := server.New(sc, deps, n.features...) //nolint:contextcheck // its goroutines end with Close
 	if err != nil {
 		return err
 	}
 	n.server = srv
 	n.onClose(srv.Close)
 	return nil
-}
-
-// openQualityServices adds the services that work on recorded images, which they read from deps.Images.
-func (n *Node) openQualityServices(deps *server.Deps) {
-	n.testSets = testset.New(n.testSetStore(), deps.Images)
-	n.replays = n.newReplays(deps.Images)
-	deps.Replays = n.replays
-	n.containments = containment.New(n.store, n.replays, n.log)
-	deps.Containments = n.containments
-	n.catalog.SetGate(release.New(n.testSets, n.replays))
-	deps.Taught = &learn.TaughtImages{Models: n.models.Repository()}
-	n.learner = n.newLearner(deps.Images)
-	n.catalog.SetLearner(n.learner)
-	deps.Products = n.learner
-	deps.Trials = n.newTrials(deps.Images)
-	deps.TestSets = n.testSets
-	deps.Thresholds = thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog})
-	deps.Exporter = export.New(n.store, deps.Images)
 }
 
 func (n *Node) onClose(f func(context.Context) error) {
@@ -413,7 +385,6 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.models.Run(ctx) })
 	work.Go(func() { n.versions.Run(ctx) })
 	work.Go(func() { n.stations.Run(ctx) })
-	work.Go(func() { n.alarms.Run(ctx) })
 	work.Go(func() { n.followChallenges(ctx) })
 	n.startSetupTasks(ctx, &work)
 	n.startAuditTasks(ctx, &work)
@@ -421,11 +392,12 @@ func (n *Node) Run(ctx context.Context) error {
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)
 	n.startSharedRecordSync(ctx, &work)
-	work.Go(func() { n.learner.WatchContradictions(ctx) })
-	work.Go(func() { n.outbox.Run(ctx) })
 	work.Go(func() { n.containments.Run(ctx) })
-	work.Go(func() { n.replays.Work(ctx) })
-	n.startTestSetTasks(ctx, &work)
+	for _, f := range n.features {
+		if f.Run != nil {
+			work.Go(func() { f.Run(ctx) })
+		}
+	}
 	if n.members != nil {
 		work.Go(func() {
 			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)

@@ -4,33 +4,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // runEverySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
 func (n *Node) runEverySecond(ctx context.Context, failure string, do func(context.Context) error) {
-	n.runEvery(ctx, time.Second, failure, do)
-}
-
-func (n *Node) runEvery(ctx context.Context, interval time.Duration, failure string, do func(context.Context) error) {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	failing := false
-	for {
-		err := do(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		if err != nil && !failing {
-			n.log.Error(failure, "error", err)
-		}
-		failing = err != nil
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
+	syncutil.Repeat(ctx, time.Second, n.log, failure, do)
 }
 
 // rereadEvery is how often a node reads a topic that seems unchanged. That repeats work that failed without an error.

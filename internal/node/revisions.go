@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -17,5 +18,5 @@ const (
 // followRevisions keeps the node's configuration that of the shared database until ctx ends.
 func (n *Node) followRevisions(ctx context.Context) {
 	const failure = "changes of recipes, models and settings do not reach this node: the last known ones stay in effect"
-	n.runEvery(ctx, followEvery, failure, n.whenChanged(store.TopicConfig, n.plant.Sync))
+	syncutil.Repeat(ctx, followEvery, n.log, failure, n.whenChanged(store.TopicConfig, n.plant.Sync))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/server/cached"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -26,9 +27,8 @@ func (n *Node) startSetupTasks(ctx context.Context, work *sync.WaitGroup) {
 		work.Go(func() { n.store.FollowModes(ctx) })
 	}
 	work.Go(func() {
-		n.runEvery(ctx, setupSweepEvery, "old setup frames cannot be deleted", func(ctx context.Context) error {
-			return n.store.SweepSetupFrames(ctx, n.images.Discard)
-		})
+		sweep := func(ctx context.Context) error { return n.store.SweepSetupFrames(ctx, n.images.Discard) }
+		syncutil.Repeat(ctx, setupSweepEvery, n.log, "old setup frames cannot be deleted", sweep)
 	})
 }
 

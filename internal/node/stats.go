@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 	_ "time/tzdata" // for stats.time_zone on a host without a zone database
+
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // saveAnswersInterval is how long answer times stay in memory. A crash loses them.
@@ -23,9 +25,10 @@ func (n *Node) openStats(context.Context) error {
 
 func (n *Node) startStatsFlush(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
-		n.runEvery(ctx, saveAnswersInterval, "answer times are not saved", n.store.FlushAnswerTimes)
+		syncutil.Repeat(ctx, saveAnswersInterval, n.log, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
 	work.Go(func() {
-		n.runEvery(ctx, 15*time.Second, "new serials are not indexed, so searches get slower", n.store.IndexSerials)
+		const failure = "new serials are not indexed, so searches get slower"
+		syncutil.Repeat(ctx, 15*time.Second, n.log, failure, n.store.IndexSerials)
 	})
 }

@@ -32,7 +32,6 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = append(s.Warnings, n.models.Warnings()...)
 	s.Notes = append(s.Notes, n.models.Notes()...)
 	s.Warnings = append(s.Warnings, n.served.NotReadyReasons()...)
-	s.Warnings = append(s.Warnings, n.learner.Warnings()...)
 	s.Warnings = append(s.Warnings, deviceWarnings(s.Devices)...)
 	maps.Copy(s.Libraries, imaging.Versions())
 	for _, m := range n.engine.Models() {
@@ -69,8 +68,12 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 				humanize.IBytes(s.Storage.Free), n.cfg.Images.MinFree, notKept),
 		)
 	}
-	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings(), n.alarms.Warnings())
-	s.Warnings = append(s.Warnings, n.outbox.Warnings(ctx)...)
+	s.Warnings = slices.Concat(s.Warnings, n.store.RestoreWarnings(ctx), n.images.Warnings())
+	for _, f := range n.features {
+		if f.Warnings != nil {
+			s.Warnings = append(s.Warnings, f.Warnings(ctx)...)
+		}
+	}
 	s.Warnings = append(s.Warnings, n.accessWarnings()...)
 	if n.members != nil {
 		s.Warnings = append(s.Warnings, n.members.RejectionWarnings()...)

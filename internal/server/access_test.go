@@ -30,6 +30,7 @@ import (
 	realcatalog "github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -65,6 +66,7 @@ func (l *memoryRecords) SaveSharedRecords(
 // secureServer is a server that requires TLS and a credential.
 type secureServer struct {
 	*testServer
+	store    *store.Store // of the features
 	registry *access.Registry
 	certs    *certs.Manager
 	client   *http.Client
@@ -79,7 +81,7 @@ func startSecureServer(t *testing.T, replace ...func(*server.Deps)) *secureServe
 func startSecureServerWith(t *testing.T, configure func(*server.Config), replace ...func(*server.Deps)) *secureServer {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	secure := &secureServer{}
+	secure := &secureServer{store: openTestStore(t)}
 	var err error
 	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, nil, log); err != nil {
 		t.Fatal(err)
@@ -98,23 +100,17 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Certificates = secure.certs
 		deps.Page = http.NotFoundHandler()
 		deps.Served = realcatalog.NewServedModels(nil, nil, nil, log)
-		deps.Products = noProducts{}
-		deps.TestSets = lineTestSets{}
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
 		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
-		deps.Trials = struct{ api.Trials }{} // a probe is refused before it is called
 		deps.Queue = struct{ api.Queue }{}
 		deps.Directory = lineStations{}
-		deps.Drafts = noDrafts{}
-		deps.Replays = noReplays{}
-		deps.Thresholds = echoService{}
 		deps.Settings = noSettings{}
 		for _, f := range replace {
 			f(deps)
 		}
-	})
+	}, allFeatures(t, secure.store)...)
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(secure.certs.TrustAnchors())
 	config := &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS13}
@@ -127,24 +123,6 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	}
 	t.Cleanup(func() { _ = secure.tlsConn.Close() })
 	return secure
-}
-
-// noDrafts has none. The other calls fail before they reach it.
-type noDrafts struct{ api.Drafts }
-
-func (noDrafts) ListDrafts(context.Context, bool, uint64, int) ([]inspection.Draft, error) {
-	return nil, nil
-}
-
-// noReplays has none. The other calls fail before they reach it.
-type noReplays struct{ api.Replays }
-
-func (noReplays) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
-	return nil, nil
-}
-
-func (noReplays) Get(context.Context, string) (inspection.Replay, error) {
-	return inspection.Replay{}, inspection.ErrNotFound
 }
 
 // noSettings has no section, and takes no change.
@@ -472,10 +450,3 @@ func TestNetworkListenerNeedsCertificates(t *testing.T) {
 		t.Errorf("got %v, want ErrInvalid that names the certificates", err)
 	}
 }
-
-// noProducts is a node on which nothing was taught.
-type noProducts struct{ unusedProducts }
-
-type unusedProducts = api.Products
-
-func (noProducts) Products(context.Context) ([]inspection.Product, error) { return nil, nil }

@@ -202,7 +202,7 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 	var setup atomic.Bool
 	front, home := startAgentBehindPeer(t, file, func(deps *server.Deps) {
 		deps.Audit = audit
-		deps.InSetup = func(_, _ string) bool { return setup.Load() }
+		deps.Modes = switchedModes{setup: &setup}
 	})
 	a := awaitAgent(t, front.listAgents(t))
 	seen := a.String()
@@ -241,3 +241,11 @@ func TestAnyNodeChangesACameraAndNoneShowsItsPassword(t *testing.T) {
 		t.Errorf("a password was shown: %s", all)
 	}
 }
+
+// switchedModes puts all stations into setup mode, or none.
+type switchedModes struct {
+	server.Modes
+	setup *atomic.Bool
+}
+
+func (m switchedModes) InSetup(_, _ string) bool { return m.setup.Load() }

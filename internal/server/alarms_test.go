@@ -2,57 +2,66 @@ package server_test
 
 import (
 	"context"
-	"slices"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store"
 )
 
-type fakeAlarms struct{}
+// unrecordedDisk shows the alarm "disk" as one that the database has not taken yet.
+type unrecordedDisk struct{ alarm.SQLStore }
 
-func (fakeAlarms) Active() []inspection.Alarm {
-	return []inspection.Alarm{
-		{
-			ID:       "three",
-			Event:    1,
-			AlarmKey: inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L3", Station: "aoi"},
-		},
-		{
-			ID:       "nine",
-			Event:    2,
-			AlarmKey: inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L9", Station: "aoi"},
-		},
-		{ID: "disk", AlarmKey: inspection.AlarmKey{Kind: inspection.AlarmDiskSpace, Node: "node-1"}},
+func (s unrecordedDisk) AlarmState(
+	ctx context.Context,
+	scope, known string,
+) (alarm.Checkpoint, []inspection.Alarm, error) {
+	c, active, err := s.SQLStore.AlarmState(ctx, scope, known)
+	for i, a := range active {
+		if a.ID == "disk" {
+			active[i].Event = 0
+		}
 	}
+	return c, active, err
 }
 
-func (a fakeAlarms) AlarmHistory(_ context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error) {
-	return slices.DeleteFunc(a.Active(), func(a inspection.Alarm) bool { return !q.Matches(a.AlarmKey) }), nil
+func raiseAlarm(t *testing.T, st *store.Store, id string, key inspection.AlarmKey) {
+	t.Helper()
+	raised := inspection.Alarm{ID: id, AlarmKey: key, RaisedAt: time.Now()}
+	noError(t, alarm.SQLStore{Store: st}.RecordAlarms(t.Context(), raised))
 }
 
-func (a fakeAlarms) Acknowledge(_ context.Context, ids []string, by string) ([]inspection.Alarm, error) {
-	found := slices.DeleteFunc(a.Active(), func(a inspection.Alarm) bool { return !slices.Contains(ids, a.ID) })
-	for i := range found {
-		found[i].AcknowledgedBy = by
-	}
-	return found, nil
+// alarmFeature has three active alarms. Its monitor has no rule, so it clears none.
+func alarmFeature(t *testing.T, st *store.Store) api.Feature {
+	raiseAlarm(t, st, "three", inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L3", Station: "aoi"})
+	raiseAlarm(t, st, "nine", inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L9", Station: "aoi"})
+	raiseAlarm(t, st, "disk", inspection.AlarmKey{Kind: inspection.AlarmDiskSpace, Node: "node-1"})
+	sources := alarm.Sources{Version: func() string { return "" }}
+	monitor, err := alarm.New(t.Context(), alarm.Config{Node: "node-1"}, unrecordedDisk{alarm.SQLStore{Store: st}},
+		sources, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	noError(t, err)
+	return monitor.Feature(st, fakeRules{}, cameras.NewRegistry(nil, time.Now))
 }
 
-func (fakeAlarms) ForgetCamera(context.Context, inspection.CameraName, string) error { return nil }
+type fakeRules struct{}
 
-func (fakeAlarms) DefaultRules() []inspection.AlarmRule { return nil }
-
-func (fakeAlarms) Rules() (inspection.AlarmSettings, error) {
-	return inspection.AlarmSettings{Rules: []inspection.AlarmRule{
+func (fakeRules) Rules() (alarm.Settings, error) {
+	return alarm.Settings{Rules: []alarm.Rule{
 		{Kind: inspection.AlarmNoFrames, Line: "L3"},
 		{Kind: inspection.AlarmNoFrames, Line: "L9"},
 		{Kind: inspection.AlarmDiskSpace},
 	}}, nil
 }
 
-func (fakeAlarms) SetRules(context.Context, inspection.SettingsRequest, inspection.AlarmSettings) (int, error) {
+func (fakeRules) SetRules(context.Context, inspection.SettingsRequest, alarm.Settings) (int, error) {
 	return 1, nil
 }
 

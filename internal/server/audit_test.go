@@ -226,7 +226,7 @@ var unauditedRoutes = map[string][]string{
 	},
 	"a disposition is append-only, and names its operator": {
 		"RecordDispositions", "RecordPartDispositions",
-		"RecordBulkDecision", "WithdrawBulkDecision",
+		"RecordBulkDecision", "RemoveBulkDecision",
 	},
 	"it holds for minutes at most, and decides nothing": {
 		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction",

@@ -23,6 +23,20 @@ type Catalog interface {
 	ingest.Catalog
 	api.RecipeCatalog
 	api.ModelCatalog
+	// Fresh reports whether the plant has never had a recipe. It must not wait.
+	Fresh() bool
+}
+
+// Versions changes model versions, and gives them to other nodes.
+type Versions interface {
+	api.Versions
+	ingest.Models
+}
+
+// Modes knows which stations are in setup mode.
+type Modes interface {
+	ingest.Modes
+	InSetup(line, station string) bool // must not wait
 }
 
 // JobOrders tracks each station's job order.
@@ -58,13 +72,12 @@ type Certificates interface {
 }
 
 // Deps is what New hands out to the services; the server does not keep it. Certificates is needed only for TLS. Page,
-// Log, Registerer, Gatherer and the fields that document nil are optional.
+// Log, Metrics and the fields that document nil are optional.
 type Deps struct {
 	// Frames.
 	Pipeline   ingest.Pipeline
 	PeerEngine ingest.Engine     // nil: other nodes send no frames
 	PeerWriter ingest.PeerWriter // nil: this node writes for no other
-	PeerModels ingest.Models     // required with PeerEngine
 	PeerState  ingest.PeerState  // required with PeerEngine
 
 	NodesBehind api.NodesBehind
@@ -72,44 +85,32 @@ type Deps struct {
 	Stations    control.Router    // the zero value: no station is armed
 	Modbus      api.ModbusServer  // nil: other nodes forward no Modbus requests
 	JobOrders   JobOrders
-	InSetup     func(line, station string) bool // must not wait; nil: every station is in production
-	Modes       ingest.Modes                    // nil: no station is in setup mode
-	Directory   api.StationDirectory            // nil: stations are not listed
+	Modes       Modes                // nil: no station is in setup mode
+	Directory   api.StationDirectory // nil: stations are not listed
 
 	// Recipes and models.
-	Catalog    Catalog
-	Versions   api.Versions
-	Drafts     api.Drafts       // nil: no drafts are served
-	Products   api.Products     // nil: the node does not teach
-	Thresholds api.Thresholds   // nil: no scores are shown
-	Replays    api.Replays      // nil: nothing is replayed
-	Trials     api.Trials       // nil: no recipe is edited
-	Taught     api.TaughtImages // nil: no model has any
-	TestSets   api.TestSets     // nil: there are none
-	Served     oip.Models       // nil: no Open Inference Protocol
+	Catalog  Catalog
+	Versions Versions
+	Served   oip.Models // nil: no Open Inference Protocol
 
 	Settings api.Settings // nil: the plant's settings are not served
 
 	// Records.
-	Results        api.Results
-	Images         api.Images
-	Parts          api.Parts
-	Details        api.PartDetails // nil: parts have no details
-	Deliveries     api.Deliveries
-	Queue          api.Queue             // nil: no claims, bulk decisions or event stream
-	RestoreWaivers api.RestoreWaivers    // nil: no part is ever held
-	Exporter       api.Exporter          // nil: nothing is exported
-	Statistics     Statistics            // may be nil
-	Calendar       func() stats.Calendar // nil: UTC, with one shift a day
+	Results    api.Results
+	Images     api.Images
+	Parts      api.Parts
+	Details    api.PartDetails       // nil: parts have no details
+	Queue      api.Queue             // nil: no claims, bulk decisions or event stream
+	Exporter   api.Exporter          // nil: nothing is exported
+	Statistics Statistics            // may be nil
+	Calendar   func() stats.Calendar // nil: UTC, with one shift a day
 
 	Containments api.Containments // nil: they are not served
 	Challenges   api.Challenges   // nil: they are not served
 
 	// Health.
 	Status     api.Status
-	Alarms     api.Alarms
 	Started    func() bool                       // for /startedz; must not wait; nil: always
-	Fresh      func() bool                       // the plant has never had a recipe; must not wait; nil: it has
 	Recording  func() inspection.RecordingStatus // must not wait; nil: the node always records
 	ReadyFlags func() []inspection.StationStatus // of the stations in use; must not wait; nil: there are none
 	Cluster    Cluster                           // a standalone node is a cluster of one
@@ -123,10 +124,9 @@ type Deps struct {
 	Certificates Certificates
 	LocalPeers   TLSProvider // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
 
-	Page       http.Handler // serves every path outside the API
-	Log        *slog.Logger
-	Registerer prometheus.Registerer
-	Gatherer   prometheus.Gatherer // what /metrics shows
+	Page    http.Handler // serves every path outside the API
+	Log     *slog.Logger
+	Metrics *prometheus.Registry // what /metrics shows
 }
 
 // validate names the first required dependency that is missing.
@@ -140,12 +140,10 @@ func (d *Deps) validate() error {
 		{"Versions", d.Versions == nil},
 		{"Results", d.Results == nil},
 		{"Parts", d.Parts == nil},
-		{"Deliveries", d.Deliveries == nil},
 		{"JobOrders", d.JobOrders == nil},
 		{"Images", d.Images == nil},
 		{"Status", d.Status == nil},
 		{"Cluster", d.Cluster == nil},
-		{"Alarms", d.Alarms == nil},
 		{"Access", d.Access == nil},
 		{"Audit", d.Audit == nil},
 	} {
@@ -177,11 +175,8 @@ func (d *Deps) applyDefaults() {
 	if d.Log == nil {
 		d.Log = slog.New(slog.DiscardHandler)
 	}
-	if d.Registerer == nil {
-		d.Registerer = prometheus.NewRegistry()
-	}
-	if d.Gatherer == nil {
-		d.Gatherer = prometheus.NewRegistry()
+	if d.Metrics == nil {
+		d.Metrics = prometheus.NewRegistry()
 	}
 }
 

@@ -4,6 +4,5 @@
 // The services are in sub-packages, and each holds only its own dependencies: ingest takes frames, api serves the MES,
 // the command line and the review station, and oip serves the Open Inference Protocol.
 //
-// The server declares no records of its own. A record that goes to the wire is a domain type: one of package
-// inspection, or of package access if it describes a credential. So no package but node imports server (ADR 0040).
+// Features mount their own services: see api.Feature. No package but node imports server (ADR 0040).
 package server

@@ -11,13 +11,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/server"
-	"github.com/assay-vision/assay/internal/server/api"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// echoService is an exporter and a threshold service that repeats what the server gave it.
-type echoService struct{ api.Thresholds }
+// echoService is an exporter and a list of parts that repeats what the server gave it.
+type echoService struct{ thresholds.Parts }
 
 func (echoService) Export(
 	_ context.Context,
@@ -31,12 +31,23 @@ func (echoService) Export(
 	return inspection.ExportSummary{}, err
 }
 
-func (echoService) Scores(_ context.Context, q inspection.PartQuery, _ string) (inspection.ScoreReport, error) {
-	return inspection.ScoreReport{History: q.Lines}, nil
+func (echoService) EachPart(
+	_ context.Context,
+	q inspection.PartQuery,
+	_ func(inspection.Part, []inspection.Result) bool,
+) error {
+	return fmt.Errorf("%w: lines %q", inspection.ErrRefused, q.Lines)
 }
 
-func (echoService) Save(_ context.Context, c inspection.ThresholdChange) (int, error) {
-	return 0, fmt.Errorf("%w: by %s", inspection.ErrRefused, c.By)
+// echoRecipe has a recipe whose thresholds can be edited. It refuses each change with the name of its author.
+type echoRecipe struct{ *fakeCatalog }
+
+func (e echoRecipe) Recipe(context.Context, string, int) (inspection.RecipeStatus, string, error) {
+	return e.recipes()[0], "name: pcb\nmodel: m\nbudget: 1s\nclasses:\n  open: {review_at: 0.3}\n", nil
+}
+
+func (echoRecipe) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
+	return inspection.Revision{}, false, fmt.Errorf("%w: by %s", inspection.ErrRefused, c.By)
 }
 
 func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
@@ -49,7 +60,8 @@ func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
 		}
 	}
 	key = secure.createKey(t, access.Principal{Name: "eve", Role: access.Engineer})
-	_, body := secure.request(t, "POST", base+"recipes/r/thresholds", key, `{"by":"anna","thresholds":{}}`)
+	_, body := secure.request(t, "POST", base+"recipes/r/thresholds", key,
+		`{"by":"anna","reason":"why","digest":"d-pcb","class":"open","thresholds":{"reviewAt":0.4,"rejectAt":0.6}}`)
 	if !strings.Contains(body, "by eve") {
 		t.Errorf("got %s, want the change under the credential's name", body)
 	}

@@ -162,6 +162,8 @@ func (c *fakeCatalog) setReady(ready bool) {
 	c.ready = ready
 }
 
+func (*fakeCatalog) Fresh() bool { return false }
+
 func (c *fakeCatalog) Problems() []string { return []string{"y.yaml: not taken"} }
 
 func (c *fakeCatalog) Recipes() []inspection.RecipeStatus { return c.recipes() }

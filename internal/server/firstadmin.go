@@ -9,7 +9,7 @@ import (
 // routeFirstAdmin adds the routes of the one-time link that creates the first account.
 func (w *wiring) routeFirstAdmin(mux *router) {
 	first := w.deps.FirstAdmin
-	errs := w.errs
+	errs := w.Errors
 	mux.HandleFunc("GET /v1/first-admin", func(w http.ResponseWriter, _ *http.Request) {
 		transport.WriteJSON(w, http.StatusOK, map[string]bool{"needed": first.Open()})
 	})

@@ -35,7 +35,7 @@ func openListeners(cfg Config, deps Deps) (*listeners, error) {
 	}
 	l.openSharedMemory(cfg, deps.Log)
 
-	anonymous := newAnonymousBudget(deps.Registerer)
+	anonymous := newAnonymousBudget(deps.Metrics)
 	switch {
 	case cfg.RequiresAuth(cfg.GRPCAddress):
 		l.grpc = taggedListener{meteredListener{l.grpc, anonymous}, networkListener}

@@ -27,9 +27,6 @@ type describedOperation struct {
 
 var pathParameter = regexp.MustCompile(`\{\w+\}`)
 
-// products can be embedded, which api.Products cannot: it has a method of that name.
-type products = api.Products
-
 // clockOnly is enough of server.Statistics for a request that is refused.
 type clockOnly struct{ server.Statistics }
 
@@ -47,12 +44,6 @@ func (adminKeys) IdentifyKey(string) (access.Principal, context.Context, error) 
 func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperation) {
 	t.Helper()
 	ts := startServerWith(t, nil, func(deps *server.Deps) {
-		deps.Products = struct{ products }{}
-		deps.Trials = struct{ api.Trials }{}
-		deps.Drafts = struct{ api.Drafts }{}
-		deps.TestSets = struct{ api.TestSets }{}
-		deps.Replays = struct{ api.Replays }{}
-		deps.Thresholds = struct{ api.Thresholds }{}
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}
 		deps.Queue = struct{ api.Queue }{}
@@ -61,7 +52,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Directory = lineStations{}
 		deps.Exporter = struct{ api.Exporter }{}
 		deps.Statistics = clockOnly{}
-	})
+	}, allFeatures(t, openTestStore(t))...)
 	_, text := ts.get(t, "/openapi.yaml")
 	var description struct {
 		Paths map[string]map[string]describedOperation
@@ -105,6 +96,19 @@ func TestEveryUnaryCallHasARouteUnlessItIsForNodes(t *testing.T) {
 		want := !streams && !forNodes && !slices.Contains(byHand, string(method.Name()))
 		if _, got := httpjson.RouteOf(method); got != want {
 			t.Errorf("%s has the option google.api.http: %v, want %v", method.FullName(), got, want)
+		}
+	}
+}
+
+func TestRemovalIsSpelledOneWay(t *testing.T) {
+	for _, route := range server.Routes() {
+		if strings.HasPrefix(route, "/") {
+			continue // gRPC
+		}
+		call := server.CallOf(route)
+		isRemoval := strings.HasPrefix(route, "POST ") && strings.HasSuffix(route, "/remove")
+		if isRemoval != strings.Contains(call, "/Remove") || strings.Contains(strings.ToLower(route+call), "delete") {
+			t.Errorf("%s is %s: name a removal Remove..., and POST it to .../remove", call, route)
 		}
 	}
 }

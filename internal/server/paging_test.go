@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,25 +10,15 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// alarmEvents has the events 50, 40, 30, 20 and 10.
-type alarmEvents struct{ fakeAlarms }
-
-func (alarmEvents) AlarmHistory(_ context.Context, q inspection.AlarmQuery) (page []inspection.Alarm, _ error) {
-	for event := uint64(50); event > 0 && len(page) < q.Limit; event -= 10 {
-		if q.Before == 0 || event < q.Before {
-			page = append(page, inspection.Alarm{Event: event})
-		}
-	}
-	return page, nil
-}
-
 func TestAlarmEventsArePaged(t *testing.T) {
-	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Alarms = alarmEvents{} })
-	var got []uint64
+	st := openTestStore(t)
+	raiseAlarm(t, st, "first", inspection.AlarmKey{Subject: "1"})
+	raiseAlarm(t, st, "second", inspection.AlarmKey{Subject: "2"})
+	ts := startServerWith(t, nil, nil, alarmFeature(t, st))
+	var got []string
 	var page assayv1.ListAlarmEventsResponse
 	for range 3 {
 		_, body := ts.get(t, "/v1/alarms/events?page_size=2&page_token="+page.GetNextPageToken())
@@ -37,10 +26,11 @@ func TestAlarmEventsArePaged(t *testing.T) {
 			t.Fatalf("%v in %s", err, body)
 		}
 		for _, alarm := range page.GetEvents() {
-			got = append(got, alarm.GetEvent())
+			got = append(got, alarm.GetId())
 		}
 	}
-	if want := []uint64{50, 40, 30, 20, 10}; !slices.Equal(got, want) || page.GetNextPageToken() != "" {
+	want := []string{"disk", "nine", "three", "second", "first"}
+	if !slices.Equal(got, want) || page.GetNextPageToken() != "" {
 		t.Errorf("got %v and the token %q, want %v and none", got, page.GetNextPageToken(), want)
 	}
 }
@@ -75,7 +65,7 @@ func TestActivationPagesDoNotShiftWhenOneIsAdded(t *testing.T) {
 }
 
 func TestListsRefuseInvalidPaging(t *testing.T) {
-	ts := startServer(t, nil)
+	ts := startServerWith(t, nil, nil, alarmFeature(t, openTestStore(t)))
 	for _, path := range []string{"/v1/results", "/v1/alarms/events", "/v1/activations"} {
 		for _, query := range []string{"?page_size=-1", "?page_size=1001", "?page_token=x"} {
 			if resp, body := ts.get(t, path+query); resp.StatusCode != http.StatusBadRequest {

@@ -4,17 +4,24 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/storetest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -92,31 +99,33 @@ func (p *fakeParts) DisposePart(
 	return row, err
 }
 
-// fakeDeliveries is one webhook, called mes.
-type fakeDeliveries struct{}
-
-func (fakeDeliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, error) {
-	return []inspection.DeliveryStatus{{
-		Name:         "mes",
-		URL:          "http://mes/",
-		Behind:       7,
-		FailingSince: time.Unix(5, 0),
-		LastError:    "503",
-		Refused:      1,
-		Latest:       []inspection.RefusedPart{{Part: partID, Revision: 3, Error: "422", At: time.Unix(6, 0)}},
-	}}, nil
+func (*fakeParts) FreeParts(context.Context, inspection.RestoreWaiver) error {
+	return inspection.ErrRefused
 }
 
-func (fakeDeliveries) Redeliver(_ context.Context, name string, _ time.Time) error {
-	if name != "mes" {
-		return inspection.ErrNotFound
-	}
-	return nil
+// deliveryFeature has one webhook, called mes. It does not run.
+func deliveryFeature(t *testing.T, st *store.Store) api.Feature {
+	mes := delivery.Webhook{Subscription: delivery.Subscription{Name: "mes"}, URL: "http://mes/"}
+	mes.Secrets = [][]byte{make([]byte, 32)}
+	outbox, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{mes},
+		delivery.SQLStore{Store: st}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	noError(t, err)
+	return outbox.Feature()
 }
 
 func TestDeliveries(t *testing.T) {
-	ts := startServer(t, nil)
-	client := assayv1.NewPartServiceClient(ts.conn)
+	st := delivery.SQLStore{Store: openTestStore(t)}
+	mes, err := st.Consumer(t.Context(), "mes")
+	noError(t, err)
+	mes.FailingSince = time.Unix(5, 0)
+	noError(t, st.SaveConsumer(t.Context(), mes))
+	noError(t, st.AddDeadLetter(t.Context(), delivery.RefusedPart{Consumer: "mes", Part: partID}))
+	for seq := range uint64(7) {
+		part := storetest.RunEntry(seq+1, fmt.Sprint("SN-", seq), "1", inspection.Pass)
+		noError(t, st.Commit(t.Context(), []inspection.Entry{part}))
+	}
+	ts := startServerWith(t, nil, nil, deliveryFeature(t, st.Store))
+	client := assayv1.NewDeliveryServiceClient(ts.conn)
 	resp, err := client.ListDeliveries(testContext(t), &assayv1.ListDeliveriesRequest{})
 	if err != nil || len(resp.GetDeliveries()) != 1 {
 		t.Fatalf("got %v, %v", resp, err)

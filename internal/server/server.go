@@ -35,7 +35,7 @@ type Server struct {
 
 // New validates cfg, listens on both addresses and returns a server that is ready to Serve. Close must be called, also
 // when Serve never was.
-func New(cfg Config, deps Deps) (*Server, error) {
+func New(cfg Config, deps Deps, features ...api.Feature) (*Server, error) {
 	if err := cmp.Or(cfg.Validate(), deps.validate()); err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := assemble(cfg, deps, lis)
+	s := assemble(cfg, deps, lis, features)
 	if err := checkRules(s.routes); err != nil {
 		return nil, errors.Join(err, lis.close())
 	}
@@ -54,22 +54,29 @@ func New(cfg Config, deps Deps) (*Server, error) {
 }
 
 // assemble puts the services behind the checks that every call passes.
-func assemble(cfg Config, deps Deps, lis *listeners) *Server {
+func assemble(cfg Config, deps Deps, lis *listeners, features []api.Feature) *Server {
 	drain := transport.NewDrain()
-	errs := apierror.NewReporter(deps.Log, deps.Registerer, countDenials(deps.Audit))
+	errs := apierror.NewReporter(deps.Log, deps.Metrics, countDenials(deps.Audit))
 	waiting := &api.WaitingBoards{}
+	env := &api.Env{
+		MaxImageBytes: int64(cfg.MaxFrameBytes),
+		MaxPixels:     cfg.MaxPixels,
+		Audit:         deps.Audit,
+		Behind:        deps.NodesBehind,
+		Drain:         drain,
+		Errors:        errs,
+		Viewer:        api.NewViewer(cfg.MaxPixels, drain.Started(), errs, deps.Log),
+	}
 	w := &wiring{
+		Host:      api.Host{Env: env, Catalog: deps.Catalog},
 		cfg:       cfg,
 		deps:      deps,
 		endpoints: endpoints(cfg, deps.Certificates, lis),
 		shared:    lis.shared,
-		drain:     drain,
-		errs:      errs,
-		viewer:    api.NewViewer(cfg.MaxPixels, drain.Started(), errs, deps.Log),
 		waiting:   waiting,
 		readiness: api.NewReadiness(deps.Status, deps.ReadyFlags, waiting, drain, cfg.PollInterval),
 	}
-	w.readiness.Fresh = deps.Fresh
+	w.readiness.Fresh = deps.Catalog.Fresh
 
 	authn := &authenticator{
 		credentials: deps.Access,
@@ -80,8 +87,8 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		proxy:       cfg.Proxy,
 		groups:      deps.SSOGroups,
 	}
-	authz := newAuthorizer(authn, errs, deps.Registerer)
-	limits := newLimiter(cfg, errs, deps.Registerer)
+	authz := newAuthorizer(authn, errs, deps.Metrics)
+	limits := newLimiter(cfg, errs, deps.Metrics)
 	services := w.services()
 	if deps.Served != nil {
 		inference := w.inferenceService()
@@ -99,6 +106,12 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 	for _, service := range services {
 		service.Register(grpcServer, mux)
 	}
+	host := w.Host
+	host.GRPC = grpcServer
+	host.HTTP = mux
+	for _, f := range features {
+		f.Mount(&host)
+	}
 	reflection.Register(grpcServer)
 	authn.routeSessions(mux)
 	w.routeFirstAdmin(mux)
@@ -110,7 +123,7 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		http:      newHTTPServer(cfg, deps, mux, recovery{errs}),
 		routes:    append(grpcMethods(grpcServer.Server), mux.patterns...),
 		drain:     drain,
-		viewer:    w.viewer,
+		viewer:    w.Viewer,
 		endpoints: w.endpoints,
 		agents:    w.agents,
 	}

@@ -13,10 +13,10 @@ import (
 
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apidocs"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/internal/server/oip"
 	"github.com/assay-vision/assay/internal/server/transport"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 	"github.com/assay-vision/assay/proto/shm"
 )
 
@@ -27,13 +27,12 @@ type service interface {
 
 // wiring builds the services, and gives each what it needs. It lives only while New runs.
 type wiring struct {
+	api.Host // services completes it
+
 	cfg       Config
 	deps      Deps
 	endpoints api.Endpoints
 	shared    *shm.Server
-	drain     *transport.Drain
-	errs      *apierror.Reporter
-	viewer    *api.Viewer
 	waiting   *api.WaitingBoards
 	readiness *api.Readiness
 	agents    *api.AgentService // set by services
@@ -41,42 +40,40 @@ type wiring struct {
 
 // services returns all services but the Open Inference Protocol.
 func (w *wiring) services() []service {
-	budget := ingest.NewBudget(w.cfg.InFlightBytes, w.deps.Registerer)
+	budget := ingest.NewBudget(w.cfg.InFlightBytes, w.deps.Metrics)
 	frames := w.inspectionService(budget)
 	models := &api.ModelService{
-		Behind:   w.deps.NodesBehind,
-		Catalog:  w.deps.Catalog,
-		Versions: w.deps.Versions,
-		Errors:   w.errs,
-		Log:      w.deps.Log,
-
+		Env:            w.Env,
+		Catalog:        w.deps.Catalog,
+		Versions:       w.deps.Versions,
+		Log:            w.deps.Log,
 		MaxUploadBytes: w.cfg.MaxModelBytes,
 	}
-	jobs := &api.JobService{
+	w.Jobs = &api.JobService{
 		JobOrders: w.deps.JobOrders,
 		Catalog:   w.deps.Catalog,
 		Cameras:   w.deps.Cameras,
 	}
 	w.agents = &api.AgentService{
+		Env:     w.Env,
 		Node:    w.cfg.Node,
 		Cluster: w.deps.Cluster,
 		Connect: w.deps.Stations.Connect,
-		InSetup: w.deps.InSetup,
-		Audit:   w.deps.Audit,
-		Drain:   w.drain,
-		Errors:  w.errs,
 	}
 
+	if w.deps.Modes != nil {
+		w.agents.InSetup = w.deps.Modes.InSetup
+	}
 	all := []service{
 		frames,
 		models,
-		jobs,
+		w.Jobs,
+		&api.RecipeService{Env: w.Env, Catalog: w.Catalog},
 		&api.StationService{
+			Env:     w.Env,
 			Router:  new(w.deps.Stations),
 			Modbus:  w.deps.Modbus,
 			Cluster: w.deps.Cluster,
-			Drain:   w.drain,
-			Errors:  w.errs,
 		},
 		w.agents,
 		&api.ConveyorService{Waiting: w.waiting},
@@ -92,15 +89,15 @@ func (w *wiring) services() []service {
 		deps := ingest.PeerDeps{
 			Writer: w.deps.PeerWriter,
 			Engine: w.deps.PeerEngine,
-			Models: w.deps.PeerModels,
+			Models: w.deps.Versions,
 			State:  w.deps.PeerState,
 			Budget: budget,
-			Drain:  w.drain,
-			Errors: w.errs,
+			Drain:  w.Drain,
+			Errors: w.Errors,
 		}
-		all = append(all, ingest.NewPeerService(w.cfg.Node, deps, w.deps.Registerer))
+		all = append(all, ingest.NewPeerService(w.cfg.Node, deps, w.deps.Metrics))
 	}
-	return slices.Concat(all, w.recipeServices(jobs), w.recordServices(), w.adminServices(frames))
+	return slices.Concat(all, w.recordServices(), w.adminServices(frames))
 }
 
 func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionService {
@@ -123,121 +120,40 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 		Stations:     w.deps.Stations.Stations,
 		SharedMemory: w.shared,
 		Budget:       budget,
-		Drain:        w.drain,
-		Errors:       w.errs,
+		Drain:        w.Drain,
+		Errors:       w.Errors,
 		Log:          w.deps.Log,
 	}
-	return ingest.NewInspectionService(cfg, deps, w.deps.Registerer)
-}
-
-// recipeServices show, teach and tune recipes.
-func (w *wiring) recipeServices(jobs *api.JobService) []service {
-	all := []service{
-		&api.RecipeService{
-			Behind:  w.deps.NodesBehind,
-			Catalog: w.deps.Catalog,
-			Viewer:  w.viewer,
-			Drain:   w.drain,
-			Errors:  w.errs,
-		},
-	}
-	if w.deps.Drafts != nil {
-		all = append(all, &api.DraftService{
-			Behind:   w.deps.NodesBehind,
-			Drafts:   w.deps.Drafts,
-			Versions: w.deps.Versions,
-			Drain:    w.drain,
-			Errors:   w.errs,
-		})
-	}
-	if w.deps.Replays != nil {
-		all = append(all, &api.ReplayService{
-			Replays:   w.deps.Replays,
-			Viewer:    w.viewer,
-			Drain:     w.drain,
-			Errors:    w.errs,
-			MaxPixels: w.cfg.MaxPixels,
-		})
-	}
-	if w.deps.Products != nil {
-		all = append(all, &api.ProductService{
-			Behind:        w.deps.NodesBehind,
-			Products:      w.deps.Products,
-			Jobs:          jobs,
-			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
-			Drain:         w.drain,
-			Errors:        w.errs,
-		})
-	}
-	if w.deps.Trials != nil {
-		all = append(all, &api.TrialService{
-			Trials:        w.deps.Trials,
-			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
-			Drain:         w.drain,
-			Errors:        w.errs,
-		})
-	}
-	if w.deps.TestSets != nil {
-		all = append(all, &api.TestSetService{
-			Sets:          w.deps.TestSets,
-			Catalog:       w.deps.Catalog,
-			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
-			MaxPixels:     w.cfg.MaxPixels,
-			Viewer:        w.viewer,
-			Drain:         w.drain,
-			Errors:        w.errs,
-		})
-	}
-	if w.deps.Thresholds != nil {
-		all = append(all, &api.ThresholdService{
-			Behind:     w.deps.NodesBehind,
-			Thresholds: w.deps.Thresholds,
-			Drain:      w.drain,
-		})
-	}
-	return all
+	return ingest.NewInspectionService(cfg, deps, w.deps.Metrics)
 }
 
 // recordServices serve results and parts.
 func (w *wiring) recordServices() []service {
+	w.Record = &api.ResultService{
+		Env:     w.Env,
+		Node:    w.cfg.Node,
+		Results: w.deps.Results,
+		Images:  w.deps.Images,
+	}
 	all := []service{
-		&api.ResultService{
-			Node:      w.cfg.Node,
-			Results:   w.deps.Results,
-			Images:    w.deps.Images,
-			MaxPixels: w.cfg.MaxPixels,
-			Taught:    w.deps.Taught,
-			Catalog:   w.deps.Catalog,
-			Viewer:    w.viewer,
-			Drain:     w.drain,
-			Errors:    w.errs,
-		},
+		w.Record,
 		&api.PartService{
-			Parts:          w.deps.Parts,
-			Details:        w.deps.Details,
-			Results:        w.deps.Results,
-			Catalog:        w.deps.Catalog,
-			Deliveries:     w.deps.Deliveries,
-			RestoreWaivers: w.deps.RestoreWaivers,
-			Drain:          w.drain,
-			Errors:         w.errs,
-			Audit:          w.deps.Audit,
-			Log:            w.deps.Log,
+			Env:     w.Env,
+			Parts:   w.deps.Parts,
+			Details: w.deps.Details,
+			Results: w.deps.Results,
+			Catalog: w.deps.Catalog,
+			Log:     w.deps.Log,
 		},
-		&api.StatsService{
-			Statistics: w.deps.Statistics,
-			Calendar:   w.deps.Calendar,
-			Errors:     w.errs,
-		},
+		&api.StatsService{Env: w.Env, Statistics: w.deps.Statistics, Calendar: w.deps.Calendar},
 	}
 	if w.deps.Queue != nil {
 		all = append(all, &api.QueueService{
+			Env:       w.Env,
 			Node:      w.cfg.Node,
 			Queue:     w.deps.Queue,
 			Results:   w.deps.Results,
 			Readiness: w.readiness,
-			Drain:     w.drain,
-			Errors:    w.errs,
 			Log:       w.deps.Log,
 		})
 	}
@@ -248,58 +164,46 @@ func (w *wiring) recordServices() []service {
 		all = append(all, &api.ContainmentService{Containments: w.deps.Containments})
 	}
 	if w.deps.Exporter != nil {
-		all = append(all, &api.ExportService{
-			Exporter: w.deps.Exporter,
-			Drain:    w.drain,
-			Errors:   w.errs,
-		})
+		all = append(all, &api.ExportService{Env: w.Env, Exporter: w.deps.Exporter})
 	}
 	return all
 }
 
 // adminServices monitor and administer the node.
 func (w *wiring) adminServices(load api.CameraLoad) []service {
-	members := &api.ClusterService{
-		Cluster: w.deps.Cluster,
-		Leases:  w.deps.Leases,
-		Audit:   w.deps.Audit,
+	members := &api.ClusterService{Env: w.Env, Cluster: w.deps.Cluster, Leases: w.deps.Leases}
+	w.Node = &api.NodeService{
+		Node:      w.cfg.Node,
+		Started:   time.Now(),
+		Readiness: w.readiness,
+		Load:      load,
+		Stations:  w.deps.Stations.Stations,
+		Alarms:    func(context.Context) []*assayv1.Alarm { return nil }, // until a feature has some
+		Members:   members,
+		Peers:     w.deps.Cluster,
 	}
 	all := []service{
 		&api.HealthService{
+			Env:          w.Env,
 			Readiness:    w.readiness,
 			Catalog:      w.deps.Catalog,
 			Started:      w.deps.Started,
 			PollInterval: w.cfg.PollInterval,
-			Drain:        w.drain,
-			Errors:       w.errs,
 		},
-		&api.NodeService{
-			Node:      w.cfg.Node,
-			Started:   time.Now(),
-			Readiness: w.readiness,
-			Load:      load,
-			Stations:  w.deps.Stations.Stations,
-			Alarms:    w.deps.Alarms,
-			Members:   members,
-			Peers:     w.deps.Cluster,
-		},
-		&api.AlarmService{Alarms: w.deps.Alarms},
+		w.Node,
 		members,
 		&api.AccessService{
+			Env:         w.Env,
 			Credentials: w.deps.Access,
 			Node:        w.cfg.Node,
 			Cluster:     w.deps.Cluster,
 			Endpoints:   w.endpoints,
-			Audit:       w.deps.Audit,
 		},
-		&api.CertificateService{
-			Issuer: w.deps.Certificates,
-			Audit:  w.deps.Audit,
-		},
-		&api.AuditService{Log: w.deps.Audit, Drain: w.drain, Errors: w.errs},
+		&api.CertificateService{Env: w.Env, Issuer: w.deps.Certificates},
+		&api.AuditService{Env: w.Env, Log: w.deps.Audit},
 	}
 	if w.deps.Settings != nil {
-		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Behind: w.deps.NodesBehind})
+		all = append(all, &api.SettingsService{Env: w.Env, Settings: w.deps.Settings})
 	}
 	return all
 }
@@ -313,8 +217,8 @@ func (w *wiring) inferenceService() *oip.Service {
 		},
 		MaxRequestBytes:  int64(w.cfg.MaxFrameBytes),
 		MaxInFlightBytes: w.cfg.InFlightBytes,
-		Drain:            w.drain,
-		Errors:           w.errs,
+		Drain:            w.Drain,
+		Errors:           w.Errors,
 	}
 }
 
@@ -324,7 +228,7 @@ func (w *wiring) routeBuiltins(mux *router) {
 	readiness.MustRegister(api.ReadinessCollector{Readiness: w.readiness, Catalog: w.deps.Catalog})
 	mux.Handle(
 		"GET /metrics",
-		promhttp.HandlerFor(prometheus.Gatherers{w.deps.Gatherer, readiness}, promhttp.HandlerOpts{
+		promhttp.HandlerFor(prometheus.Gatherers{w.deps.Metrics, readiness}, promhttp.HandlerOpts{
 			ErrorHandling: promhttp.ContinueOnError, // a broken disk must not hide the metrics that report it
 		}),
 	)

@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -85,24 +86,27 @@ func loopbackConfig() server.Config {
 // minimalDeps is what a server needs to start, with nothing to do.
 func minimalDeps() server.Deps {
 	return server.Deps{
-		Pipeline:   &fakePipeline{},
-		Catalog:    &fakeCatalog{},
-		Versions:   &fakeVersions{},
-		Results:    &fakeResults{},
-		Parts:      &fakeParts{},
-		Deliveries: fakeDeliveries{},
-		Alarms:     fakeAlarms{},
-		JobOrders:  &fakeJobOrders{},
-		Images:     fakeImages{},
-		Status:     &fakeStatus{},
-		Cluster:    &fakeCluster{},
-		Access:     noKeys{},
-		Audit:      &fakeAudit{},
+		Pipeline:  &fakePipeline{},
+		Catalog:   &fakeCatalog{},
+		Versions:  &fakeVersions{},
+		Results:   &fakeResults{},
+		Parts:     &fakeParts{},
+		JobOrders: &fakeJobOrders{},
+		Images:    fakeImages{},
+		Status:    &fakeStatus{},
+		Cluster:   &fakeCluster{},
+		Access:    noKeys{},
+		Audit:     &fakeAudit{},
 	}
 }
 
 // startServerWith is startServer with a function that replaces dependencies. It may be nil.
-func startServerWith(t *testing.T, configure func(*server.Config), replace func(*server.Deps)) *testServer {
+func startServerWith(
+	t *testing.T,
+	configure func(*server.Config),
+	replace func(*server.Deps),
+	features ...api.Feature,
+) *testServer {
 	t.Helper()
 	ts := &testServer{
 		pipeline: &fakePipeline{},
@@ -127,8 +131,6 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 		Versions:   ts.versions,
 		Results:    ts.results,
 		Parts:      &ts.parts,
-		Deliveries: fakeDeliveries{},
-		Alarms:     fakeAlarms{},
 		JobOrders:  ts.orders,
 		Images:     ts.images,
 		Status:     ts.status,
@@ -137,12 +139,11 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 			Contact:    func() inspection.DatabaseContact { return inspection.DatabaseContact{} },
 			Unrecorded: func(context.Context, string, string, string) (time.Time, error) { return time.Time{}, nil },
 		},
-		Cluster:    ts.members,
-		Access:     noKeys{},
-		Audit:      &fakeAudit{},
-		Registerer: ts.reg,
-		Gatherer:   ts.reg,
-		Log:        slog.New(slog.NewTextHandler(ts.log, nil)),
+		Cluster: ts.members,
+		Access:  noKeys{},
+		Audit:   &fakeAudit{},
+		Metrics: ts.reg,
+		Log:     slog.New(slog.NewTextHandler(ts.log, nil)),
 	}
 	peers, err := certs.Open(certs.Config{Dir: t.TempDir(), Node: "node-1"}, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -152,7 +153,7 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 	if replace != nil {
 		replace(&deps)
 	}
-	srv, err := server.New(cfg, deps)
+	srv, err := server.New(cfg, deps, features...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,48 +1,34 @@
 package server_test
 
 import (
-	"context"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/store"
 )
 
-// lineTestSets has one item in each set, from the line that the set is named after. It finds nothing to change.
-type lineTestSets struct{ api.TestSets }
-
-func (lineTestSets) List(context.Context, string, []string) ([]inspection.TestSet, error) {
-	return nil, nil
-}
-
-func (lineTestSets) Get(context.Context, string, []string) (inspection.TestSet, []inspection.TestItem, error) {
-	return inspection.TestSet{}, nil, inspection.ErrNotFound
-}
-
-func (lineTestSets) Item(_ context.Context, set, id string) (inspection.TestItem, error) {
-	it := inspection.TestItem{ID: id, Result: inspection.ResultID(id)}
-	it.Frame.Key.Line = set
-	it.Image.State = inspection.ImageKept
-	return it, nil
-}
-
-func (lineTestSets) Image(context.Context, inspection.ImageInfo) (inspection.Image, error) {
-	return inspection.Image{Data: inspection.NewBuffer(nil, []byte("image"))}, nil
-}
-
-func (lineTestSets) Remove(context.Context, inspection.TestSetChange, []string) (int, error) {
-	return 0, inspection.ErrNotFound
-}
-
-func (lineTestSets) Delete(context.Context, inspection.TestSetChange) (int, error) {
-	return 0, inspection.ErrNotFound
+func testSets(st *store.Store) testset.SQLStore {
+	return testset.SQLStore{Store: st, Keeper: &testset.Keeper{}}
 }
 
 func TestTestImagesOfOtherLinesAreHidden(t *testing.T) {
 	secure := startSecureServer(t)
+	sets := testSets(secure.store)
+	digest, err := sets.PutTestImage(t.Context(), []byte("image"), time.Hour)
+	noError(t, err)
+	for _, line := range []string{"L3", "L4"} { // each set has one item, from the line that it is named after
+		it := inspection.TestItem{ID: strings.Repeat("a", 32), Kind: inspection.TestGood}
+		it.Result = inspection.ResultID(it.ID)
+		it.Frame.Key.Line = line
+		it.Image = inspection.ImageInfo{State: inspection.ImageKept, SHA256: digest}
+		_, err := sets.AddTestFiles(t.Context(), testset.Change{Set: line, By: "eva"}, []inspection.TestItem{it})
+		noError(t, err)
+	}
 	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Reviewer, Lines: []string{"L3"}})
 	for path, want := range map[string]int{
 		"L3/items/ID/image":       http.StatusOK,

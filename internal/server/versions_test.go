@@ -16,12 +16,15 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/ingest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // fakeVersions records its calls, and fails with err.
 type fakeVersions struct {
+	ingest.Models // no test asks for a model as a peer
+
 	mu          sync.Mutex
 	err         error
 	activations []inspection.Activation

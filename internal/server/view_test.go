@@ -4,7 +4,6 @@ package server_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"image"
 	"image/color"
@@ -13,9 +12,11 @@ import (
 	"net/url"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -269,26 +270,24 @@ func TestImageSizeIsReadFromHeader(t *testing.T) {
 	}
 }
 
-// rawLiveImage is a live replay whose every image is raw, as a GigE camera sends it.
-type rawLiveImage struct{ noReplays }
-
-func (rawLiveImage) LiveImage(
-	context.Context,
-	string,
-	inspection.ResultID,
-) (inspection.ImageInfo, inspection.Image, error) {
-	return inspection.ImageInfo{}, inspection.Image{
+// A GigE camera sends raw images.
+func TestRawImageOfALiveReplayIsShown(t *testing.T) {
+	st := replay.SQLStore{Store: openTestStore(t)}
+	info, err := testset.New(testSets(st.Store), nil).Keep(t.Context(), inspection.Image{
 		Format:      inspection.FormatRaw,
 		PixelFormat: inspection.Mono8,
 		Width:       64,
 		Height:      32,
 		Stride:      64,
 		Data:        inspection.NewBuffer(nil, make([]byte, 64*32)),
-	}, nil
-}
-
-func TestRawImageOfALiveReplayIsShown(t *testing.T) {
-	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Replays = rawLiveImage{} })
+	})
+	noError(t, err)
+	noError(t, st.CreateReplay(t.Context(), replay.Replay{ID: "r-1", Started: time.Now()}, "a", time.Minute))
+	changed := replay.ReplayImage{Result: inspection.ResultID(fmt.Sprintf("%032d", 1)), Image: info}
+	changed.State = replay.ImageChanged
+	_, _, err = st.AddLiveImages(t.Context(), "r-1", []replay.ReplayImage{changed}, 0)
+	noError(t, err)
+	ts := startServerWith(t, nil, nil, allFeatures(t, st.Store)...)
 	im := ts.getJPEG(t, fmt.Sprintf("/v1/replays/r-1/images/%032d/view?width=32", 1))
 	if got := im.Bounds().Size(); got != image.Pt(32, 16) {
 		t.Errorf("got %v, want 32 x 16 px", got)

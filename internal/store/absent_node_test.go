@@ -18,23 +18,23 @@ func TestIntegrationRefusalsComeBackWithTheirNode(t *testing.T) {
 	restore := backUp(t, server)
 	a.start()
 	for _, id := range []string{"refused", "discarded", "open"} {
-		_, err := a.store.SaveDraft(ctx, inspection.Draft{ID: id, Author: "eva"})
+		_, err := drafts(a.store).SaveDraft(ctx, inspection.Draft{ID: id, Author: "eva"})
 		noError(t, err)
 	}
-	noError(t, a.store.RefuseDraft(ctx, &inspection.GateError{Draft: "refused"}))
-	_, err := a.store.DiscardDraft(ctx, "discarded", "eva", "")
+	noError(t, drafts(a.store).RefuseDraft(ctx, &inspection.GateError{Draft: "refused"}))
+	_, err := drafts(a.store).DiscardDraft(ctx, "discarded", "eva", "")
 	noError(t, err)
 	a.stop()
 	restore()
 
 	b := startNode(t, db, "b")
-	if _, err := b.store.WasRefused(ctx, "refused"); !errors.Is(err, inspection.ErrNotReady) {
+	if _, err := drafts(b.store).WasRefused(ctx, "refused"); !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("while a is away: got %v, want ErrNotReady", err)
 	}
 	a.start()
 	for id, want := range map[string]bool{"refused": true, "discarded": true, "open": false} {
 		b.eventually("all nodes are back", func() error {
-			got, err := b.store.WasRefused(ctx, id)
+			got, err := drafts(b.store).WasRefused(ctx, id)
 			if err == nil && got != want {
 				t.Errorf("draft %s: got %v, want %v", id, got, want)
 			}

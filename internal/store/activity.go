@@ -83,39 +83,15 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 		}
 		a.Parts = append(a.Parts, PartResults{p.Part, results})
 	}
-	for _, r := range rs {
-		a.Results = append(a.Results, r.Result)
-	}
+	a.Results = resultsOf(rs)
 	return nil
 }
 
 // allResults returns the results of a part's frames. It reads them unless rs has them all.
-func (p *partRow) allResults(ctx context.Context, q Querier, rs []*resultRow) (results []inspection.Result, err error) {
-	if len(rs) < p.Frames() {
-		from, args := p.framesClause(q.Dialect())
-		frames := selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
-		if rs, err = readWithEvidence(ctx, q, frames); err != nil {
-			return nil, err
-		}
+func (p *partRow) allResults(ctx context.Context, q Querier, rs []*resultRow) ([]inspection.Result, error) {
+	if len(rs) >= p.Frames() {
+		return resultsOf(rs), nil
 	}
-	for _, r := range rs {
-		results = append(results, r.Result)
-	}
-	return results, nil
-}
-
-// LotIsComplete reports whether a station has seen as many parts of its job order's lot as the order expects. A part
-// that was measured again counts once.
-func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (complete bool, err error) {
-	if o.Lot == "" || o.Expected == 0 {
-		return false, nil
-	}
-	query := "SELECT count(*) FROM " + s.dialect().Indexed("parts p", "parts_lot") + `
-		WHERE p.lot = $1 AND p.lot <> '' AND p.line = $2 AND p.station = $3 AND (p.replaced = 0 OR p.carrier = 1)
-		AND p.views <> '[]' AND p.master = 0`
-	n, err := ReadFirst(ctx, s.queryPool, SelectValues[int](query, o.Lot, o.Line, o.Station))
-	if err != nil {
-		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)
-	}
-	return n >= o.Expected, nil
+	from, args := p.framesClause(q.Dialect())
+	return ReadResults(ctx, q, fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
 }

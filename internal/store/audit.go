@@ -27,7 +27,7 @@ func (s *Store) AuditEntries(ctx context.Context, q inspection.AuditQuery) (page
 		return nil, err
 	}
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		page, err = ReadAll(ctx, s.queryPool, selectAuditEntries(q).cancellable(s.dialect()))
+		page, err = ReadAll(ctx, s.queryPool, selectAuditEntries(q).Cancellable(s.dialect()))
 		return err
 	})
 	if err != nil {
@@ -122,8 +122,8 @@ func (t *Tx) Audit(entries ...inspection.AuditEntry) error {
 	return nil
 }
 
-// auditInJournal is audit for an entry that a restored database must have again before this node gets its lease.
-func (t *Tx) auditInJournal(e inspection.AuditEntry) error {
+// AuditInJournal is audit for an entry that a restored database must have again before this node gets its lease.
+func (t *Tx) AuditInJournal(e inspection.AuditEntry) error {
 	e = t.completeAuditEntry(e)
 	t.checks.command.Audit = append(t.checks.command.Audit, e)
 	return t.Audit(e)

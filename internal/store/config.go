@@ -22,9 +22,9 @@ type Config struct {
 	// ParsePartRules reads a revision of the settings' section parts. With it, commits of frames and the interlock use
 	// the revision that is active in their own transaction of a shared database. It may be nil.
 	ParsePartRules func(inspection.Revision) (PartRules, error)
-	// OnDecisions gets the new truth of results within the transaction of their dispositions. An error rolls that back.
+	// OnDecisions gets the decided results within the transaction of their dispositions. An error rolls that back.
 	// It may be nil.
-	OnDecisions func(t *Tx, decided map[inspection.ResultID]inspection.TestItem) error
+	OnDecisions func(t *Tx, decided []inspection.ResultID) error
 
 	BusyTimeout time.Duration    // how long SQLite waits for a lock that another program holds (a backup); 0 means 5 s
 	Now         func() time.Time // wall clock for received and recorded; nil means time.Now, or a shared database's

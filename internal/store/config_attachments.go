@@ -15,14 +15,14 @@ const (
 	attachmentBatchBytes = 1 << 20
 )
 
-// stageAttachments writes attachments ahead of their revision or draft, in small transactions, because frames wait for
+// StageAttachments writes attachments ahead of their revision or draft, in small transactions, because frames wait for
 // each. It leaves the last batch to the caller's transaction, so a small change needs only that one. If the change then
 // fails, the data stays unused until the change is repeated.
-func (s *Store) stageAttachments(ctx context.Context, all []inspection.Attachment) error {
+func (db DB) StageAttachments(ctx context.Context, all []inspection.Attachment) error {
 	first, size := 0, 0
 	for i, a := range all {
 		if i-first == attachmentBatch || i > first && size+len(a.Data) > attachmentBatchBytes {
-			if err := s.w.transact(ctx, func(t *Tx) error { return t.insertAttachments(all[first:i]) }); err != nil {
+			if err := db.Transact(ctx, func(t *Tx) error { return t.InsertAttachments(all[first:i]) }); err != nil {
 				return err
 			}
 			first, size = i, 0
@@ -32,8 +32,8 @@ func (s *Store) stageAttachments(ctx context.Context, all []inspection.Attachmen
 	return nil
 }
 
-// insertAttachments checks and writes those attachments that the database lacks.
-func (t *Tx) insertAttachments(all []inspection.Attachment) error {
+// InsertAttachments checks and writes those attachments that the database lacks.
+func (t *Tx) InsertAttachments(all []inspection.Attachment) error {
 	if len(all) == 0 {
 		return nil
 	}

@@ -113,7 +113,7 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 		}
 		attachments = append(attachments, c.Attachments...)
 	}
-	if err := s.stageAttachments(ctx, attachments); err != nil {
+	if err := s.DB().StageAttachments(ctx, attachments); err != nil {
 		return nil, err
 	}
 	active := make([]inspection.Revision, len(changes))
@@ -233,7 +233,7 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 }
 
 func (t *Tx) insertRevision(r inspection.Revision) error {
-	if err := t.insertAttachments(r.Attachments); err != nil {
+	if err := t.InsertAttachments(r.Attachments); err != nil {
 		return err
 	}
 	attachments, err := json.Marshal(r.Attachments)

@@ -12,7 +12,7 @@ const confirmedWindow = 5000
 // judging the frame bad. It reads the dispositions of the latest results, 5,000 at most. Withdrawn ones and bulk
 // decisions do not count.
 func (s *Store) ConfirmedModels(ctx context.Context) (digests []string, err error) {
-	first := fmt.Sprintf("(d.result << %d)", judgementBits) // n of the result's first judgement
+	first := FirstJudgement("d.result")
 	query := `WITH latest AS MATERIALIZED (
 			SELECT result, id, kind, judgement, bulk FROM dispositions ORDER BY result DESC LIMIT $1)
 		SELECT DISTINCT j.model_digest FROM latest d CROSS JOIN judgements j

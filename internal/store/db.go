@@ -2,7 +2,10 @@ package store
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // DB is what a feature needs to keep tables of its own in the store's database. See DESIGN.md.
@@ -59,3 +62,52 @@ func (t *Tx) Context() context.Context { return t.ctx }
 
 // WallClock is Store.WallClock.
 func (t *Tx) WallClock() time.Time { return t.w.wall() }
+
+// AwaitedNode names a node whose journal may have what the shared database lacked at its start, or returns "".
+// ErrNotReady just after the database has lost commits, because it may even have lost a node's row.
+func (db DB) AwaitedNode(ctx context.Context, q Querier) (string, error) {
+	if !db.Shared {
+		return "", nil
+	}
+	var nodes clusterState
+	if err := nodes.reads(db.store.w.timeline, "WHERE false").run(ctx, q); err != nil {
+		return "", err
+	}
+	for _, j := range nodes.journals {
+		isNew := j.generation == "" && j.dataLoss == 0
+		if !isNew && !nodes.inCurrentGeneration(j) && !nodes.isReplaced(j) {
+			return j.node, nil
+		}
+	}
+	if nodes.now < nodes.server.dataLoss.Add(DefaultLease) {
+		return "", fmt.Errorf("%w: the database lost commits: wait for the nodes", inspection.ErrNotReady)
+	}
+	return "", nil
+}
+
+// Search runs fn in a snapshot of Queries. After Config.QueryTime it fails with ErrDeadline.
+func (db DB) Search(ctx context.Context, fn func(context.Context, Querier) error) error {
+	return db.store.withQueryTimeout(ctx, func(ctx context.Context) error {
+		return db.Queries.Snapshot(ctx, func(q Querier) error { return fn(ctx, q) })
+	})
+}
+
+// ReadResults reads results with their evidence, but without the images of heatmaps. from is all that follows FROM,
+// and calls the table r.
+func ReadResults(ctx context.Context, q Querier, from string, args ...any) ([]inspection.Result, error) {
+	rows, err := readWithEvidence(ctx, q, selectResults(from, args...))
+	return resultsOf(rows), err
+}
+
+// LatestResults returns SQL for some columns of the latest n results r that pass a filter.
+func LatestResults(ctx context.Context, q Querier, filter inspection.Query, columns string, n int) (Statement, error) {
+	sel, err := newResultFilter(q.Dialect(), filter)
+	if err != nil {
+		return Statement{}, err
+	}
+	sel.columns = "r.n, r.received, " + columns
+	if sel, err = sel.withSkipScan(ctx, q); err != nil {
+		return Statement{}, err
+	}
+	return sel.pageStatement(nil, false, n), nil
+}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,20 +25,41 @@ func (s *Store) DecidedResults(
 	from := "results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk = '') AND " +
 		rowByRow("r.recipe = $1", "r.effective_verdict = $2", "r.simulated = 0", "r.master = 0") +
 		" ORDER BY r.n DESC LIMIT $3"
-	decided := selectResults(from, recipe, v.String(), limit).cancellable(s.dialect())
+	decided := selectResults(from, recipe, v.String(), limit).Cancellable(s.dialect())
 
 	var rows []*resultRow
-	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
-			rows, err = readWithEvidence(ctx, q, decided)
-			return err
-		})
+	if err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
+		rows, err = readWithEvidence(ctx, q, decided)
+		return err
 	}); err != nil {
 		return nil, fmt.Errorf("store: list decided results: %w", err)
 	}
-	results := make([]inspection.Result, len(rows))
-	for i, r := range rows {
-		results[i] = r.Result
+	return resultsOf(rows), nil
+}
+
+// trackDecision notes that a result has a new disposition. One that was only ever decided in bulk is in no test set.
+func (t *Tx) trackDecision(r *resultRow) {
+	if slices.ContainsFunc(r.Dispositions, func(d inspection.Disposition) bool { return d.Bulk == "" }) {
+		t.decided = append(t.decided, r.ID)
 	}
-	return results, nil
+}
+
+// reportDecisions calls Config.OnDecisions, if the transaction has recorded any.
+func (t *Tx) reportDecisions() error {
+	if len(t.decided) == 0 || t.w.onDecisions == nil {
+		return nil
+	}
+	decided := t.decided
+	t.decided = nil
+	return t.w.onDecisions(t, decided)
+}
+
+// FramesOfPart returns all frames of a result's part, or none if it has only this one.
+func (t *Tx) FramesOfPart(id inspection.ResultID) ([]inspection.Result, error) {
+	p, err := partOfResult(id).First(t.ctx, t)
+	if err != nil || p == nil || p.Frames() < 2 {
+		return nil, err
+	}
+	from, args := p.framesClause(t.Dialect())
+	return ReadResults(t.ctx, t, from, args...)
 }

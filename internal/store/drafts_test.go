@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -42,16 +43,16 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 		d := inspection.NewDraft([]inspection.DraftRecipe{{Name: name, Digest: name}}, nil)
 		d.Author = "ann"
 		d.Authenticated = true
-		d, err := s.SaveDraft(ctx, d)
+		d, err := drafts(s).SaveDraft(ctx, d)
 		noError(t, err)
 		return d
 	}
 	_, err = plant.Submit(ctx, change("first", ""))
 	noError(t, err)
 	d := save("r")
-	_, err = s.DiscardDraft(ctx, save("other").ID, "ann", "")
+	_, err = drafts(s).DiscardDraft(ctx, save("other").ID, "ann", "")
 	refused := &inspection.GateError{Draft: d.ID, Summaries: []string{"no report"}, Remedy: "replay"}
-	noError(t, errors.Join(err, s.RefuseDraft(ctx, refused)))
+	noError(t, errors.Join(err, drafts(s).RefuseDraft(ctx, refused)))
 
 	_, err = plant.SubmitIf(ctx, func() error {
 		_, err := s.AddRevisions(ctx, change("by another node", ""))
@@ -60,7 +61,8 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	if !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("a revision came between check and commit: got %v, want ErrStale", err)
 	}
-	if open, err := s.Drafts(ctx, false, 0, 10); err != nil || len(open) != 1 || open[0].WhyRefused != refused.Why() {
+	open, err := drafts(s).Drafts(ctx, false, 0, 10)
+	if err != nil || len(open) != 1 || open[0].WhyRefused != refused.Why() {
 		t.Errorf("got %+v, %v; want the one open draft, held", open, err)
 	}
 
@@ -69,7 +71,7 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	if r, err := s.Revision(ctx, added[0].Key()); err != nil || r.Draft != d.ID || !r.Rollback {
 		t.Errorf("got %+v, %v; want a rollback with its draft", r, err)
 	}
-	if _, err := s.DiscardDraft(ctx, d.ID, "ann", ""); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := drafts(s).DiscardDraft(ctx, d.ID, "ann", ""); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("discard a released draft: got %v, want ErrRefused", err)
 	}
 	wantSubjects(t, s, inspection.AuditQuery{Actor: "ann", Action: "draft.save", Subject: d.ID}, d.ID)
@@ -81,3 +83,5 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 		t.Errorf("a discarded draft, saved again: got %+v, want it open", again)
 	}
 }
+
+func drafts(s *store.Store) draft.SQLStore { return draft.SQLStore{Store: s} }

@@ -82,15 +82,15 @@ func fillEveryTable(t *testing.T) string {
 	replays := replay.SQLStore{Store: s}
 	consumers := delivery.SQLStore{Store: s}
 	testSets := testset.SQLStore{Store: s, Keeper: &testset.Keeper{}}
-	noError(t, replays.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
-	noError(t, replays.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
+	noError(t, replays.CreateReplay(ctx, replay.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
+	noError(t, replays.AddReplayImages(ctx, "r", 0, []replay.ReplayImage{{State: replay.ImageOpen}}, ""))
 	draft := inspection.NewDraft([]inspection.DraftRecipe{{Name: "board", Digest: "digest"}}, nil)
 	draft.Author = "ann"
-	succeeds(s.SaveDraft(ctx, draft))
+	succeeds(drafts(s).SaveDraft(ctx, draft))
 	succeeds(consumers.Consumer(ctx, "mes"))
 	succeeds(testSets.PutTestImage(ctx, []byte("image"), time.Hour))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO learning_reports VALUES ('digest', '{}')"))
-	succeeds(testSets.AddTestResults(ctx, inspection.TestSetChange{Set: "board"}, []inspection.ResultID{fail.Key.ID()}))
+	succeeds(testSets.AddTestResults(ctx, testset.Change{Set: "board"}, []inspection.ResultID{fail.Key.ID()}))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO setup_failures VALUES ('A', 'L1', 'S1', 1 << 60)"))
 	succeeds(consumers.ReserveFile(ctx, "mes", "lot", "digest", 1))
@@ -98,7 +98,7 @@ func fillEveryTable(t *testing.T) string {
 	succeeds(alarm.SQLStore{Store: s}.SaveAlarmState(ctx, alarm.Checkpoint{Scope: "lines"}, []inspection.Alarm{raised}))
 	_, _, err = s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
 	noError(t, err)
-	noError(t, consumers.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
+	noError(t, consumers.AddDeadLetter(ctx, delivery.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
 	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))
 	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
 	noError(t, s.FlushAnswerTimes(ctx))

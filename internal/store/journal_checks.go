@@ -19,7 +19,7 @@ type checkRecord struct {
 	States   []inspection.ChallengeState `json:"states,omitempty"`
 	Suspects []inspection.SuspectRange   `json:"suspects,omitempty"`
 	Freed    []inspection.SuspectRange   `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
-	Audit    []inspection.AuditEntry     `json:"audit,omitempty"` // also of refused drafts; see auditInJournal
+	Audit    []inspection.AuditEntry     `json:"audit,omitempty"` // also of refused drafts; see AuditInJournal
 	// Failed has a state with one mark for each wrong run that the node saw without the database. The database may
 	// not find it wrong: its master may have been replaced since, or a restore may have lost its revision.
 	Failed []inspection.ChallengeState `json:"failed,omitempty"`
@@ -40,7 +40,7 @@ type journalChecks struct {
 // auditOverride audits a waiver or a free. The journal gets the entry too, so that both come back together.
 func (t *Tx) auditOverride(e inspection.AuditEntry) error {
 	e.Override = true
-	return t.auditInJournal(e)
+	return t.AuditInJournal(e)
 }
 
 // replayChecks adds what the database lacks of a record.

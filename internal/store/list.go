@@ -33,25 +33,23 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	}
 	var rs []*resultRow
 	var page inspection.Page
-	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.queryPool.Snapshot(ctx, func(qr Querier) (err error) {
-			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
-				return err
-			}
-			found := Query[*resultRow]{
-				sel.pageStatement(after, q.Ascending, limit+1),
-				scanResult,
-			}.cancellable(sel.dialect)
-			if rs, err = found.All(ctx, qr); err != nil {
-				return err
-			}
-			err = loadEvidence(ctx, qr, rs[:min(len(rs), limit)], withoutHeatmapPNG)
-			if err != nil || !q.Open && !q.Held {
-				return err
-			}
-			page.Left, err = sel.count(ctx, qr)
+	if err := s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
+		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 			return err
-		})
+		}
+		found := Query[*resultRow]{
+			sel.pageStatement(after, q.Ascending, limit+1),
+			scanResult,
+		}.Cancellable(sel.dialect)
+		if rs, err = found.All(ctx, qr); err != nil {
+			return err
+		}
+		err = loadEvidence(ctx, qr, rs[:min(len(rs), limit)], withoutHeatmapPNG)
+		if err != nil || !q.Open && !q.Held {
+			return err
+		}
+		page.Left, err = sel.count(ctx, qr)
+		return err
 	}); err != nil {
 		return inspection.Page{}, fmt.Errorf("store: list results: %w", err)
 	}

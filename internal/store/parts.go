@@ -115,17 +115,15 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 		after = positionOf(at)
 	}
 	var ps []*partRow
-	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.queryPool.Snapshot(ctx, func(qr Querier) (err error) {
-			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
-				return err
-			}
-			found := Query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.cancellable(sel.dialect)
-			if ps, err = found.All(ctx, qr); err != nil {
-				return err
-			}
-			return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
-		})
+	if err := s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
+		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
+			return err
+		}
+		found := Query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.Cancellable(sel.dialect)
+		if ps, err = found.All(ctx, qr); err != nil {
+			return err
+		}
+		return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
 	}); err != nil {
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}

@@ -64,11 +64,9 @@ func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (fr
 		}
 		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
 		var rows []*resultRow
-		if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
-			return s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
-				rows, err = readWithEvidence(ctx, q, results.cancellable(q.Dialect()))
-				return err
-			})
+		if err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
+			rows, err = readWithEvidence(ctx, q, results.Cancellable(q.Dialect()))
+			return err
 		}); err != nil {
 			return nil, err
 		}

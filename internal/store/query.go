@@ -55,8 +55,8 @@ func scanner[T any](columns func(*T) []Column) func(*sql.Rows) (T, error) {
 	}
 }
 
-// cancellable is for a query that may be slow; see dialect.cancellable.
-func (q Query[T]) cancellable(d Dialect) Query[T] {
+// Cancellable is for a query that may be slow; see Dialect.Cancellable.
+func (q Query[T]) Cancellable(d Dialect) Query[T] {
 	q.Text = d.Cancellable(q.Text)
 	return q
 }

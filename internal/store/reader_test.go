@@ -80,7 +80,7 @@ func TestSlowQueryEndsInTime(t *testing.T) {
 		SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
 	err := s.withQueryTimeout(t.Context(), func(ctx context.Context) error {
 		return s.queryPool.Snapshot(ctx, func(q Querier) error {
-			_, err := SelectValues[int64](slow).cancellable(q.Dialect()).All(ctx, q)
+			_, err := SelectValues[int64](slow).Cancellable(q.Dialect()).All(ctx, q)
 			return err
 		})
 	})

@@ -21,9 +21,12 @@ func imageState(im inspection.ImageInfo) string {
 // judgementBits is the number of low bits in a judgement's n that hold its index. The high bits hold the result's n.
 const judgementBits = 20
 
+// FirstJudgement is SQL for the n of the first judgement of the result with this n.
+func FirstJudgement(result string) string { return fmt.Sprintf("(%s << %d)", result, judgementBits) }
+
 // judgementsOf is the range of n of a result's judgements.
 func judgementsOf(result string) string {
-	first := fmt.Sprintf("(%s << %d)", result, judgementBits)
+	first := FirstJudgement(result)
 	return fmt.Sprintf("BETWEEN %[1]s AND %[1]s + %d", first, 1<<judgementBits-1)
 }
 
@@ -124,4 +127,11 @@ func selectResults(from string, args ...any) Query[*resultRow] {
 
 func resultByID(id inspection.ResultID) Query[*resultRow] {
 	return selectResults("results r WHERE r.id = $1", id)
+}
+
+func resultsOf(rows []*resultRow) (results []inspection.Result) {
+	for _, r := range rows {
+		results = append(results, r.Result)
+	}
+	return results
 }

@@ -119,17 +119,15 @@ func (s *Store) search(ctx context.Context, q inspection.Query, limit int) (page
 			inspection.ErrInvalid)
 	}
 	var f serialSearch
-	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.queryPool.Snapshot(ctx, func(from Querier) error {
-			f = serialSearch{text: foldASCII(q.Search), lines: q.Lines, limit: limit, seen: map[string]bool{}}
-			if err := f.scanRecent(ctx, from); err != nil {
-				return err
-			}
-			if err := f.scanSegments(ctx, from); err != nil {
-				return err
-			}
-			return loadEvidence(ctx, from, f.found, withoutHeatmapPNG)
-		})
+	err = s.DB().Search(ctx, func(ctx context.Context, from Querier) error {
+		f = serialSearch{text: foldASCII(q.Search), lines: q.Lines, limit: limit, seen: map[string]bool{}}
+		if err := f.scanRecent(ctx, from); err != nil {
+			return err
+		}
+		if err := f.scanSegments(ctx, from); err != nil {
+			return err
+		}
+		return loadEvidence(ctx, from, f.found, withoutHeatmapPNG)
 	})
 	if err != nil {
 		return page, fmt.Errorf("store: search serials: %w", err)
@@ -192,7 +190,7 @@ func (f *serialSearch) scanSegments(ctx context.Context, q Querier) error {
 			" THEN "+like("%\n"+literal+"%")+" OR "+like("%"+literal+"\n%")+" END")
 		from := fmt.Sprint("serial_segments WHERE ", strings.Join(where.terms, " AND "),
 			" ORDER BY through DESC, line DESC LIMIT ", segmentsPerRead)
-		segments, err := SelectRows((*serialSegment).columns, from, where.args...).cancellable(q.Dialect()).All(ctx, q)
+		segments, err := SelectRows((*serialSegment).columns, from, where.args...).Cancellable(q.Dialect()).All(ctx, q)
 		if err != nil {
 			return err
 		}

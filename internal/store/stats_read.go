@@ -48,15 +48,13 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	var reads readBatch
 	tooMany := false
 	for _, table := range tables {
-		reads = append(reads, table.query(q).cancellable(s.dialect()).then(func(rows []stats.Sum) {
+		reads = append(reads, table.query(q).Cancellable(s.dialect()).then(func(rows []stats.Sum) {
 			sums.Rows = append(sums.Rows, rows...)
 			tooMany = tooMany || len(rows) > maxStatsRows
 		}))
 	}
-	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		return s.queryPool.Snapshot(ctx, func(qr Querier) error {
-			return reads.run(ctx, qr)
-		})
+	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) error {
+		return reads.run(ctx, qr)
 	})
 	if err == nil && tooMany {
 		err = fmt.Errorf("%w: there are too many groups by %s: ask for a shorter time, or add a filter",

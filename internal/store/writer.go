@@ -25,7 +25,7 @@ type writer struct {
 
 	runsOfSerial string // runsOfSerialSQL, which every frame needs
 
-	onDecisions func(*Tx, map[inspection.ResultID]inspection.TestItem) error
+	onDecisions func(*Tx, []inspection.ResultID) error
 	rules       latestRules
 	challenges  *challengeCache
 	modes       *modeCache

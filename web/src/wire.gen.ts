@@ -144,6 +144,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/interlock": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Check interlock
+         * @description Reports whether a part may leave a station. **Only status 200 means that it may.** A refusal is 409 with the same body. Treat every other status, and a timeout, as a refusal.
+         */
+        get: operations["checkInterlock"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/deliveries": {
         parameters: {
             query?: never;
@@ -178,26 +198,6 @@ export interface paths {
          * @description Resends parts to a consumer. NOT_FOUND for an unknown name.
          */
         post: operations["redeliver"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/interlock": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Check interlock
-         * @description Reports whether a part may leave a station. **Only status 200 means that it may.** A refusal is 409 with the same body. Treat every other status, and a timeout, as a refusal.
-         */
-        get: operations["checkInterlock"];
-        put?: never;
-        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -284,26 +284,6 @@ export interface paths {
          * @description Records operator dispositions on a result, atomically and idempotently. NOT_FOUND for an unknown result, INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different disposition, ABORTED for a stale one (see NewDisposition.revision).
          */
         post: operations["recordDispositions"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/results/{id}/taught": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Find taught image
-         * @description Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
-         */
-        get: operations["findTaughtImage"];
-        put?: never;
-        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -580,10 +560,10 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Withdraw bulk decision
+         * Remove bulk decision
          * @description Withdraws all dispositions of a bulk decision. Only its author may.
          */
-        post: operations["withdrawBulkDecision"];
+        post: operations["removeBulkDecision"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2352,6 +2332,26 @@ export interface paths {
          * @description Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together with its changes to recipes. FAILED_PRECONDITION if it is out of date.
          */
         post: operations["activateProposal"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/results/{id}/taught": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Find taught image
+         * @description Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+         */
+        get: operations["findTaughtImage"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -5759,6 +5759,10 @@ export interface components {
             reason?: string;
         };
         RemoveAccountResponse: Record<string, never>;
+        RemoveBulkDecisionRequest: {
+            /** @description Required without a credential. With one, its name or empty. */
+            operator?: string;
+        };
         RemoveClaimResponse: Record<string, never>;
         RemoveModelRequest: {
             /** @description The requester's name, for the audit log. */
@@ -7157,10 +7161,6 @@ export interface components {
             /** @description Pass it in a new request to resume after these parts. */
             cursor: string;
         };
-        WithdrawBulkDecisionRequest: {
-            /** @description Required without a credential. With one, its name or empty. */
-            operator?: string;
-        };
         WriteHandshakeRequest: {
             /** @description Both are required. */
             line?: string;
@@ -7512,6 +7512,7 @@ export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse']
 export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
 export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
+export type RemoveBulkDecisionRequest = components['schemas']['RemoveBulkDecisionRequest'];
 export type RemoveClaimResponse = components['schemas']['RemoveClaimResponse'];
 export type RemoveModelRequest = components['schemas']['RemoveModelRequest'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
@@ -7625,7 +7626,6 @@ export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WaitingBoard = components['schemas']['WaitingBoard'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
-export type WithdrawBulkDecisionRequest = components['schemas']['WithdrawBulkDecisionRequest'];
 export type WriteHandshakeRequest = components['schemas']['WriteHandshakeRequest'];
 export type WriteHandshakeResponse = components['schemas']['WriteHandshakeResponse'];
 export type WrongCount = components['schemas']['WrongCount'];
@@ -7947,6 +7947,54 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    checkInterlock: {
+        parameters: {
+            query: {
+                /** @description All three are required. */
+                serial: string;
+                line: string;
+                station: string;
+                /** @description Only when it was judged by this recipe and no other one. */
+                recipe?: string;
+                /** @description Only when the run began after this time: the part was reworked and measured again. */
+                since?: string;
+                /** @description Also answer for each unit that the recipe names. */
+                units?: boolean;
+                /** @description Also sum up the part's defects, as a slot of the PLC handshake does. */
+                findings?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The part may pass. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckInterlockResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            /** @description The part may not pass. `refusal` and `detail` say why. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckInterlockResponse"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     listDeliveries: {
         parameters: {
             query?: never;
@@ -8002,54 +8050,6 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
-        };
-    };
-    checkInterlock: {
-        parameters: {
-            query: {
-                /** @description All three are required. */
-                serial: string;
-                line: string;
-                station: string;
-                /** @description Only when it was judged by this recipe and no other one. */
-                recipe?: string;
-                /** @description Only when the run began after this time: the part was reworked and measured again. */
-                since?: string;
-                /** @description Also answer for each unit that the recipe names. */
-                units?: boolean;
-                /** @description Also sum up the part's defects, as a slot of the PLC handshake does. */
-                findings?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The part may pass. */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CheckInterlockResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            /** @description The part may not pass. `refusal` and `detail` say why. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["CheckInterlockResponse"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
         };
     };
     getJob: {
@@ -8278,36 +8278,6 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
-        };
-    };
-    findTaughtImage: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /** @description The result id: 32 hexadecimal digits. */
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["TaughtImageResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
         };
     };
     watchResults: {
@@ -8966,7 +8936,7 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
-    withdrawBulkDecision: {
+    removeBulkDecision: {
         parameters: {
             query?: never;
             header?: never;
@@ -8978,7 +8948,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["WithdrawBulkDecisionRequest"];
+                "application/json": components["schemas"]["RemoveBulkDecisionRequest"];
             };
         };
         responses: {
@@ -12601,6 +12571,36 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    findTaughtImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The result id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TaughtImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getSample: {

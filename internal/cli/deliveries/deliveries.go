@@ -31,7 +31,7 @@ func Command(a *cli.App) *cobra.Command {
 				return err
 			}
 			defer conn.Close()
-			client := assayv1.NewPartServiceClient(conn)
+			client := assayv1.NewDeliveryServiceClient(conn)
 			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
 			if consumer != "" {

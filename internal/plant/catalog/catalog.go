@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/models"
 )
@@ -52,7 +53,7 @@ type Catalog struct {
 	cfg         Config
 	engine      Engine
 	models      *models.Repository
-	store       *store.Store
+	store       draft.SQLStore
 	plant       *revisions.Log
 	folder      *recipe.Folder // nil: no directory of recipes is configured
 	retireDelay time.Duration
@@ -121,7 +122,7 @@ func New(
 		cfg:         cfg,
 		engine:      engine,
 		models:      repo,
-		store:       st,
+		store:       draft.SQLStore{Store: st},
 		plant:       plant,
 		retireDelay: retireDelay,
 		log:         log,

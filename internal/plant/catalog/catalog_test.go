@@ -161,7 +161,7 @@ func newFixture(t *testing.T, retireDelay time.Duration) *fixture {
 
 // reopen replaces a stopped catalog, as a restart does.
 func (s *fixture) reopen() {
-	s.Catalog = New(s.cfg, s.engine, s.models, s.store, s.plant, s.log)
+	s.Catalog = New(s.cfg, s.engine, s.models, s.store.Store, s.plant, s.log)
 }
 
 func recipeText(name, budget string) string {

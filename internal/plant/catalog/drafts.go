@@ -37,12 +37,7 @@ func (c *Catalog) Draft(ctx context.Context, id string) (inspection.Draft, error
 	return c.store.Draft(ctx, id)
 }
 
-// ListDrafts implements api.Drafts.
-func (c *Catalog) ListDrafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
-	return c.store.Drafts(ctx, all, before, limit)
-}
-
-// DiscardDraft implements api.Drafts.
+// DiscardDraft is draft.SQLStore.DiscardDraft.
 func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
 	return c.store.DiscardDraft(ctx, id, by, reason)
 }

@@ -302,7 +302,7 @@ func TestFileEditBecomesADraftOnce(t *testing.T) {
 	stop()
 	restart()
 	s.waitForWarning("its edit is kept as draft")
-	all, err := s.ListDrafts(t.Context(), true, 0, 10)
+	all, err := s.store.Drafts(t.Context(), true, 0, 10)
 	if err != nil || len(all) != 1 || s.gate.checks() != 1 || s.history() != 1 {
 		t.Fatalf("got %+v, %v after %d checks; want one draft, checked once", all, err, s.gate.checks())
 	}

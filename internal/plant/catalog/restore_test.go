@@ -63,7 +63,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 			run(backup, staysADraft)
 			run(backup, func() {
 				staysADraft()
-				drafts, err := s.ListDrafts(t.Context(), false, 0, 10)
+				drafts, err := s.store.Drafts(t.Context(), false, 0, 10)
 				s.must(err)
 				_, err = s.Release(t.Context(), drafts[0], inspection.ReleaseRequest{By: "bob", Reason: "a test"})
 				s.must(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -331,7 +332,7 @@ func aLotCoversAllViewsOfItsParts(t *testing.T, p *plant) {
 	p.measure("A", defects(), nil, view("side", "lot-7"))
 	p.measure("A", defects(), nil, view("bottom", ""))
 	p.measure("OTHER-LOT", defects(), defects(0))
-	c, err := p.Plan(t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{Lot: "lot-7"})}, nil, "eva")
+	c, err := p.Plan(t.Context(), []string{p.replay(replay.Done, inspection.Query{Lot: "lot-7"})}, nil, "eva")
 	p.must(err)
 	p.settle(c.ID)
 	c = p.apply(c.ID, true)
@@ -400,17 +401,17 @@ func dryRunsThatCannotBeApplied(t *testing.T, p *plant) {
 	ctx := t.Context()
 	p.measure("A", defects(), defects(0))
 	all := inspection.Query{From: p.start}
-	_, err := p.Plan(ctx, []string{p.replay(inspection.ReplayDone, all)}, []string{"L1"}, "eva")
+	_, err := p.Plan(ctx, []string{p.replay(replay.Done, all)}, []string{"L1"}, "eva")
 	if !errors.Is(err, inspection.ErrForbidden) {
 		t.Errorf("a replay of all lines, for a caller of one: got %v", err)
 	}
 	onlyPassed := inspection.Query{From: p.start, Verdicts: []inspection.Verdict{pass}}
-	_, err = p.Plan(ctx, []string{p.replay(inspection.ReplayDone, onlyPassed)}, nil, "eva")
+	_, err = p.Plan(ctx, []string{p.replay(replay.Done, onlyPassed)}, nil, "eva")
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a replay of some verdicts: got %v", err)
 	}
 
-	c, err := p.Plan(ctx, []string{p.replay(inspection.ReplayCancelled, all)}, nil, "eva")
+	c, err := p.Plan(ctx, []string{p.replay(replay.Cancelled, all)}, nil, "eva")
 	p.must(err)
 	_, err = p.Apply(ctx, p.settle(c.ID).ID, true, "eva", "why")
 	if !errors.Is(err, inspection.ErrRefused) {

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -27,7 +28,7 @@ type plant struct {
 	seq     uint64
 	replays int
 	broken  bool // follow-up replays fail
-	images  []inspection.ReplayImage
+	images  []replay.ReplayImage
 }
 
 func newPlant(t testing.TB, own, peer *store.Store) *plant {
@@ -39,10 +40,10 @@ func newPlant(t testing.TB, own, peer *store.Store) *plant {
 }
 
 // FollowUp implements Replays. The replay ends at once.
-func (p *plant) FollowUp(ctx context.Context, id string, r inspection.Replay, _ []inspection.Result) error {
+func (p *plant) FollowUp(ctx context.Context, id string, r replay.Replay, _ []inspection.Result) error {
 	r.ID = id
 	if p.broken {
-		r.State = inspection.ReplayFailed
+		r.State = replay.Failed
 	}
 	return errors.Join(
 		p.store.CreateReplay(ctx, r, "a", time.Minute),
@@ -88,7 +89,7 @@ func TestIntegrationDryRunTakesNoWriteLock(t *testing.T) {
 	s := storetest.OpenShared(t, db, "a")
 	p := newPlant(t, s, s)
 	p.measure("A", defects(), defects(0))
-	c, err := p.Plan(t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})}, nil,
+	c, err := p.Plan(t.Context(), []string{p.replay(replay.Done, inspection.Query{From: p.start})}, nil,
 		"eva")
 	p.must(err)
 	other := postgres.Open(db, 1, time.Minute)
@@ -146,20 +147,20 @@ func (p *plant) measure(
 		edit(&e)
 	}
 	p.must(p.store.Commit(p.t.Context(), []inspection.Entry{e}))
-	im := inspection.ReplayImage{Result: e.Key.ID(), State: inspection.ReplayChanged, Draft: replayed}
+	im := replay.ReplayImage{Result: e.Key.ID(), State: replay.ImageChanged, Draft: replayed}
 	if replayed == nil {
-		im.State = inspection.ReplayMissing
+		im.State = replay.ImageMissing
 	}
 	p.images = append(p.images, im)
 	return e.Key.ID()
 }
 
 // replay records a replay of all frames so far that has ended in a state.
-func (p *plant) replay(state inspection.ReplayState, q inspection.Query) string {
+func (p *plant) replay(state replay.State, q inspection.Query) string {
 	p.t.Helper()
 	ctx := p.t.Context()
 	p.replays++
-	r := inspection.Replay{ID: fmt.Sprint("r-", p.replays), State: state, Started: time.Now()}
+	r := replay.Replay{ID: fmt.Sprint("r-", p.replays), State: state, Started: time.Now()}
 	r.Draft.Recipe = inspection.RecipeRef{Name: "board", Digest: "corrected"}
 	q.To = r.Started
 	r.Filter = &q
@@ -172,7 +173,7 @@ func (p *plant) replay(state inspection.ReplayState, q inspection.Query) string 
 // dryRun makes a containment of all frames so far.
 func (p *plant) dryRun() inspection.Containment {
 	p.t.Helper()
-	c, err := p.Plan(p.t.Context(), []string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})}, nil,
+	c, err := p.Plan(p.t.Context(), []string{p.replay(replay.Done, inspection.Query{From: p.start})}, nil,
 		"eva")
 	p.must(err)
 	return p.settle(c.ID)

@@ -71,9 +71,9 @@ func (s *Service) followReplay(ctx context.Context, c inspection.Containment, g 
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
 		return true, s.startReplay(ctx, c, g)
-	case err != nil || r.State == inspection.ReplayRunning:
+	case err != nil || r.State == replay.Running:
 		return false, err
-	case r.State != inspection.ReplayDone:
+	case r.State != replay.Done:
 		return true, s.giveUp(ctx, g, fmt.Sprintf("replay %s %s: %s", r.ID, r.State, r.Detail))
 	}
 	results, err := s.store.PendingResults(ctx, g)

@@ -21,7 +21,7 @@ import (
 
 // Replays judges the frames that a containment's first replays lack. replay.Service implements it.
 type Replays interface {
-	FollowUp(ctx context.Context, id string, first inspection.Replay, frames []inspection.Result) error
+	FollowUp(ctx context.Context, id string, first replay.Replay, frames []inspection.Result) error
 }
 
 // Service plans, applies and undoes containments. Its methods only record the decision: Run does the work.
@@ -91,7 +91,7 @@ func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) 
 }
 
 // scopeOf returns the frames of a replay, without its recipe.
-func scopeOf(r inspection.Replay, lines []string) (scope inspection.ContainmentScope, err error) {
+func scopeOf(r replay.Replay, lines []string) (scope inspection.ContainmentScope, err error) {
 	if r.Filter == nil || r.Live() {
 		return scope, fmt.Errorf("%w: replay %s is not of recorded frames: replay a time range or a lot",
 			inspection.ErrInvalid, r.ID)
@@ -114,7 +114,7 @@ func scopeOf(r inspection.Replay, lines []string) (scope inspection.ContainmentS
 	case narrower:
 		err = fmt.Errorf("%w: the filter of replay %s may leave out affected parts: "+
 			"select only by time, lot, line and station", inspection.ErrInvalid, r.ID)
-	case r.State != inspection.ReplayRunning && time.Since(r.Ended) > inspection.DryRunLifetime:
+	case r.State != replay.Running && time.Since(r.Ended) > inspection.DryRunLifetime:
 		err = fmt.Errorf("%w: replay %s is more than a day old: make a new one", inspection.ErrRefused, r.ID)
 	}
 	return scope, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -110,7 +111,7 @@ func (s *Service) replaysDone(ctx context.Context, c inspection.Containment) (bo
 			err = r.Err()
 		}
 		switch {
-		case r.State == inspection.ReplayRunning:
+		case r.State == replay.Running:
 			return false, nil
 		case errors.Is(err, inspection.ErrNotFound), err != nil && r.State != "":
 			return false, s.store.FailContainment(ctx, c.ID, err.Error())
@@ -125,8 +126,8 @@ func (s *Service) outcomes(
 	ctx context.Context,
 	replays []string,
 	results []inspection.Result,
-) (map[inspection.ResultID]inspection.ReplayImage, error) {
-	outcomes := map[inspection.ResultID]inspection.ReplayImage{}
+) (map[inspection.ResultID]replay.ReplayImage, error) {
+	outcomes := map[inspection.ResultID]replay.ReplayImage{}
 	if len(results) == 0 {
 		return outcomes, nil
 	}
@@ -147,7 +148,7 @@ func (s *Service) outcomes(
 }
 
 // classify turns the outcome of a frame's replay into its listing.
-func classify(r *inspection.Result, outcome inspection.ReplayImage) store.Listing {
+func classify(r *inspection.Result, outcome replay.ReplayImage) store.Listing {
 	if outcome.Away {
 		return pending(r)
 	}

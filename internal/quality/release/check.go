@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
 // maxReports is how many of a recipe's latest reports are read.
@@ -33,15 +34,15 @@ type check struct {
 	lost       int
 
 	// Of the effect that is being checked:
-	request inspection.ReplayRequest // without a source
-	budget  time.Duration            // of the draft's recipe
-	ownRead inspection.Replay        // the report on the own set that the rule has read; may be zero
-	done    []inspection.Replay      // of its recipe, the latest first
+	request replay.Request  // without a source
+	budget  time.Duration   // of the draft's recipe
+	ownRead replay.Replay   // the report on the own set that the rule has read; may be zero
+	done    []replay.Replay // of its recipe, the latest first
 }
 
 // evidence is the report that shows an objection, and how many of its images do. It may be zero.
 type evidence struct {
-	report inspection.Replay
+	report replay.Replay
 	count  int
 }
 
@@ -76,10 +77,10 @@ func (c *check) run(ctx context.Context, effects []inspection.DraftEffect) error
 
 func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error) {
 	c.request = replay.RequestFor(c.draft.ID, e)
-	c.request.Purpose = inspection.ReplayForRelease
+	c.request.Purpose = replay.ForRelease
 	c.request.By = c.release.By
 	c.budget = e.Draft.Recipe.Budget
-	c.ownRead = inspection.Replay{}
+	c.ownRead = replay.Replay{}
 	if len(e.Drops) > 0 {
 		k := passesDefects
 		if e.Rule != nil {
@@ -95,7 +96,7 @@ func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error
 	}
 	c.done = nil
 	for _, recipe := range append([]string{c.request.Recipe()}, e.Replaces...) {
-		q := inspection.ReplayQuery{Recipe: recipe, State: inspection.ReplayDone, Limit: maxReports}
+		q := replay.Query{Recipe: recipe, State: replay.Done, Limit: maxReports}
 		done, err := c.replays.List(ctx, q)
 		if err != nil {
 			return err
@@ -142,7 +143,7 @@ func (c *check) approver(ctx context.Context) {
 // replayedSets returns the test sets that count for the rule, or none if nobody has replayed this content on one. An
 // easy set must not outvote another, and a changed comment must not shake one off. So each counts on which this content
 // was replayed, or any change of what is active now; and so does the recipe's own.
-func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets []inspection.TestSet, _ error) {
+func (c *check) replayedSets(ctx context.Context, own testset.Set) (sets []testset.Set, _ error) {
 	var names []string
 	replayed := false
 	active := c.request.Baseline.Key()
@@ -182,7 +183,7 @@ func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets 
 
 // rule compares a current report on each set with the limits. If all escapes on the own set are lost defects, it leaves
 // them to confirmedDefects, which names them.
-func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []inspection.TestSet) error {
+func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []testset.Set) error {
 	var defective, good int
 	complete := true
 	for _, set := range sets {
@@ -248,7 +249,7 @@ func (c *check) requireImages(rule *inspection.ReleaseRule, defective, good int)
 
 // newlyRefused counts the defective images that the change refuses, but not those that are refused now too: a line has
 // dark and blurred frames, and operators reject their parts.
-func (c *check) newlyRefused(ctx context.Context, r inspection.Replay) (n int, _ error) {
+func (c *check) newlyRefused(ctx context.Context, r replay.Replay) (n int, _ error) {
 	if r.Report.All.Draft.Refused == 0 {
 		return 0, nil
 	}
@@ -268,11 +269,11 @@ func (c *check) newlyRefused(ctx context.Context, r inspection.Replay) (n int, _
 // A dry run notes the set as pending instead, and returns no Report.
 func (c *check) report(
 	ctx context.Context,
-	set inspection.TestSet,
+	set testset.Set,
 	only inspection.Truth,
 	k kind,
-) (r inspection.Replay, err error) {
-	i := slices.IndexFunc(c.done, func(r inspection.Replay) bool {
+) (r replay.Replay, err error) {
+	i := slices.IndexFunc(c.done, func(r replay.Replay) bool {
 		current := r.Only == "" && r.SetDigest == set.Digest
 		if only == inspection.TruthDefective {
 			current = (r.Only == "" || r.Only == only) && r.DefectDigest == set.DefectDigest
@@ -299,7 +300,7 @@ func (c *check) report(
 		if errors.Is(err, inspection.ErrRefused) {
 			c.object(k, inspection.ObjectionNotJudged, evidence{report: r},
 				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
-			return inspection.Replay{}, nil
+			return replay.Replay{}, nil
 		}
 		if err != nil {
 			return r, err
@@ -314,7 +315,7 @@ func (c *check) report(
 }
 
 // requireSpeed objects if most frames would get the fallback. A busy node slows both sides alike, and is no objection.
-func (c *check) requireSpeed(r inspection.Replay) {
+func (c *check) requireSpeed(r replay.Replay) {
 	draft := r.Report.DraftLatency.P50
 	active := r.Report.BaselineLatency.P50
 	busy := active > c.budget && float64(draft) <= maxSlowdown*float64(active)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
 // maxNamed is how many images an objection names.
@@ -15,7 +17,7 @@ const maxNamed = 5
 
 // losses names the defective images of a report on which the change does not hold what the active revision does.
 type losses struct {
-	passed   []string // see inspection.ReplayImage.Lost
+	passed   []string // see replay.ReplayImage.Lost
 	dropped  []string // still called, but no longer at a defect that was confirmed by itself
 	refused  []string // called now, and UNDETERMINED with the change
 	unjudged []string
@@ -23,7 +25,7 @@ type losses struct {
 }
 
 // add takes a defective image, and the boxes of its confirmed defects.
-func (l *losses) add(im inspection.ReplayImage, confirmed []inspection.Box) {
+func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	name := cmp.Or(im.Serial, im.Name())
 	dropped := func(b inspection.Box) bool {
 		// Where a model finds the defect today, the fault of a code in the same place does not stand in for it.
@@ -31,7 +33,7 @@ func (l *losses) add(im inspection.ReplayImage, confirmed []inspection.Box) {
 		return callsAt(im.Baseline, b, codes) && !callsAt(im.Draft, b, codes)
 	}
 	switch {
-	case im.State == inspection.ReplayMissing:
+	case im.State == replay.ImageMissing:
 		l.missing = append(l.missing, name)
 	case im.Draft == nil:
 		l.unjudged = append(l.unjudged, name)
@@ -59,7 +61,7 @@ func callsAt(j *inspection.Judgement, b inspection.Box, codes bool) bool {
 // may be nil.
 func (c *check) confirmedDefects(
 	ctx context.Context,
-	own inspection.TestSet,
+	own testset.Set,
 	items []inspection.TestItem,
 	rule *inspection.ReleaseRule,
 ) (err error) {

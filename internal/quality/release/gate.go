@@ -9,22 +9,24 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
 // TestSets reads test sets. testset.Service implements it, and documents the errors.
 type TestSets interface {
-	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 }
 
 // Replays runs replays and keeps their reports. replay.Service implements it, and documents the errors.
 type Replays interface {
-	List(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error)
-	Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error)
+	List(ctx context.Context, q replay.Query) ([]replay.Replay, error)
+	Run(ctx context.Context, req replay.Request) (replay.Replay, error)
 	Images(
 		ctx context.Context,
 		id string,
-		states ...inspection.ReplayImageState,
-	) iter.Seq2[inspection.ReplayImage, error]
+		states ...replay.ImageState,
+	) iter.Seq2[replay.ReplayImage, error]
 	Keep(ctx context.Context, id string) error
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 )
 
 // outcome is a test set, and how the draft fares on it.
@@ -40,17 +41,17 @@ func calling(boxes ...inspection.Box) *inspection.Judgement {
 // plant plays test sets and replays of the recipe cups.
 type plant struct {
 	sets    map[string]outcome
-	replays []inspection.Replay
+	replays []replay.Replay
 	kept    []string
 	fails   bool
 }
 
-func (p *plant) Items(_ context.Context, name string, _ ...string) (inspection.TestSet, []inspection.TestItem, error) {
+func (p *plant) Items(_ context.Context, name string, _ ...string) (testset.Set, []inspection.TestItem, error) {
 	o, ok := p.sets[name]
 	if !ok && name != "cups" {
-		return inspection.TestSet{}, nil, inspection.ErrNotFound
+		return testset.Set{}, nil, inspection.ErrNotFound
 	}
-	return inspection.TestSet{
+	return testset.Set{
 		Name:         name,
 		Recipe:       "cups",
 		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
@@ -59,29 +60,29 @@ func (p *plant) Items(_ context.Context, name string, _ ...string) (inspection.T
 	}, []inspection.TestItem{{ID: "item", Boxes: []inspection.Box{confirmed}}}, nil
 }
 
-func (p *plant) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
-	return append([]inspection.Replay(nil), p.replays...), nil
+func (p *plant) List(context.Context, replay.Query) ([]replay.Replay, error) {
+	return append([]replay.Replay(nil), p.replays...), nil
 }
 
-func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+func (p *plant) Run(ctx context.Context, req replay.Request) (replay.Replay, error) {
 	set, _, _ := p.Items(ctx, req.TestSet)
-	r := inspection.Replay{
-		ID:            fmt.Sprint("r", len(p.replays)),
-		ReplayRequest: req,
-		SetDigest:     set.Digest,
-		DefectDigest:  set.DefectDigest,
-		State:         inspection.ReplayFailed,
+	r := replay.Replay{
+		ID:           fmt.Sprint("r", len(p.replays)),
+		Request:      req,
+		SetDigest:    set.Digest,
+		DefectDigest: set.DefectDigest,
+		State:        replay.Failed,
 	}
 	if p.fails {
 		return r, r.Err()
 	}
 	o := p.sets[req.TestSet]
-	all := inspection.ReplayComparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
+	all := replay.Comparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
 	all.Draft.Escapes.Count = o.escapes
 	all.Draft.Refused = o.refused + o.blurred
 	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
-	r.State = inspection.ReplayDone
-	r.Report = &inspection.ReplayReport{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
+	r.State = replay.Done
+	r.Report = &replay.Report{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
 	r.Report.DraftLatency.P50 = time.Duration(o.draftMs) * time.Millisecond
 	r.Report.BaselineLatency.P50 = time.Duration(o.activeMs) * time.Millisecond
 	p.replays = append(p.replays, r)
@@ -91,12 +92,12 @@ func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspecti
 func (p *plant) Images(
 	context.Context,
 	string,
-	...inspection.ReplayImageState,
-) iter.Seq2[inspection.ReplayImage, error] {
-	return func(yield func(inspection.ReplayImage, error) bool) {
+	...replay.ImageState,
+) iter.Seq2[replay.ReplayImage, error] {
+	return func(yield func(replay.ReplayImage, error) bool) {
 		o := p.sets["cups"]
-		var all []inspection.ReplayImage
-		add := func(n int, im inspection.ReplayImage) {
+		var all []replay.ReplayImage
+		add := func(n int, im replay.ReplayImage) {
 			for range n {
 				im.Item = "item"
 				im.Serial = fmt.Sprint("S-", len(all))
@@ -104,16 +105,16 @@ func (p *plant) Images(
 			}
 		}
 		refusal := &inspection.Judgement{Verdict: inspection.Undetermined}
-		add(o.lost, inspection.ReplayImage{Draft: &inspection.Judgement{Verdict: inspection.Pass}})
-		add(o.unjudged, inspection.ReplayImage{State: inspection.ReplayUnjudged})
-		add(o.missing, inspection.ReplayImage{State: inspection.ReplayMissing})
-		add(o.refused, inspection.ReplayImage{Baseline: calling(confirmed), Draft: refusal})
-		add(o.blurred, inspection.ReplayImage{Baseline: refusal, Draft: refusal})
-		add(o.dropped, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(elsewhere)})
+		add(o.lost, replay.ReplayImage{Draft: &inspection.Judgement{Verdict: inspection.Pass}})
+		add(o.unjudged, replay.ReplayImage{State: replay.ImageUnjudged})
+		add(o.missing, replay.ReplayImage{State: replay.ImageMissing})
+		add(o.refused, replay.ReplayImage{Baseline: calling(confirmed), Draft: refusal})
+		add(o.blurred, replay.ReplayImage{Baseline: refusal, Draft: refusal})
+		add(o.dropped, replay.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(elsewhere)})
 		unread := calling(confirmed, elsewhere)
 		unread.Defects[0].Class = inspection.ClassCodeUnread
-		add(o.masked, inspection.ReplayImage{Baseline: calling(confirmed), Draft: unread})
-		add(1, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(confirmed)})
+		add(o.masked, replay.ReplayImage{Baseline: calling(confirmed), Draft: unread})
+		add(1, replay.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(confirmed)})
 		for _, im := range all {
 			if im.Truth = inspection.TruthDefective; !yield(im, nil) {
 				return

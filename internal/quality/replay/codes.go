@@ -24,7 +24,7 @@ func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
 
 // discountCodeFaults changes the verdict on a defective test item that fails only for codes which are not its confirmed
 // defect. The next part with that defect has a sound code.
-func discountCodeFaults(j *inspection.Judgement, im *inspection.ReplayImage) {
+func discountCodeFaults(j *inspection.Judgement, im *ReplayImage) {
 	proves := func(d inspection.Defect) bool {
 		marks := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
 		atConfirmed := len(im.Boxes) == 0 || slices.ContainsFunc(im.Boxes, marks)

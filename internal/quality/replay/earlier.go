@@ -14,16 +14,16 @@ const (
 )
 
 // outcomes holds judged images by their item.
-type outcomes map[string]inspection.ReplayImage
+type outcomes map[string]ReplayImage
 
 // earlierOutcomes returns what the gate need not judge again. Beside a tight line a test set may take longer
 // than a caller waits, and change meanwhile. If each attempt began anew, none would ever end.
-func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (outcomes, error) {
+func (s *Service) earlierOutcomes(ctx context.Context, r Replay) (outcomes, error) {
 	known := outcomes{}
-	if r.Purpose != inspection.ReplayForRelease || r.TestSet == "" {
+	if r.Purpose != ForRelease || r.TestSet == "" {
 		return known, nil
 	}
-	all, err := s.List(ctx, inspection.ReplayQuery{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), Limit: searchedReplays})
+	all, err := s.List(ctx, Query{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), Limit: searchedReplays})
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (out
 			continue
 		}
 		read++
-		for im, err := range s.Images(ctx, e.ID, inspection.ReplaySame, inspection.ReplayChanged) {
+		for im, err := range s.Images(ctx, e.ID, ImageSame, ImageChanged) {
 			if err != nil {
 				return nil, err
 			}
@@ -46,9 +46,9 @@ func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (out
 }
 
 // apply gives an open image the outcome that the same bytes had in the same context. Its truth stays today's.
-func (known outcomes) apply(im inspection.ReplayImage) inspection.ReplayImage {
+func (known outcomes) apply(im ReplayImage) ReplayImage {
 	was, found := known[im.Item]
-	if !found || im.State != inspection.ReplayOpen || was.Image.SHA256 != im.Image.SHA256 ||
+	if !found || im.State != ImageOpen || was.Image.SHA256 != im.Image.SHA256 ||
 		was.View != im.View || was.Reference != im.Reference || was.Stated != im.Stated {
 		return im
 	}

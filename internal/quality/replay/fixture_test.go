@@ -21,8 +21,8 @@ var (
 	activeSide = side("active")
 )
 
-func side(digest string) inspection.ReplaySide {
-	return inspection.ReplaySide{
+func side(digest string) Side {
+	return Side{
 		Recipe: inspection.RecipeRef{Name: "boards", Digest: digest},
 		Model:  inspection.JoinModels(),
 	}
@@ -175,18 +175,18 @@ func goodItems(count int) (items []inspection.TestItem) {
 	return items
 }
 
-func request(items ...inspection.TestItem) inspection.ReplayRequest {
-	return inspection.ReplayRequest{Draft: draftSide, Baseline: activeSide, By: "eve", Items: items}
+func request(items ...inspection.TestItem) Request {
+	return Request{Draft: draftSide, Baseline: activeSide, By: "eve", Items: items}
 }
 
-func (p *plant) start(s *Service, req inspection.ReplayRequest) string {
+func (p *plant) start(s *Service, req Request) string {
 	p.t.Helper()
 	r, err := s.Start(p.t.Context(), req)
 	must(p.t, err)
 	return r.ID
 }
 
-func (p *plant) wait(s *Service, id string, want inspection.ReplayState) inspection.Replay {
+func (p *plant) wait(s *Service, id string, want State) Replay {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
 	defer cancel()
@@ -197,7 +197,7 @@ func (p *plant) wait(s *Service, id string, want inspection.ReplayState) inspect
 	return r
 }
 
-func (p *plant) images(s *Service, id string, states ...inspection.ReplayImageState) (all []inspection.ReplayImage) {
+func (p *plant) images(s *Service, id string, states ...ImageState) (all []ReplayImage) {
 	p.t.Helper()
 	for im, err := range s.Images(p.t.Context(), id, states...) {
 		must(p.t, err)

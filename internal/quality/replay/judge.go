@@ -152,12 +152,12 @@ func (r *runner) settle(ctx context.Context, with *sides, im *ClaimedImage, away
 	switch {
 	case ctx.Err() != nil:
 	case errors.Is(err, inspection.ErrNotFound):
-		im.State = inspection.ReplayMissing
+		im.State = ImageMissing
 	case im.Waits >= awayWaits && errors.Is(err, errAway):
-		im.State = inspection.ReplayUnjudged
+		im.State = ImageUnjudged
 		im.Away = true
 	case im.Waits >= maxWaits || inspection.PanicStack(err) != "":
-		im.State = inspection.ReplayUnjudged
+		im.State = ImageUnjudged
 	default: // its node or the bucket is away, or the engine is in trouble
 		im.Pause = r.limits.firstPause << im.Waits
 	}
@@ -167,7 +167,7 @@ func (r *runner) settle(ctx context.Context, with *sides, im *ClaimedImage, away
 func (r *runner) compare(
 	ctx context.Context,
 	with *sides,
-	im *inspection.ReplayImage,
+	im *ReplayImage,
 	away map[string]time.Time,
 ) error {
 	image, err := r.read(ctx, im, away)
@@ -202,7 +202,7 @@ func faster(a, b *inspection.Judgement) *inspection.Judgement {
 func (r *runner) compareImage(
 	ctx context.Context,
 	with *sides,
-	im *inspection.ReplayImage,
+	im *ReplayImage,
 	image inspection.Image,
 ) error {
 	draft, err := r.inspect(ctx, with.draft, im, image)
@@ -223,9 +223,9 @@ func (r *runner) compareImage(
 		}
 		im.Baseline = stored(baseline, with.ofFilter)
 	}
-	im.State = inspection.ReplaySame
+	im.State = ImageSame
 	if im.Problem != "" || im.Baseline != nil && im.Baseline.Verdict != draft.Verdict {
-		im.State = inspection.ReplayChanged
+		im.State = ImageChanged
 	}
 	im.Learned = with.learned.has(im, image)
 	// A frame that was sent from a folder may have had an hour.
@@ -237,7 +237,7 @@ func (r *runner) compareImage(
 // read returns an image from the test sets' copy, or else from its result. inspection.ErrNotFound: it is gone.
 func (r *runner) read(
 	ctx context.Context,
-	im *inspection.ReplayImage,
+	im *ReplayImage,
 	away map[string]time.Time,
 ) (inspection.Image, error) {
 	if im.Result == "" || im.Item != "" && im.Image.State == inspection.ImageKept {
@@ -267,7 +267,7 @@ func (r *runner) read(
 func (r *runner) inspect(
 	ctx context.Context,
 	with inspection.ResolvedRecipe,
-	im *inspection.ReplayImage,
+	im *ReplayImage,
 	image inspection.Image,
 ) (j inspection.Judgement, err error) {
 	job := inspection.Job{

@@ -34,7 +34,7 @@ func learnedBy(repo *models.Repository, refs ...inspection.ModelRef) (learnedIma
 }
 
 // has reports whether a model has learned from an image, from a file with its bytes, or from another image of its part.
-func (l learnedImages) has(im *inspection.ReplayImage, image inspection.Image) bool {
+func (l learnedImages) has(im *ReplayImage, image inspection.Image) bool {
 	if len(l) == 0 {
 		return false
 	}

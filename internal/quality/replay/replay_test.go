@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store/storetest"
 	"github.com/assay-vision/assay/models"
 )
@@ -67,29 +68,29 @@ func reportComparesBothSides(t *testing.T, p *plant) {
 		item(inspection.TestUndecided, "unknown PASS PASS"),
 	))
 	must(t, err)
-	all := inspection.ReplayComparison{
+	all := Comparison{
 		Good:      2,
 		Defective: 4,
 		Undecided: 1,
-		Draft: inspection.ReplayScore{
+		Draft: Score{
 			Escapes:    stats.RateOf(2, 3),
 			FalseCalls: stats.RateOf(1, 2),
 			Refused:    1,
 			Passed:     4,
 		},
-		Baseline: inspection.ReplayScore{Escapes: stats.RateOf(1, 4), FalseCalls: stats.RateOf(0, 2), Passed: 4},
+		Baseline: Score{Escapes: stats.RateOf(1, 4), FalseCalls: stats.RateOf(0, 2), Passed: 4},
 	}
-	none := inspection.ReplayScore{Escapes: stats.RateOf(0, 0), FalseCalls: stats.RateOf(0, 0)}
+	none := Score{Escapes: stats.RateOf(0, 0), FalseCalls: stats.RateOf(0, 0)}
 	const took = 3 * time.Millisecond
-	latency := inspection.ReplayLatency{Images: 7, P50: took, P99: took, Max: took, Budget: 10 * time.Millisecond}
-	want := inspection.ReplayReport{
+	latency := Latency{Images: 7, P50: took, P99: took, Max: took, Budget: 10 * time.Millisecond}
+	want := Report{
 		Images:          9,
 		Missing:         1,
 		Unjudged:        1,
 		Changed:         4,
 		Lost:            1,
 		Unseen:          all,
-		Learned:         inspection.ReplayComparison{Draft: none, Baseline: none},
+		Learned:         Comparison{Draft: none, Baseline: none},
 		All:             all,
 		DraftLatency:    latency,
 		BaselineLatency: latency,
@@ -97,8 +98,8 @@ func reportComparesBothSides(t *testing.T, p *plant) {
 	if *r.Report != want {
 		t.Errorf("got  %+v\nwant %+v", *r.Report, want)
 	}
-	named := p.images(s, r.ID, inspection.ReplayMissing, inspection.ReplayUnjudged)
-	if len(named) != 2 || named[0].N != 5 || named[0].State != inspection.ReplayMissing || named[1].Problem == "" {
+	named := p.images(s, r.ID, ImageMissing, ImageUnjudged)
+	if len(named) != 2 || named[0].N != 5 || named[0].State != ImageMissing || named[1].Problem == "" {
 		t.Errorf("got %+v, want the missing image and the one whose node stayed away", named)
 	}
 	storetest.WaitUntil(t, "the draft is freed", func() bool { return p.loaded.Load() == 0 })
@@ -116,10 +117,10 @@ func imageOfAnAbsentNodeIsLeftOut(t *testing.T, p *plant) {
 		s.awayNodes = func(context.Context) (map[string]time.Time, error) { return away, nil }
 		id := NewID()
 		for range 2 { // as by two nodes
-			must(t, s.FollowUp(ctx, id, inspection.Replay{ReplayRequest: request()}, []inspection.Result{frame}))
+			must(t, s.FollowUp(ctx, id, Replay{Request: request()}, []inspection.Result{frame}))
 		}
 		stop := p.work(s)
-		p.wait(s, id, inspection.ReplayDone)
+		p.wait(s, id, Done)
 		stop()
 		isAway := len(away) > 0
 		if got := p.images(s, id); len(got) != 1 || got[0].Away != isAway || (got[0].Draft == nil) != isAway {
@@ -155,11 +156,11 @@ func filterListsPagesAndUsesTheRecord(t *testing.T, p *plant) {
 	req.Filter = &inspection.Query{Lot: "lot"}
 	id := p.start(s, req)
 	p.work(s)
-	r := p.wait(s, id, inspection.ReplayDone)
+	r := p.wait(s, id, Done)
 	if r.Report.Images != frames || r.Report.Missing != frames-2 || r.Report.Changed != 2 {
 		t.Errorf("got %+v, want %d images, of which 2 are kept and changed", r.Report, frames)
 	}
-	for i, im := range p.images(s, id, inspection.ReplayChanged) {
+	for i, im := range p.images(s, id, ImageChanged) {
 		if again := p.timesJudged("active " + string(im.Result) + " FAIL PASS"); again != i || im.Recorded != (i == 0) {
 			t.Errorf("image %d: the baseline judged it %d times, want %d", im.N, again, i)
 		}
@@ -189,10 +190,10 @@ func nodesShareTheImagesAndRepeatNone(t *testing.T, p *plant) {
 	id := p.start(a, request(items...))
 	p.work(a)
 	p.work(b)
-	if r := p.wait(a, id, inspection.ReplayDone); r.Done != len(items) || r.Report.All.Good != len(items) {
+	if r := p.wait(a, id, Done); r.Done != len(items) || r.Report.All.Good != len(items) {
 		t.Errorf("got %d done and %+v, want %d", r.Done, r.Report, len(items))
 	}
-	if timed := p.wait(a, id, inspection.ReplayDone).Report.DraftLatency.Images; timed < firstTimed || timed > 50 {
+	if timed := p.wait(a, id, Done).Report.DraftLatency.Images; timed < firstTimed || timed > 50 {
 		t.Errorf("%d images were timed, want a sample", timed)
 	}
 	for _, it := range items {
@@ -211,13 +212,13 @@ func deadNodesImagesGoToAnother(t *testing.T, p *plant) {
 	hung, err := st.ClaimReplayImages(t.Context(), id, "hung", 3, 0)
 	must(t, err)
 	p.work(s)
-	p.wait(s, id, inspection.ReplayDone)
+	p.wait(s, id, Done)
 
 	for i := range hung.Images {
-		hung.Images[i].State = inspection.ReplayMissing
+		hung.Images[i].State = ImageMissing
 	}
 	must(t, st.FinishReplayClaim(t.Context(), hung, ""))
-	if r := p.wait(s, id, inspection.ReplayDone); r.Done != 10 || len(p.images(s, id, inspection.ReplaySame)) != 10 {
+	if r := p.wait(s, id, Done); r.Done != 10 || len(p.images(s, id, ImageSame)) != 10 {
 		t.Errorf("got %d done and %+v, want each outcome once", r.Done, p.images(s, id))
 	}
 }
@@ -243,10 +244,10 @@ func imagesThatKillNodesAreGivenUp(t *testing.T, p *plant) {
 		die(two, 1)
 	}
 	p.work(s)
-	if r := p.wait(s, one, inspection.ReplayDone); r.Report.Unjudged != 1 || r.Report.All.Good != 4 {
+	if r := p.wait(s, one, Done); r.Report.Unjudged != 1 || r.Report.All.Good != 4 {
 		t.Errorf("got %+v, want one image given up", r.Report)
 	}
-	p.wait(s, two, inspection.ReplayFailed)
+	p.wait(s, two, Failed)
 	if n := p.timesJudged("draft 1 PASS PASS"); n != 0 {
 		t.Errorf("the image was judged %d more times", n)
 	}
@@ -272,7 +273,7 @@ func stoppedNodeGivesItsImagesBack(t *testing.T, p *plant) {
 	}
 	p.judging = nil
 	p.work(s)
-	if r := p.wait(s, id, inspection.ReplayDone); r.Report.All.Good != 20 {
+	if r := p.wait(s, id, Done); r.Report.All.Good != 20 {
 		t.Errorf("got %+v, want all images judged", r.Report)
 	}
 }
@@ -321,7 +322,7 @@ func deadlyDraftIsNotLoadedAgain(t *testing.T, p *plant) {
 	die(kept, "a", "a")
 	die(live, "a", "b", "b")
 	stop := p.work(s)
-	for id, want := range map[string]inspection.ReplayState{kept: inspection.ReplayFailed, live: inspection.ReplayDone} {
+	for id, want := range map[string]State{kept: Failed, live: Done} {
 		if r := p.wait(s, id, want); !strings.Contains(r.Detail, errDeadly.Error()) || loads.Load() != 0 {
 			t.Errorf("got %q after %d loads, want the reason and no load", r.Detail, loads.Load())
 		}
@@ -346,8 +347,8 @@ func (f *fixedSet) Items(
 	_ context.Context,
 	name string,
 	_ ...string,
-) (inspection.TestSet, []inspection.TestItem, error) {
-	return inspection.NewTestSet(name, f.items), f.items, nil
+) (testset.Set, []inspection.TestItem, error) {
+	return testset.NewSet(name, f.items), f.items, nil
 }
 
 func gateGoesOnWhereItStopped(t *testing.T, p *plant) {
@@ -359,11 +360,11 @@ func gateGoesOnWhereItStopped(t *testing.T, p *plant) {
 	s := p.service("a")
 	req := request()
 	req.TestSet = "boards"
-	req.Purpose = inspection.ReplayForRelease
+	req.Purpose = ForRelease
 	id := p.start(s, req)
 	c, err := s.deps.Store.ClaimReplayImages(t.Context(), id, "b", 1, time.Hour)
 	must(t, err)
-	c.Images[0].State = inspection.ReplayChanged
+	c.Images[0].State = ImageChanged
 	c.Images[0].Draft = &inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
 	c.Images[0].Baseline = &inspection.Judgement{Verdict: inspection.Fail, Source: inspection.SourceModel}
 	must(t, s.deps.Store.FinishReplayClaim(t.Context(), c, ""))
@@ -372,7 +373,7 @@ func gateGoesOnWhereItStopped(t *testing.T, p *plant) {
 
 	set.items[0].Kind = inspection.TestDefect
 	p.work(s)
-	for i, baseline := range []inspection.ReplaySide{activeSide, side("newer")} {
+	for i, baseline := range []Side{activeSide, side("newer")} {
 		req.Baseline = baseline
 		r, err := s.Run(t.Context(), req)
 		must(t, err)
@@ -396,12 +397,12 @@ func oldReplaysGoUnlessCited(t *testing.T, p *plant) {
 	}
 	must(t, s.Keep(ctx, cited))
 	must(t, s.deps.Store.DeleteReplays(ctx, time.Now().Add(-time.Hour)))
-	p.wait(s, old, inspection.ReplayCancelled)
+	p.wait(s, old, Cancelled)
 	must(t, s.deps.Store.DeleteReplays(ctx, time.Now().Add(time.Hour)))
 	if err := s.Keep(ctx, old); !errors.Is(err, inspection.ErrNotFound) || len(p.images(s, old)) > 0 {
 		t.Errorf("got %v and %d images, want the old replay gone", err, len(p.images(s, old)))
 	}
-	left, err := s.List(ctx, inspection.ReplayQuery{DraftKey: draftSide.Key(), After: running})
+	left, err := s.List(ctx, Query{DraftKey: draftSide.Key(), After: running})
 	if err != nil || len(left) != 1 || left[0].ID != cited || !left[0].Kept {
 		t.Errorf("got %+v, %v; want the cited replay after the running one", left, err)
 	}
@@ -414,19 +415,19 @@ func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, "")[0]] = true
 	var sum tally
 	for i, c := range []struct {
-		im    inspection.ReplayImage
+		im    ReplayImage
 		image inspection.Image
 		want  bool
 	}{
-		{inspection.ReplayImage{Result: "id"}, other, true},
-		{inspection.ReplayImage{Result: "other view", Serial: "SN1"}, other, true},
-		{inspection.ReplayImage{}, file, true},
-		{inspection.ReplayImage{Result: "new", Serial: "SN2"}, other, false},
+		{ReplayImage{Result: "id"}, other, true},
+		{ReplayImage{Result: "other view", Serial: "SN1"}, other, true},
+		{ReplayImage{}, file, true},
+		{ReplayImage{Result: "new", Serial: "SN2"}, other, false},
 	} {
 		if c.im.Learned = learned.has(&c.im, c.image); c.im.Learned != c.want {
 			t.Errorf("case %d: got %t, want %t", i, c.im.Learned, c.want)
 		}
-		c.im.State = inspection.ReplaySame
+		c.im.State = ImageSame
 		c.im.Truth = inspection.TruthGood
 		sum.add(c.im)
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 // writeReport ends a replay whose images all have their outcome.
-func (s *Service) writeReport(ctx context.Context, r inspection.Replay, detail string) (err error) {
-	r.State = inspection.ReplayDone
+func (s *Service) writeReport(ctx context.Context, r Replay, detail string) (err error) {
+	r.State = Done
 	r.Detail = detail
 	if r.Report, err = s.report(ctx, r); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (s *Service) writeReport(ctx context.Context, r inspection.Replay, detail s
 	return nil
 }
 
-func (s *Service) report(ctx context.Context, r inspection.Replay) (*inspection.ReplayReport, error) {
+func (s *Service) report(ctx context.Context, r Replay) (*Report, error) {
 	setTruth, err := s.LaterTruth(ctx, r)
 	if err != nil {
 		return nil, err
@@ -43,22 +43,22 @@ func (s *Service) report(ctx context.Context, r inspection.Replay) (*inspection.
 
 // tally sums up images in constant memory. The zero value is empty.
 type tally struct {
-	inspection.ReplayReport
+	Report
 	draftTimes, baselineTimes latencies
 }
 
-func (t *tally) add(im inspection.ReplayImage) {
+func (t *tally) add(im ReplayImage) {
 	t.Images++
 	switch im.State {
-	case inspection.ReplayMissing:
+	case ImageMissing:
 		t.Missing++
 		return
-	case inspection.ReplayUnjudged, inspection.ReplayOpen:
+	case ImageUnjudged, ImageOpen:
 		t.Unjudged++
 		return
-	case inspection.ReplayChanged:
+	case ImageChanged:
 		t.Changed++
-	case inspection.ReplaySame:
+	case ImageSame:
 	}
 	if im.Lost() {
 		t.Lost++
@@ -75,7 +75,7 @@ func (t *tally) add(im inspection.ReplayImage) {
 	}
 }
 
-func count(c *inspection.ReplayComparison, im inspection.ReplayImage) {
+func count(c *Comparison, im ReplayImage) {
 	switch im.Truth {
 	case inspection.TruthGood:
 		c.Good++
@@ -88,7 +88,7 @@ func count(c *inspection.ReplayComparison, im inspection.ReplayImage) {
 	score(&c.Baseline, im.Truth, im.Baseline)
 }
 
-func score(s *inspection.ReplayScore, truth inspection.Truth, j *inspection.Judgement) {
+func score(s *Score, truth inspection.Truth, j *inspection.Judgement) {
 	if j == nil {
 		return
 	}
@@ -110,10 +110,10 @@ func score(s *inspection.ReplayScore, truth inspection.Truth, j *inspection.Judg
 	}
 }
 
-func (t *tally) report() *inspection.ReplayReport {
-	r := t.ReplayReport
-	for _, c := range []*inspection.ReplayComparison{&r.Unseen, &r.Learned, &r.All} {
-		for _, s := range []*inspection.ReplayScore{&c.Draft, &c.Baseline} {
+func (t *tally) report() *Report {
+	r := t.Report
+	for _, c := range []*Comparison{&r.Unseen, &r.Learned, &r.All} {
+		for _, s := range []*Score{&c.Draft, &c.Baseline} {
 			s.Escapes = stats.RateOf(s.Escapes.Count, s.Escapes.Of)
 			s.FalseCalls = stats.RateOf(s.FalseCalls.Count, s.FalseCalls.Of)
 		}
@@ -128,7 +128,7 @@ const binRatio = 1.02
 
 // latencies is a histogram with logarithmic bins.
 type latencies struct {
-	inspection.ReplayLatency
+	Latency
 	bins map[int]int // by the exponent of the upper bound, in ns
 }
 
@@ -156,8 +156,8 @@ func (l *latencies) add(j *inspection.Judgement, budget time.Duration) {
 	}
 }
 
-func (l *latencies) summary() inspection.ReplayLatency {
-	s := l.ReplayLatency
+func (l *latencies) summary() Latency {
+	s := l.Latency
 	s.P50 = l.quantile(0.5)
 	s.P99 = l.quantile(0.99)
 	return s

@@ -47,7 +47,7 @@ type runner struct {
 // task is one running replay on this node.
 type task struct {
 	id      string
-	request inspection.ReplayRequest
+	request Request
 
 	leading   atomic.Bool
 	claims    atomic.Int32 // in flight
@@ -118,7 +118,7 @@ func (r *runner) dispatch(ctx context.Context) error {
 	for _, p := range running {
 		t := r.tasks[p.ID]
 		if t == nil {
-			t = &task{id: p.ID, request: p.ReplayRequest}
+			t = &task{id: p.ID, request: p.Request}
 			t.claimSize.Store(firstClaim)
 			r.tasks[p.ID] = t
 		}
@@ -209,7 +209,7 @@ func (r *runner) process(ctx context.Context, t *task, c ReplayClaim, done int) 
 
 // giveUp leaves an image unjudged that no node survives. With a second one, the fault is more likely the draft's.
 func (r *runner) giveUp(ctx context.Context, t *task, im *ClaimedImage) {
-	im.State = inspection.ReplayUnjudged
+	im.State = ImageUnjudged
 	im.Problem = fmt.Sprintf("%d times a node died or hung while it had this image", im.Abandoned)
 	r.deps.Log.Error("a replay gives up an image", "replay", t.id, "image", im.Name(), "reason", im.Problem)
 	if before, _ := r.deps.Store.AbandonedReplayImages(ctx, t.id, maxAbandoned); before > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/models"
 )
@@ -32,7 +33,7 @@ type Catalog interface {
 
 // TestSets has the test sets and their copies of images. testset.Service implements it.
 type TestSets interface {
-	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 }
 
@@ -96,24 +97,24 @@ func New(deps Deps) *Service {
 }
 
 // RequestFor returns the request that compares the two sides of a trial. The caller adds the source and the author.
-func RequestFor(draftID string, t inspection.DraftEffect) inspection.ReplayRequest {
-	return inspection.ReplayRequest{
+func RequestFor(draftID string, t inspection.DraftEffect) Request {
+	return Request{
 		DraftID:  draftID,
-		Draft:    inspection.ReplaySide{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
-		Baseline: inspection.ReplaySide{Recipe: t.Active.Recipe.Ref(), Model: t.Active.Model},
+		Draft:    Side{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
+		Baseline: Side{Recipe: t.Active.Recipe.Ref(), Model: t.Active.Model},
 		Replaces: t.Replaces,
 	}
 }
 
 // Requests returns RequestFor each recipe that a draft changes, or only for the named one. Without a draft, both sides
 // are the recipe's active revision. The error wraps inspection.ErrInvalid if there is no such recipe.
-func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]inspection.ReplayRequest, error) {
+func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]Request, error) {
 	if draftID == "" {
 		active, err := s.deps.Catalog.ResolveActive(ctx, recipe)
 		if err != nil {
 			return nil, err
 		}
-		return []inspection.ReplayRequest{RequestFor("", inspection.DraftEffect{Draft: active, Active: active})}, nil
+		return []Request{RequestFor("", inspection.DraftEffect{Draft: active, Active: active})}, nil
 	}
 	d, err := s.deps.Catalog.Draft(ctx, draftID)
 	if err != nil {
@@ -123,7 +124,7 @@ func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]inspe
 	if err != nil {
 		return nil, err
 	}
-	var all []inspection.ReplayRequest
+	var all []Request
 	for _, t := range trials {
 		if recipe == "" || recipe == t.Draft.Recipe.Name {
 			all = append(all, RequestFor(d.ID, t))
@@ -142,7 +143,7 @@ func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]inspe
 
 // Start stores a replay, which the nodes then work on. A test set is read now; the frames of a filter are listed in the
 // background. The error wraps inspection.ErrInvalid, or ErrNotFound for an unknown test set.
-func (s *Service) Start(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+func (s *Service) Start(ctx context.Context, req Request) (Replay, error) {
 	r, items, err := s.newReplay(ctx, req)
 	if err != nil {
 		return r, err
@@ -174,13 +175,13 @@ func NewID() string {
 
 // FollowUp starts a replay of a few more frames with the draft of an earlier one, and without a baseline. It does
 // nothing if a replay has the id already.
-func (s *Service) FollowUp(ctx context.Context, id string, first inspection.Replay, frames []inspection.Result) error {
-	r := inspection.Replay{ID: id, State: inspection.ReplayRunning, Started: s.deps.Store.WallClock()}
+func (s *Service) FollowUp(ctx context.Context, id string, first Replay, frames []inspection.Result) error {
+	r := Replay{ID: id, State: Running, Started: s.deps.Store.WallClock()}
 	r.DraftID = first.DraftID
 	r.Draft = first.Draft
 	r.By = first.By
-	r.Purpose = inspection.ReplayForContainment
-	images := make([]inspection.ReplayImage, len(frames))
+	r.Purpose = ForContainment
+	images := make([]ReplayImage, len(frames))
 	for i, f := range frames {
 		images[i] = imageOfResult(f, r.Baseline)
 		images[i].Truth = inspection.TruthUndecided
@@ -200,13 +201,13 @@ func (s *Service) FollowUp(ctx context.Context, id string, first inspection.Repl
 // newReplay checks a request, and fixes its images.
 func (s *Service) newReplay(
 	ctx context.Context,
-	req inspection.ReplayRequest,
-) (r inspection.Replay, items []inspection.TestItem, _ error) {
-	r = inspection.Replay{
-		ID:            NewID(),
-		ReplayRequest: req,
-		State:         inspection.ReplayRunning,
-		Started:       s.deps.Store.WallClock(),
+	req Request,
+) (r Replay, items []inspection.TestItem, _ error) {
+	r = Replay{
+		ID:      NewID(),
+		Request: req,
+		State:   Running,
+		Started: s.deps.Store.WallClock(),
 	}
 	r.Items = nil
 	switch {
@@ -239,21 +240,21 @@ func (s *Service) newReplay(
 }
 
 // Get returns a replay with its progress. The error wraps inspection.ErrNotFound.
-func (s *Service) Get(ctx context.Context, id string) (inspection.Replay, error) {
+func (s *Service) Get(ctx context.Context, id string) (Replay, error) {
 	return s.deps.Store.Replay(ctx, id)
 }
 
 // List returns one page of replays, the newest first.
-func (s *Service) List(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
+func (s *Service) List(ctx context.Context, q Query) ([]Replay, error) {
 	return s.deps.Store.Replays(ctx, q)
 }
 
 // Wait returns a replay once it has ended, in whichever way: see Replay.Err.
-func (s *Service) Wait(ctx context.Context, id string) (inspection.Replay, error) {
+func (s *Service) Wait(ctx context.Context, id string) (Replay, error) {
 	for {
 		await := s.watch()
 		r, err := s.Get(ctx, id)
-		if err != nil || r.State != inspection.ReplayRunning {
+		if err != nil || r.State != Running {
 			return r, err
 		}
 		if await(ctx, s.limits.lease); ctx.Err() != nil {
@@ -264,14 +265,14 @@ func (s *Service) Wait(ctx context.Context, id string) (inspection.Replay, error
 
 // Run starts a replay and returns it with its report. The error is that of Start, or Replay.Err. If ctx ends first, the
 // replay is cancelled.
-func (s *Service) Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+func (s *Service) Run(ctx context.Context, req Request) (Replay, error) {
 	started, err := s.Start(ctx, req)
 	if err != nil {
 		return started, err
 	}
 	r, err := s.Wait(ctx, started.ID)
 	if err != nil {
-		s.end(ctx, inspection.Replay{ID: started.ID, State: inspection.ReplayCancelled, Detail: "its caller gave up"})
+		s.end(ctx, Replay{ID: started.ID, State: Cancelled, Detail: "its caller gave up"})
 		return started, fmt.Errorf("wait for replay %s: %w", started.ID, err)
 	}
 	return r, r.Err()
@@ -279,17 +280,17 @@ func (s *Service) Run(ctx context.Context, req inspection.ReplayRequest) (inspec
 
 // Cancel ends a replay without a report. The outcomes so far stay. Cancelling twice is no error. The error wraps
 // inspection.ErrNotFound, or ErrRefused if it has ended otherwise. A live replay ends with its report.
-func (s *Service) Cancel(ctx context.Context, id, by string) (inspection.Replay, error) {
+func (s *Service) Cancel(ctx context.Context, id, by string) (Replay, error) {
 	defer s.changed.Notify()
 	if r, err := s.Get(ctx, id); err == nil && r.Live() {
 		return s.stopLive(ctx, r, by)
 	}
-	err := s.deps.Store.EndReplay(ctx, inspection.Replay{ID: id, State: inspection.ReplayCancelled, Detail: "by " + by})
+	err := s.deps.Store.EndReplay(ctx, Replay{ID: id, State: Cancelled, Detail: "by " + by})
 	if err != nil && !errors.Is(err, inspection.ErrStale) {
-		return inspection.Replay{}, err
+		return Replay{}, err
 	}
 	r, err := s.Get(ctx, id)
-	if err == nil && r.State != inspection.ReplayCancelled {
+	if err == nil && r.State != Cancelled {
 		err = fmt.Errorf("%w: replay %s has ended already: see 'assay replay show %[2]s'", inspection.ErrRefused, id)
 	}
 	return r, err
@@ -303,8 +304,8 @@ func (s *Service) ImagePage(
 	ctx context.Context,
 	id string,
 	after, limit int,
-	states ...inspection.ReplayImageState,
-) ([]inspection.ReplayImage, error) {
+	states ...ImageState,
+) ([]ReplayImage, error) {
 	return s.deps.Store.ReplayImages(ctx, id, after, limit, states...)
 }
 
@@ -312,13 +313,13 @@ func (s *Service) ImagePage(
 func (s *Service) Images(
 	ctx context.Context,
 	id string,
-	states ...inspection.ReplayImageState,
-) iter.Seq2[inspection.ReplayImage, error] {
-	return func(yield func(inspection.ReplayImage, error) bool) {
+	states ...ImageState,
+) iter.Seq2[ReplayImage, error] {
+	return func(yield func(ReplayImage, error) bool) {
 		for after := 0; ; {
 			page, err := s.ImagePage(ctx, id, after, pageSize, states...)
 			if err != nil {
-				yield(inspection.ReplayImage{}, err)
+				yield(ReplayImage{}, err)
 				return
 			}
 			for _, im := range page {
@@ -336,11 +337,11 @@ func (s *Service) Images(
 
 // fail ends a replay with a reason.
 func (s *Service) fail(ctx context.Context, id string, why error) {
-	s.end(ctx, inspection.Replay{ID: id, State: inspection.ReplayFailed, Detail: why.Error()})
+	s.end(ctx, Replay{ID: id, State: Failed, Detail: why.Error()})
 }
 
 // end stores how a replay has ended, also after ctx has. If that fails, the replay runs on, and ends later.
-func (s *Service) end(ctx context.Context, r inspection.Replay) {
+func (s *Service) end(ctx context.Context, r Replay) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	switch err := s.deps.Store.EndReplay(ctx, r); {

@@ -18,14 +18,14 @@ const maxUnstored = 5000
 
 // shadow is one live replay on this node (ADR 0075).
 type shadow struct {
-	inspection.Replay
+	Replay
 	stop    context.CancelFunc
 	frames  chan *inspection.Result // each with its own copy of the image
 	skipped atomic.Int64            // not stored yet
 
 	mu       sync.Mutex
 	stopped  bool
-	unstored []inspection.ReplayImage
+	unstored []ReplayImage
 }
 
 func (s *shadow) enqueue(f *inspection.Result) bool {
@@ -69,7 +69,7 @@ func (r *runner) followLive(ctx context.Context, running []RunningReplay) []Runn
 
 // runShadow judges the frames of a shadow, and stores the outcomes, until ctx ends. What waits then is skipped.
 func (r *runner) runShadow(ctx context.Context, s *shadow) {
-	t := &task{id: s.ID, request: s.ReplayRequest}
+	t := &task{id: s.ID, request: s.Request}
 	defer t.unload()
 	var judges sync.WaitGroup
 	judges.Go(func() {
@@ -139,7 +139,7 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 			im := r.settleLive(ctx, s, with, f)
 			f.Frame.Image.Data.Release()
 			s.mu.Lock()
-			if im.State == inspection.ReplayOpen || len(s.unstored) >= maxUnstored {
+			if im.State == ImageOpen || len(s.unstored) >= maxUnstored {
 				s.skipped.Add(1)
 			} else {
 				s.unstored = append(s.unstored, im)
@@ -151,7 +151,7 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 
 // settleLive gives a frame its outcome, which is open if ctx has ended first. A changed verdict gets a copy of its
 // image, because the line may keep none.
-func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) inspection.ReplayImage {
+func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) ReplayImage {
 	image := f.Frame.Image
 	f.Image.State = inspection.ImagePending
 	im := imageOfResult(*f, s.Baseline)
@@ -160,13 +160,13 @@ func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *insp
 	err := inspection.CatchPanic(func() error { return r.compareImage(ctx, with, &im, image) })
 	switch {
 	case err != nil && ctx.Err() == nil:
-		im.State = inspection.ReplayUnjudged
+		im.State = ImageUnjudged
 		im.Problem = err.Error()
-	case im.State == inspection.ReplayChanged:
+	case im.State == ImageChanged:
 		keep := s.Filter.To.Sub(r.deps.Store.WallClock()) + keepFor
 		digest, err := r.deps.Store.testImages().PutTestImage(ctx, image.Data.Bytes(), keep)
 		if err != nil && ctx.Err() != nil {
-			im.State = inspection.ReplayOpen
+			im.State = ImageOpen
 			break
 		}
 		if err != nil {

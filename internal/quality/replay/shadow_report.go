@@ -19,7 +19,7 @@ const (
 )
 
 // liveFilter returns the filter of a live replay: the frames from its start on.
-func liveFilter(r inspection.Replay) (*inspection.Query, error) {
+func liveFilter(r Replay) (*inspection.Query, error) {
 	var q inspection.Query
 	if f := r.Filter; f != nil {
 		q = inspection.Query{Line: f.Line, Station: f.Station, Lot: f.Lot, Lines: f.Lines}
@@ -47,8 +47,8 @@ func liveFilter(r inspection.Replay) (*inspection.Query, error) {
 
 // WithLiveReport returns a live replay with its report as of now, also while it runs: operators decide on frames long
 // after the draft has seen them. It reads all its images. Any other replay is returned as it is.
-func (s *Service) WithLiveReport(ctx context.Context, r inspection.Replay) (_ inspection.Replay, err error) {
-	if r.Live() && r.State != inspection.ReplayFailed {
+func (s *Service) WithLiveReport(ctx context.Context, r Replay) (_ Replay, err error) {
+	if r.Live() && r.State != Failed {
 		r.Report, err = s.report(ctx, r)
 	}
 	return r, err
@@ -56,9 +56,9 @@ func (s *Service) WithLiveReport(ctx context.Context, r inspection.Replay) (_ in
 
 // LaterTruth returns a function that gives an image of a replay the truth that it has now. Only that of a live replay
 // can change.
-func (s *Service) LaterTruth(ctx context.Context, r inspection.Replay) (func(*inspection.ReplayImage), error) {
+func (s *Service) LaterTruth(ctx context.Context, r Replay) (func(*ReplayImage), error) {
 	decided := map[inspection.ResultID]inspection.Truth{}
-	apply := func(im *inspection.ReplayImage) {
+	apply := func(im *ReplayImage) {
 		if t, ok := decided[im.Result]; ok {
 			im.Truth = t
 		}
@@ -86,8 +86,8 @@ func (s *Service) LaterTruth(ctx context.Context, r inspection.Replay) (func(*in
 }
 
 // stopLive ends a live replay with its report. Stopping twice is no error.
-func (s *Service) stopLive(ctx context.Context, r inspection.Replay, by string) (inspection.Replay, error) {
-	if r.State == inspection.ReplayRunning {
+func (s *Service) stopLive(ctx context.Context, r Replay, by string) (Replay, error) {
+	if r.State == Running {
 		if err := s.writeReport(ctx, r, "stopped by "+by); err != nil && !errors.Is(err, inspection.ErrStale) {
 			return r, err
 		}

@@ -51,7 +51,7 @@ func offer(s *Service, e inspection.Entry, draftSays string) {
 	clear(data)
 }
 
-func (p *plant) awaitCounts(s *Service, id string, want int) (r inspection.Replay) {
+func (p *plant) awaitCounts(s *Service, id string, want int) (r Replay) {
 	p.t.Helper()
 	storetest.WaitUntil(p.t, fmt.Sprint(want, " frames to be judged or skipped"), func() bool {
 		r, _ = s.Get(p.t.Context(), id)
@@ -85,10 +85,10 @@ func TestLiveReplaySurvivesRestartAndTakesLaterTruth(t *testing.T) {
 			r, err := s.Cancel(t.Context(), id, "eve")
 			must(t, err)
 			p.awaitTap(s, false)
-			if r.State != inspection.ReplayDone || r.Report.Images != 2 || r.Report.Changed != 1 || r.Skipped != 0 {
+			if r.State != Done || r.Report.Images != 2 || r.Report.Changed != 1 || r.Skipped != 0 {
 				t.Fatalf("got %+v with %+v, want 2 frames, 1 changed", r, r.Report)
 			}
-			changed := p.images(s, id, inspection.ReplayChanged)[0]
+			changed := p.images(s, id, ImageChanged)[0]
 			data, err := s.deps.Store.testImages().TestImage(t.Context(), changed.Image.SHA256)
 			if string(data) != "1 FAIL PASS" {
 				t.Errorf("the changed verdict has the image %q, %v", data, err)
@@ -146,13 +146,13 @@ func TestLiveReplayEndsAtItsLimits(t *testing.T) {
 	p.work(s)
 	p.awaitTap(s, true)
 	offer(s, liveFrame(1), "PASS")
-	if r := p.wait(s, id, inspection.ReplayDone); r.Detail == "" {
+	if r := p.wait(s, id, Done); r.Detail == "" {
 		t.Error("it does not say why it ended early")
 	}
 	req := request()
 	req.LiveShare = 1
 	req.LiveFor = time.Millisecond
-	p.wait(s, p.start(s, req), inspection.ReplayDone)
+	p.wait(s, p.start(s, req), Done)
 	for _, req.LiveShare = range []float64{-1, 1.5, math.NaN()} {
 		if _, err := s.Start(t.Context(), req); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("a share of %v: got %v, want ErrInvalid", req.LiveShare, err)

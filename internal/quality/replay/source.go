@@ -15,7 +15,7 @@ import (
 
 // fixFilter returns the filter that a replay lists. It ends at the replay's start, or a running line would feed the
 // replay for ever.
-func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, error) {
+func fixFilter(q inspection.Query, r Replay) (*inspection.Query, error) {
 	q.Recipe = r.Recipe()
 	q.Products = true
 	q.Ascending = true
@@ -34,7 +34,7 @@ func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, erro
 }
 
 // addItems gives a new replay its images.
-func (s *Service) addItems(ctx context.Context, r inspection.Replay, items []inspection.TestItem) error {
+func (s *Service) addItems(ctx context.Context, r Replay, items []inspection.TestItem) error {
 	id := r.ID
 	stop := s.keepLeading(ctx, id)
 	defer stop()
@@ -43,7 +43,7 @@ func (s *Service) addItems(ctx context.Context, r inspection.Replay, items []ins
 		return err
 	}
 	for total := 0; ; total += pageSize {
-		var page []inspection.ReplayImage
+		var page []ReplayImage
 		for _, it := range items[total:min(total+pageSize, len(items))] {
 			page = append(page, known.apply(imageOfItem(it)))
 		}
@@ -77,7 +77,7 @@ func (s *Service) listFrames(ctx context.Context, r RunningReplay) error {
 		if err != nil {
 			return err
 		}
-		var images []inspection.ReplayImage
+		var images []ReplayImage
 		for _, result := range page.Results {
 			im := imageOfResult(result, r.Baseline)
 			if im.Truth, err = s.truthOf(ctx, result); err != nil {
@@ -110,11 +110,11 @@ func (s *Service) truthOf(ctx context.Context, r inspection.Result) (inspection.
 	return truth.Kind(r, part.Results).Truth(), err
 }
 
-func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) inspection.ReplayImage {
+func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 	info.Ref = "" // the file may move before its turn
 	info.Node = ""
-	return inspection.ReplayImage{
-		State:     inspection.ReplayOpen,
+	return ReplayImage{
+		State:     ImageOpen,
 		Image:     info,
 		Line:      f.Key.Line,
 		Station:   f.Key.Station,
@@ -127,7 +127,7 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) inspection.Repl
 	}
 }
 
-func imageOfItem(it inspection.TestItem) inspection.ReplayImage {
+func imageOfItem(it inspection.TestItem) ReplayImage {
 	im := imageOfFrame(it.Frame, it.Image)
 	im.Result = it.Result
 	im.Item = it.ID
@@ -136,13 +136,13 @@ func imageOfItem(it inspection.TestItem) inspection.ReplayImage {
 	im.Class = it.Class
 	im.Boxes = it.Boxes
 	if it.Image.State == inspection.ImageLost {
-		im.State = inspection.ReplayMissing
+		im.State = ImageMissing
 		im.Problem = cmp.Or(it.Missing, "the image is lost")
 	}
 	return im
 }
 
-func imageOfResult(r inspection.Result, baseline inspection.ReplaySide) inspection.ReplayImage {
+func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 	im := imageOfFrame(r.Frame, r.Image)
 	im.Result = r.ID
 	im.Stated = r.StatedIdentity()
@@ -156,14 +156,14 @@ func imageOfResult(r inspection.Result, baseline inspection.ReplaySide) inspecti
 		im.Problem = "the image is lost"
 	}
 	if im.Problem != "" {
-		im.State = inspection.ReplayMissing
+		im.State = ImageMissing
 		im.Image = inspection.ImageInfo{State: r.Image.State}
 		return im
 	}
 	for _, j := range r.Judgements {
 		// A duplicate may be of another image, and a fallback or a rule may be owed to the moment.
 		ofThisImage := j.Role == inspection.RolePrimary || j.Role == inspection.RoleLate
-		by := inspection.ReplaySide{Recipe: j.Recipe, Model: j.Model}
+		by := Side{Recipe: j.Recipe, Model: j.Model}
 		if ofThisImage && j.Source == inspection.SourceModel && by.Key() == baseline.Key() {
 			im.Baseline = stored(j, true)
 			im.Recorded = true

@@ -25,10 +25,10 @@ func (s SQLStore) testImages() testset.SQLStore { return testset.SQLStore{Store:
 // replayDeleteBatch is how many images of an old replay one transaction deletes.
 const replayDeleteBatch = 1000
 
-func replayColumns(r *inspection.Replay) []store.Column {
+func replayColumns(r *Replay) []store.Column {
 	return []store.Column{
 		{"id", &r.ID},
-		{"request", store.JSONColumn{&r.ReplayRequest}},
+		{"request", store.JSONColumn{&r.Request}},
 		{"set_digest", &r.SetDigest},
 		{"defect_digest", &r.DefectDigest},
 		{"state", &r.State},
@@ -45,8 +45,8 @@ func replayColumns(r *inspection.Replay) []store.Column {
 }
 
 // CreateReplay stores a running replay without images. node leads it for ttl, see LeadReplay.
-func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node string, ttl time.Duration) error {
-	request, err := json.Marshal(r.ReplayRequest)
+func (s SQLStore) CreateReplay(ctx context.Context, r Replay, node string, ttl time.Duration) error {
+	request, err := json.Marshal(r.Request)
 	if err != nil {
 		return fmt.Errorf("store: create replay: %w", err)
 	}
@@ -59,7 +59,7 @@ func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node st
 			{"request", string(request)},
 			{"set_digest", r.SetDigest},
 			{"defect_digest", r.DefectDigest},
-			{"state", string(inspection.ReplayRunning)},
+			{"state", string(Running)},
 			{"leader", node},
 			{"led_until", s.after(ttl)},
 			{"started", store.Micros(r.Started)},
@@ -81,7 +81,7 @@ func (s SQLStore) CreateReplay(ctx context.Context, r inspection.Replay, node st
 }
 
 // Replay returns one replay. The error wraps inspection.ErrNotFound.
-func (s SQLStore) Replay(ctx context.Context, id string) (inspection.Replay, error) {
+func (s SQLStore) Replay(ctx context.Context, id string) (Replay, error) {
 	r, err := store.ReadFirst(
 		ctx,
 		s.DB().Node,
@@ -97,7 +97,7 @@ func (s SQLStore) Replay(ctx context.Context, id string) (inspection.Replay, err
 }
 
 // Replays returns one page of replays, the newest first.
-func (s SQLStore) Replays(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
+func (s SQLStore) Replays(ctx context.Context, q Query) ([]Replay, error) {
 	limit, err := store.PageSize(q.Limit)
 	if err != nil {
 		return nil, err
@@ -126,7 +126,7 @@ func (s SQLStore) Replays(ctx context.Context, q inspection.ReplayQuery) ([]insp
 
 // RunningReplay is a replay with what the nodes need to know to work on it.
 type RunningReplay struct {
-	inspection.Replay
+	Replay
 	Cursor    string // of its filter's next page
 	Leader    string // the node whose lease on it lasts; may be empty
 	Claimable bool   // an image is due
@@ -215,11 +215,11 @@ func (s SQLStore) writeReplay(ctx context.Context, id string, fn func(t *store.T
 }
 
 func runningReplay(id string) []store.Column {
-	return []store.Column{{"id", id}, {"state", string(inspection.ReplayRunning)}}
+	return []store.Column{{"id", id}, {"state", string(Running)}}
 }
 
 // EndReplay stores the State, Detail and Report of a replay. It returns inspection.ErrStale if it has ended before.
-func (s SQLStore) EndReplay(ctx context.Context, r inspection.Replay) error {
+func (s SQLStore) EndReplay(ctx context.Context, r Replay) error {
 	report, err := json.Marshal(r.Report)
 	if err != nil {
 		return fmt.Errorf("store: end replay %s: %w", r.ID, err)
@@ -231,10 +231,10 @@ func (s SQLStore) EndReplay(ctx context.Context, r inspection.Replay) error {
 			{"report", string(report)},
 			{"ended", store.Micros(t.WallClock())},
 		}, runningReplay(r.ID)...))
-		if err == nil && r.Live() && r.State == inspection.ReplayDone {
+		if err == nil && r.Live() && r.State == Done {
 			return t.Audit(inspection.AuditEntry{Action: "replay.stop", Subject: r.ID, Detail: r.Detail})
 		}
-		if err != nil || r.State != inspection.ReplayCancelled {
+		if err != nil || r.State != Cancelled {
 			return err
 		}
 		return t.Audit(inspection.AuditEntry{Action: "replay.cancel", Subject: r.ID, Detail: r.Detail})

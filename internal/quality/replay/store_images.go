@@ -15,7 +15,7 @@ import (
 // notableImage is the condition of the index replay_images_notable.
 const notableImage = "state <> 'open' AND state <> 'same'"
 
-func replayImageColumns(im *inspection.ReplayImage) []store.Column {
+func replayImageColumns(im *ReplayImage) []store.Column {
 	return []store.Column{{"body", store.JSONColumn{im}}, {"n", &im.N}, {"state", &im.State}}
 }
 
@@ -25,7 +25,7 @@ func (s SQLStore) AddReplayImages(
 	ctx context.Context,
 	id string,
 	total int,
-	images []inspection.ReplayImage,
+	images []ReplayImage,
 	cursor string,
 ) error {
 	var rows [][]store.Column
@@ -35,7 +35,7 @@ func (s SQLStore) AddReplayImages(
 		if err != nil {
 			return fmt.Errorf("store: replay %s: %w", id, err)
 		}
-		if im.State != inspection.ReplayOpen {
+		if im.State != ImageOpen {
 			done++
 		}
 		rows = append(rows, []store.Column{
@@ -73,8 +73,8 @@ func (s SQLStore) ReplayImages(
 	ctx context.Context,
 	id string,
 	after, limit int,
-	states ...inspection.ReplayImageState,
-) ([]inspection.ReplayImage, error) {
+	states ...ImageState,
+) ([]ReplayImage, error) {
 	limit, err := store.PageSize(limit)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (s SQLStore) ReplayImages(
 	if len(states) > 0 {
 		where += " AND " + d.InStrings("state", "$4")
 		args = append(args, store.JSONList(states))
-		if !slices.Contains(states, inspection.ReplayOpen) && !slices.Contains(states, inspection.ReplaySame) {
+		if !slices.Contains(states, ImageOpen) && !slices.Contains(states, ImageSame) {
 			table = d.Indexed(table, "replay_images_notable")
 			where += " AND " + notableImage
 		}
@@ -99,13 +99,13 @@ func (s SQLStore) ReplayImagesOf(
 	ctx context.Context,
 	id string,
 	results []inspection.ResultID,
-) ([]inspection.ReplayImage, error) {
+) ([]ReplayImage, error) {
 	d := s.DB().Dialect
 	from := d.Indexed("replay_images", "replay_images_result") + " WHERE replay = $1 AND " + d.InStrings("result", "$2")
 	return s.readReplayImages(ctx, from, id, store.JSONList(results))
 }
 
-func (s SQLStore) readReplayImages(ctx context.Context, from string, args ...any) ([]inspection.ReplayImage, error) {
+func (s SQLStore) readReplayImages(ctx context.Context, from string, args ...any) ([]ReplayImage, error) {
 	all, err := store.ReadAll(ctx, s.DB().Queries, store.SelectRows(replayImageColumns, from, args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the images of a replay: %w", err)
@@ -122,7 +122,7 @@ type ReplayClaim struct {
 
 // ClaimedImage is an image of a ReplayClaim.
 type ClaimedImage struct {
-	inspection.ReplayImage
+	ReplayImage
 	Abandoned int // earlier claims that were never given back: their node died, or lost the database
 	Waits     int // how often it was put off
 	// Pause puts off an image that is given back open. With 0 it is due at once, and Waits stays.
@@ -214,7 +214,7 @@ func (s SQLStore) FinishReplayClaim(ctx context.Context, c ReplayClaim, detail s
 			switch {
 			case !slices.Contains(held, im.N):
 				continue
-			case im.State != inspection.ReplayOpen:
+			case im.State != ImageOpen:
 				set = append(set, store.Column{"state", string(im.State)}, store.Column{"body", bodies[im.N]})
 				done++
 			case im.Pause > 0:

@@ -15,7 +15,7 @@ import (
 func (s SQLStore) AddLiveImages(
 	ctx context.Context,
 	id string,
-	images []inspection.ReplayImage,
+	images []ReplayImage,
 	skipped int,
 ) (total int, keptBytes int64, err error) {
 	bodies := make([]string, len(images))

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -102,8 +104,18 @@ func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Durati
 	}, err
 }
 
-// CopyImages copies the images that items wait for. One that cannot be read now is tried again after a minute. The node
-// calls it every few seconds.
+// keepImages copies and sweeps images until ctx ends.
+func (s *Service) keepImages(ctx context.Context, log *slog.Logger) {
+	var work sync.WaitGroup
+	defer work.Wait()
+	work.Go(func() {
+		syncutil.Repeat(ctx, 5*time.Second, log, "images cannot be copied into test sets", s.CopyImages)
+	})
+	const unswept = "images that no test set needs stay in the database"
+	syncutil.Repeat(ctx, 10*time.Minute, log, unswept, s.store.SweepTestImages)
+}
+
+// CopyImages copies the images that items wait for. One that cannot be read now is tried again after a minute.
 func (s *Service) CopyImages(ctx context.Context) error {
 	return s.copyImages(ctx, retryAfter, func(inspection.ResultID) bool { return true })
 }

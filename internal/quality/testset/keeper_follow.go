@@ -9,12 +9,17 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// Follow is store.Config.OnDecisions. It gives all test items of the decided results their new truth, and adds the results to their recipes'
-// own sets. It is part of the decision's transaction, so no release is checked on outdated truth.
-func (k *Keeper) Follow(t *store.Tx, decided map[inspection.ResultID]inspection.TestItem) error {
+// Follow is store.Config.OnDecisions. It gives all test items of the decided results their new truth, and adds the
+// results to their recipes' own sets. It is part of the decision's transaction, so no release is checked on outdated truth.
+func (k *Keeper) Follow(t *store.Tx, results []inspection.ResultID) error {
+	decided, err := readTruth(t, results)
+	if err != nil {
+		return err
+	}
 	ids := slices.Sorted(maps.Keys(decided))
 	rows, err := selectTestItems(t.Dialect().InStrings("id", "$1"), store.JSONList(ids)).All(t.Context(), t)
 	if err != nil {
@@ -139,4 +144,48 @@ func (k *Keeper) limitOwnSet(t *store.Tx, set string) error {
 		Before:  listTestItems(escapes),
 		Detail:  "the set is full, and newer escapes have displaced the oldest",
 	})
+}
+
+// readTruth returns results as test items. It adds the other frames of a part that may have been judged bad as a whole,
+// because their truth depends on each other.
+func readTruth(t *store.Tx, ids []inspection.ResultID) (map[inspection.ResultID]inspection.TestItem, error) {
+	from := t.Dialect().StringTable("$1", "wanted") + t.Dialect().LookupJoin("results", "r", "r.id = wanted.value")
+	distinct := slices.Compact(slices.Sorted(slices.Values(ids)))
+	rows, err := store.ReadResults(t.Context(), t, from, store.JSONList(distinct))
+	if err != nil {
+		return nil, err
+	}
+	items := map[inspection.ResultID]inspection.TestItem{}
+	for _, r := range rows {
+		if _, done := items[r.ID]; done {
+			continue
+		}
+		frames, err := framesJudgedWith(t, r)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range frames {
+			items[f.ID] = truth.Item(f, frames)
+		}
+		items[r.ID] = truth.Item(r, frames)
+	}
+	return items, nil
+}
+
+// framesJudgedWith returns the frames of r's part that share a judged_bad with r.
+func framesJudgedWith(t *store.Tx, r inspection.Result) (frames []inspection.Result, _ error) {
+	shared := func(d inspection.Disposition) bool {
+		return d.Kind == inspection.JudgedBad && d.Bulk == "" &&
+			slices.ContainsFunc(r.Dispositions, func(own inspection.Disposition) bool { return own.ID == d.ID })
+	}
+	if !slices.ContainsFunc(r.Dispositions, shared) {
+		return nil, nil
+	}
+	rows, err := t.FramesOfPart(r.ID)
+	for _, o := range rows {
+		if slices.ContainsFunc(o.Dispositions, shared) {
+			frames = append(frames, o)
+		}
+	}
+	return frames, err
 }

@@ -30,7 +30,7 @@ func (s *Service) Items(
 	ctx context.Context,
 	name string,
 	replaces ...string,
-) (inspection.TestSet, []inspection.TestItem, error) {
+) (Set, []inspection.TestItem, error) {
 	return s.get(ctx, name, nil, replaces)
 }
 
@@ -40,7 +40,7 @@ func (s *Service) Get(
 	ctx context.Context,
 	name string,
 	lines []string,
-) (inspection.TestSet, []inspection.TestItem, error) {
+) (Set, []inspection.TestItem, error) {
 	return s.get(ctx, name, lines, nil)
 }
 
@@ -48,7 +48,7 @@ func (s *Service) get(
 	ctx context.Context,
 	name string,
 	lines, replaces []string,
-) (inspection.TestSet, []inspection.TestItem, error) {
+) (Set, []inspection.TestItem, error) {
 	set, items, err := s.store.TestSet(ctx, name, lines, replaces...)
 	var waiting []inspection.ResultID
 	for _, it := range items {
@@ -68,7 +68,7 @@ func (s *Service) get(
 }
 
 // List returns the sets that have an item, by name. An empty recipe means all. lines is as for Get.
-func (s *Service) List(ctx context.Context, recipe string, lines []string) (sets []inspection.TestSet, _ error) {
+func (s *Service) List(ctx context.Context, recipe string, lines []string) (sets []Set, _ error) {
 	if err := s.CopyImages(ctx); err != nil { // or the latest decisions would seem to have no image
 		return nil, err
 	}
@@ -108,9 +108,9 @@ func (s *Service) Item(ctx context.Context, set, id string) (inspection.TestItem
 // for a result, ErrRefused if the set would be too large.
 func (s *Service) AddResults(
 	ctx context.Context,
-	c inspection.TestSetChange,
+	c Change,
 	ids []inspection.ResultID,
-) (sum inspection.TestSetAddition, _ error) {
+) (sum Addition, _ error) {
 	if err := validateName(c.Set); err != nil {
 		return sum, err
 	}
@@ -129,9 +129,9 @@ func (s *Service) AddResults(
 // AddMatching is AddResults for the decided results that pass a filter. Its recipe is the set's, unless it names one.
 func (s *Service) AddMatching(
 	ctx context.Context,
-	c inspection.TestSetChange,
+	c Change,
 	q inspection.Query,
-) (inspection.TestSetAddition, error) {
+) (Addition, error) {
 	q.Recipe = cmp.Or(q.Recipe, inspection.TestSetRecipe(c.Set))
 	q.Decided = true
 	q.Limit = resultsPerTransaction
@@ -140,7 +140,7 @@ func (s *Service) AddMatching(
 	for more := true; more; more = q.Cursor != "" {
 		page, err := s.store.List(ctx, q)
 		if err != nil {
-			return inspection.TestSetAddition{}, err
+			return Addition{}, err
 		}
 		for _, r := range page.Results {
 			if len(inspection.IndividualDispositions(r.Dispositions)) == 0 {
@@ -150,7 +150,7 @@ func (s *Service) AddMatching(
 			}
 		}
 		if len(ids) > MaxPinnedItems {
-			return inspection.TestSetAddition{}, fmt.Errorf("%w: more than %d decided results pass the filter: "+
+			return Addition{}, fmt.Errorf("%w: more than %d decided results pass the filter: "+
 				"narrow it, for example by time", inspection.ErrRefused, MaxPinnedItems)
 		}
 		q.Cursor = page.Next
@@ -164,17 +164,17 @@ func (s *Service) AddMatching(
 // and named. Other errors are those of AddResults, and ErrDiskFull.
 func (s *Service) AddFiles(
 	ctx context.Context,
-	c inspection.TestSetChange,
+	c Change,
 	view, reference string,
 	files []inspection.LabelledFile,
-) (inspection.TestSetAddition, error) {
+) (Addition, error) {
 	err := errors.Join(
 		validateName(c.Set),
 		inspection.ValidName("view", view),
 		inspection.ValidName("reference", reference),
 	)
 	if err != nil {
-		return inspection.TestSetAddition{}, err
+		return Addition{}, err
 	}
 	var items []inspection.TestItem
 	var unreadable []string
@@ -189,7 +189,7 @@ func (s *Service) AddFiles(
 			it.Image, err = s.put(ctx, im, keepUntilAdded)
 		}
 		if err != nil {
-			return inspection.TestSetAddition{}, fmt.Errorf("%s: %w", f.Name, err)
+			return Addition{}, fmt.Errorf("%s: %w", f.Name, err)
 		}
 		it.ID = it.Image.SHA256[:32]
 		it.File = cmp.Or(f.Name, it.ID)
@@ -214,9 +214,9 @@ func (s *Service) AddFiles(
 func (s *Service) finish(
 	ctx context.Context,
 	name string,
-	sum inspection.TestSetAddition,
+	sum Addition,
 	added []inspection.ResultID,
-) (_ inspection.TestSetAddition, err error) {
+) (_ Addition, err error) {
 	if err := s.CopyImagesOf(ctx, added); err != nil {
 		return sum, err
 	}
@@ -231,7 +231,7 @@ func (s *Service) finish(
 }
 
 // Remove removes items, all or none. See store.Store.RemoveTestItems for the errors.
-func (s *Service) Remove(ctx context.Context, c inspection.TestSetChange, ids []string) (int, error) {
+func (s *Service) Remove(ctx context.Context, c Change, ids []string) (int, error) {
 	if len(ids) == 0 {
 		return 0, fmt.Errorf("%w: no item is named: give their ids, or delete the whole set", inspection.ErrInvalid)
 	}
@@ -239,7 +239,7 @@ func (s *Service) Remove(ctx context.Context, c inspection.TestSetChange, ids []
 }
 
 // Delete removes all items of a set. A recipe's own set then grows again from the next decisions.
-func (s *Service) Delete(ctx context.Context, c inspection.TestSetChange) (int, error) {
+func (s *Service) Delete(ctx context.Context, c Change) (int, error) {
 	return s.store.RemoveTestItems(ctx, c, nil)
 }
 

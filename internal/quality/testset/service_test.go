@@ -98,7 +98,7 @@ func (p *plant) withdraw(seq uint64, of string) {
 }
 
 // want checks a set's items, each given as KIND:SERIAL or KIND:FILE, with a ! if it has no image.
-func (p *plant) want(name, want string) inspection.TestSet {
+func (p *plant) want(name, want string) testset.Set {
 	p.t.Helper()
 	set, items, err := p.Items(p.t.Context(), name)
 	p.check(err)
@@ -149,7 +149,7 @@ func TestOwnSetFollowsTheDecisions(t *testing.T) {
 
 		added, err := p.AddMatching(
 			p.t.Context(),
-			inspection.TestSetChange{Set: "board:all", By: "eve"},
+			testset.Change{Set: "board:all", By: "eve"},
 			inspection.Query{},
 		)
 		if p.check(err); added.Added != 4 || added.NoTruth != 2 {
@@ -214,7 +214,7 @@ func TestImagesOutliveEviction(t *testing.T) {
 			p.t.Error("the copy differs from the image")
 		}
 
-		_, err = p.Delete(p.t.Context(), inspection.TestSetChange{Set: own, By: "eve", Reason: "new fixture"})
+		_, err = p.Delete(p.t.Context(), testset.Change{Set: own, By: "eve", Reason: "new fixture"})
 		p.check(err)
 		p.check(p.store.SweepTestImages(p.t.Context()))
 		if _, err := p.Image(p.t.Context(), it.Image); !errors.Is(err, inspection.ErrNotFound) {
@@ -229,7 +229,7 @@ func TestOwnSetIsBoundedAndCountsWhatItDrops(t *testing.T) {
 			p.inspect(seq+1, inspection.Pass, 100, nil)
 			p.decide(seq+1, inspection.Escape)
 			if seq == 0 {
-				_, err := p.AddResults(p.t.Context(), inspection.TestSetChange{Set: own, By: "eve"},
+				_, err := p.AddResults(p.t.Context(), testset.Change{Set: own, By: "eve"},
 					[]inspection.ResultID{id(1)})
 				p.check(err)
 			}
@@ -254,7 +254,7 @@ func TestDefectLeavesASetOnlyWithAReason(t *testing.T) {
 				Read:      func() (inspection.Image, error) { return im, im.Validate() },
 			}
 		}
-		c := inspection.TestSetChange{Set: "board:golden", By: "eve"}
+		c := testset.Change{Set: "board:golden", By: "eve"}
 		added, err := p.AddFiles(ctx, c, "", "", []inspection.LabelledFile{
 			file("g1", "crack"), file("g2", "fine"), file("d1", "crack"), file("g3", ""),
 		})
@@ -302,7 +302,7 @@ func TestOnlyAnAdminTakesEvidenceFromARule(t *testing.T) {
 		p.withdraw(2, p.decide(2, inspection.JudgedGood))
 		p.withdraw(3, p.decide(3, inspection.JudgedGood))
 		bad := p.decide(3, inspection.JudgedBad)
-		c := inspection.TestSetChange{Set: own, By: "eve", Reason: "tidy up"}
+		c := testset.Change{Set: own, By: "eve", Reason: "tidy up"}
 		_, errRemove := p.Remove(ctx, c, []string{string(id(2))})
 		_, errDelete := p.Delete(ctx, c)
 		if !errors.Is(errRemove, inspection.ErrForbidden) || !errors.Is(errDelete, inspection.ErrForbidden) {

@@ -96,7 +96,7 @@ func (s SQLStore) TestSet(
 	name string,
 	lines []string,
 	replaces ...string,
-) (set inspection.TestSet, items []inspection.TestItem, err error) {
+) (set Set, items []inspection.TestItem, err error) {
 	type drop struct {
 		kind  inspection.TestKind
 		items int
@@ -131,7 +131,7 @@ func (s SQLStore) TestSet(
 			strings.Compare(a.ID, b.ID),
 		)
 	})
-	set = inspection.NewTestSet(name, items)
+	set = NewSet(name, items)
 	set.Dropped = map[inspection.TestKind]int{}
 	for _, d := range drops {
 		set.Dropped[d.kind] = d.items
@@ -154,11 +154,11 @@ func (s SQLStore) TestItem(ctx context.Context, set, id string) (inspection.Test
 // be copied. Errors: ErrNotFound for an unknown result, ErrRefused if the set would be too large.
 func (s SQLStore) AddTestResults(
 	ctx context.Context,
-	c inspection.TestSetChange,
+	c Change,
 	ids []inspection.ResultID,
-) (out inspection.TestSetAddition, err error) {
+) (out Addition, err error) {
 	err = s.DB().Transact(ctx, func(t *store.Tx) error {
-		decided, err := t.ReadTruth(ids)
+		decided, err := readTruth(t, ids)
 		if err != nil {
 			return err
 		}
@@ -181,18 +181,18 @@ func (s SQLStore) AddTestResults(
 // AddTestFiles is AddTestResults for files, whose images PutTestImage has stored within the last hour.
 func (s SQLStore) AddTestFiles(
 	ctx context.Context,
-	c inspection.TestSetChange,
+	c Change,
 	files []inspection.TestItem,
-) (out inspection.TestSetAddition, err error) {
+) (out Addition, err error) {
 	err = s.DB().Transact(ctx, func(t *store.Tx) error { return pinTestItems(t, c, files, &out) })
 	return out, err
 }
 
 func pinTestItems(
 	t *store.Tx,
-	c inspection.TestSetChange,
+	c Change,
 	items []inspection.TestItem,
-	out *inspection.TestSetAddition,
+	out *Addition,
 ) error {
 	// Frames wait meanwhile, so it does not read the whole set.
 	ids := make([]string, len(items))
@@ -311,7 +311,7 @@ func labelColumns(it inspection.TestItem) ([]store.Column, error) {
 // RemoveTestItems removes items from a set, all or none, and audits that. With nil ids it removes the whole set. It
 // returns how many it removed. Errors: ErrNotFound for an unknown set or item, ErrInvalid if an item is defective and
 // the change has no reason, ErrForbidden if a release rule rests on the set and the actor is no admin.
-func (s SQLStore) RemoveTestItems(ctx context.Context, c inspection.TestSetChange, ids []string) (n int, err error) {
+func (s SQLStore) RemoveTestItems(ctx context.Context, c Change, ids []string) (n int, err error) {
 	notFound := inspection.ErrNotFound
 	if from := s.withInherited(c.Set)[1:]; len(from) > 0 {
 		notFound = fmt.Errorf("%w: remove inherited images from %s", notFound, strings.Join(from, " or "))
@@ -345,7 +345,7 @@ func (s SQLStore) RemoveTestItems(ctx context.Context, c inspection.TestSetChang
 		}
 		e := testSetEntry(action, c, items)
 		e.Before = listTestItems(items)
-		defects := inspection.NewTestSet(c.Set, items).Defective()
+		defects := NewSet(c.Set, items).Defective()
 		e.Override = defects > 0 // it weakens the check of every later release
 		switch n = len(items); {
 		case n == 0:
@@ -366,8 +366,8 @@ func (s SQLStore) RemoveTestItems(ctx context.Context, c inspection.TestSetChang
 	return n, err
 }
 
-func testSetEntry(action string, c inspection.TestSetChange, items []inspection.TestItem) inspection.AuditEntry {
-	sum := inspection.NewTestSet(c.Set, items)
+func testSetEntry(action string, c Change, items []inspection.TestItem) inspection.AuditEntry {
+	sum := NewSet(c.Set, items)
 	return inspection.AuditEntry{
 		Action:  action,
 		Subject: c.Set,

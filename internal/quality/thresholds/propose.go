@@ -17,8 +17,8 @@ const (
 	minToRaise = 30
 )
 
-func summarize(r *inspection.Recipe, class string, samples []sample) inspection.ClassScores {
-	out := inspection.ClassScores{Class: class}
+func summarize(r *inspection.Recipe, class string, samples []sample) ClassScores {
+	out := ClassScores{Class: class}
 	current := thresholdsOf(r, class)
 	for _, s := range samples {
 		out.Parts = append(out.Parts, s.ScoredPart)
@@ -32,8 +32,8 @@ func summarize(r *inspection.Recipe, class string, samples []sample) inspection.
 
 // outcome counts the verdicts that the thresholds to would have given. web/src/thresholds/outcome.ts does the same
 // while the user drags a threshold; testdata/outcomes.json tests both.
-func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) inspection.ThresholdOutcome {
-	o := inspection.ThresholdOutcome{Thresholds: to}
+func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) Outcome {
+	o := Outcome{Thresholds: to}
 	count := func(n *int, is bool) {
 		if is {
 			*n++

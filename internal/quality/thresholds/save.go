@@ -20,7 +20,7 @@ const maxHistory = 20
 //
 // Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrStale if the recipe or its model changed since the author saw
 // it, or ErrRefused if the gate objects, or the YAML cannot be edited.
-func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (revision int, _ error) {
+func (s *Service) Save(ctx context.Context, c Change) (revision int, _ error) {
 	change, err := s.edit(ctx, c)
 	if err != nil || c.DryRun {
 		return 0, err
@@ -33,7 +33,7 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (revis
 }
 
 // edit returns the active revision with the new thresholds.
-func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (none inspection.RecipeChange, _ error) {
+func (s *Service) edit(ctx context.Context, c Change) (none inspection.RecipeChange, _ error) {
 	if strings.TrimSpace(c.By) == "" || strings.TrimSpace(c.Reason) == "" || c.Digest == "" {
 		return none, fmt.Errorf("%w: by, reason or digest is empty: say who changes which revision, and why",
 			inspection.ErrInvalid)

@@ -10,21 +10,21 @@ import (
 
 func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
 	for what, c := range map[string]struct {
-		prepare  func(*inspection.ThresholdChange)
+		prepare  func(*Change)
 		err      error
 		revision int
 	}{
-		"valid":        {func(*inspection.ThresholdChange) {}, nil, 3},
-		"dry run":      {func(c *inspection.ThresholdChange) { c.DryRun = true }, nil, 0},
-		"no reason":    {func(c *inspection.ThresholdChange) { c.Reason = " " }, inspection.ErrInvalid, 0},
-		"old revision": {func(c *inspection.ThresholdChange) { c.Digest = "old" }, inspection.ErrStale, 0},
-		"old model":    {func(c *inspection.ThresholdChange) { c.ModelDigest = "old" }, inspection.ErrStale, 0},
-		"odd layout":   {func(c *inspection.ThresholdChange) { c.Class = "b" }, inspection.ErrRefused, 0},
+		"valid":        {func(*Change) {}, nil, 3},
+		"dry run":      {func(c *Change) { c.DryRun = true }, nil, 0},
+		"no reason":    {func(c *Change) { c.Reason = " " }, inspection.ErrInvalid, 0},
+		"old revision": {func(c *Change) { c.Digest = "old" }, inspection.ErrStale, 0},
+		"old model":    {func(c *Change) { c.ModelDigest = "old" }, inspection.ErrStale, 0},
+		"odd layout":   {func(c *Change) { c.Class = "b" }, inspection.ErrRefused, 0},
 	} {
 		l := new(fakeLine).revise("classes:\n  a: {review_at: 0.9}")
 		l.revise("classes:\n  b: {review_at: !!float 0.5}\n  a: {review_at: 0.5} # mine")
 		r, _, _ := l.Resolve("")
-		change := inspection.ThresholdChange{
+		change := Change{
 			Recipe: "r",
 			Digest: r.Digest,
 			Class:  "a",

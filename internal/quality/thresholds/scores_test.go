@@ -108,7 +108,7 @@ func (l *fakeLine) judge(found candidates, decisions ...inspection.Disposition) 
 
 func (l *fakeLine) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
 
-func (l *fakeLine) report(class string, last int) inspection.ScoreReport {
+func (l *fakeLine) report(class string, last int) ScoreReport {
 	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), inspection.PartQuery{Limit: last}, class))
 }
 
@@ -236,7 +236,7 @@ func TestProposal(t *testing.T) {
 func TestOutcomes(t *testing.T) {
 	var file struct {
 		Parts    []inspection.ScoredPart
-		Outcomes []inspection.ThresholdOutcome
+		Outcomes []Outcome
 	}
 	if err := json.Unmarshal(must(os.ReadFile("testdata/outcomes.json")), &file); err != nil {
 		t.Fatal(err)

@@ -54,7 +54,7 @@ func (s *Service) Scores(
 	ctx context.Context,
 	q inspection.PartQuery,
 	class string,
-) (out inspection.ScoreReport, err error) {
+) (out ScoreReport, err error) {
 	last := cmp.Or(q.Limit, defaultParts)
 	if last < 1 || last > maxParts {
 		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
@@ -80,7 +80,7 @@ func (s *Service) Scores(
 	if err != nil {
 		return out, err
 	}
-	out = inspection.ScoreReport{
+	out = ScoreReport{
 		Recipe:  refOf(active.Recipe),
 		Model:   active.Model,
 		History: describeHistory(history),
@@ -129,7 +129,7 @@ func refOf(r *inspection.Recipe) inspection.RecipeRef {
 type collector struct {
 	catalog   Catalog
 	rescorer  *rescorer
-	report    *inspection.ScoreReport
+	report    *ScoreReport
 	revisions map[inspection.RecipeRef]*inspection.Recipe // nil: it cannot be read any more
 	err       error
 }

@@ -13,6 +13,10 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/catalog"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach/learn"
 )
 
 const (
@@ -23,35 +27,14 @@ const (
 	keepLoaded = time.Minute
 )
 
-// Catalog resolves and loads recipes. catalog.Catalog implements it, and documents the methods.
-type Catalog interface {
-	ResolveActive(ctx context.Context, name string) (inspection.ResolvedRecipe, error)
-	Load(
-		ctx context.Context,
-		draft string,
-		r inspection.RecipeRef,
-		m inspection.ModelRef,
-	) (inspection.ResolvedRecipe, func(), error)
-	Unsaved(ctx context.Context, req inspection.DraftRequest) (_ inspection.ResolvedRecipe, missing []string, _ error)
-	LoadResolved(ctx context.Context, s inspection.ResolvedRecipe) (unload func(), _ error)
-	TemplateData(ctx context.Context, digest string) ([]byte, error)
-}
-
-// Teacher teaches models. learn.Service implements it, and documents the method.
-type Teacher interface {
-	TeachTool(
-		ctx context.Context, r *inspection.Recipe, req inspection.NewProduct, files inspection.Frame,
-	) (inspection.TaughtProduct, error)
-}
-
 // Deps holds the dependencies of a Service.
 type Deps struct {
 	Node    string
-	Catalog Catalog
+	Catalog *catalog.Catalog
 	Engine  inspection.Inspector // of this node: no other has the recipe
-	Teacher Teacher
-	// Recorded returns the frame of a result, with its image.
-	Recorded func(ctx context.Context, id inspection.ResultID) (inspection.Frame, error)
+	Teacher *learn.Service
+	Store   *store.Store
+	Images  testset.Images
 }
 
 // Service is safe for concurrent use.
@@ -144,16 +127,19 @@ func (s *Service) Try(
 	}
 	defer s.keep(unload)
 	if result != "" {
-		was, err := s.deps.Recorded(ctx, result)
+		was, err := s.deps.Store.Get(ctx, result)
+		if err == nil {
+			f.Image, err = testset.ReadImage(ctx, s.deps.Images, result)
+		}
 		if err != nil {
 			return j, nil, fmt.Errorf("image of result %s: %w", result, err)
 		}
-		defer was.Image.Data.Release()
-		f.Image = was.Image
-		f.View = cmp.Or(f.View, was.View)
-		f.Reference = cmp.Or(f.Reference, was.Reference)
-		f.Serial = cmp.Or(f.Serial, was.Serial)
-		f.Lot = cmp.Or(f.Lot, was.Lot)
+		defer f.Image.Data.Release()
+		stated := was.StatedIdentity() // without what a tool has read
+		f.View = cmp.Or(f.View, was.Frame.View)
+		f.Reference = cmp.Or(f.Reference, was.Frame.Reference)
+		f.Serial = cmp.Or(f.Serial, stated.Serial)
+		f.Lot = cmp.Or(f.Lot, stated.Lot)
 	}
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // it says nothing about the line's lighting
@@ -191,14 +177,14 @@ func (s *Service) load(
 	return resolved, unload, err
 }
 
-// Teach adds a version of the model of an edited recipe's tool. req.Name is not read. See Teacher.
+// Teach adds a version of the model of an edited recipe's tool. req.Name is not read. See learn.Service.TeachTool.
 func (s *Service) Teach(
 	ctx context.Context,
 	edited inspection.DraftRequest,
 	tool string,
-	req inspection.NewProduct,
+	req learn.NewProduct,
 	files inspection.Frame,
-) (none inspection.TaughtProduct, _ error) {
+) (none learn.TaughtProduct, _ error) {
 	resolved, _, err := s.deps.Catalog.Unsaved(ctx, edited)
 	if err != nil {
 		return none, err
@@ -210,9 +196,4 @@ func (s *Service) Teach(
 	}
 	req.Name = model.Name
 	return s.deps.Teacher.TeachTool(ctx, resolved.Recipe, req, files)
-}
-
-// Template returns the image of a revision or draft that has this SHA-256, or inspection.ErrNotFound.
-func (s *Service) Template(ctx context.Context, digest string) ([]byte, error) {
-	return s.deps.Catalog.TemplateData(ctx, digest)
 }

@@ -88,9 +88,9 @@ func testFullDiskDelaysOnlyAlarmRecording(t *testing.T, db postgres.Config) {
 	events := n.expect("+ - +short", "space was freed")
 	n.expectBits(1)
 
-	page, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Limit: 1})
+	page, err := n.AlarmHistory(t.Context(), Query{Line: "L2", Limit: 1})
 	must(t, err)
-	rest, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Before: page[0].Event})
+	rest, err := n.AlarmHistory(t.Context(), Query{Line: "L2", Before: page[0].Event})
 	must(t, err)
 	if got, want := append(page, rest...), []inspection.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
 		t.Errorf("history of another line: got %v, want %v", got, want)

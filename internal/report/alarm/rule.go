@@ -14,8 +14,25 @@ import (
 // maxWindow bounds Rule.Count and Rule.Of, and with them the size of a checkpoint.
 const maxWindow = 200
 
-// Rule turns one kind of alarm on or off. A zero limit takes its value from defaults.
-type Rule inspection.AlarmRule
+// Rule turns one kind of alarm on or off. A zero limit takes the kind's default.
+type Rule struct {
+	Kind          inspection.AlarmKind
+	Line, Station string // empty: all; the most specific rule of a kind applies
+	Disabled      bool   // exempts a line or station from a wider rule, or the plant from a default
+
+	Count  int           // parts or frames that raise the alarm
+	Of     int           // size of the sliding window in which Count is counted
+	Radius float64       // pixels between the centres of two defects at the same place
+	For    time.Duration // how long the condition must last
+	Days   float64       // until the disk is full
+}
+
+// Settings is one revision of the plant's section alarms.
+type Settings struct {
+	Rules      []Rule
+	ClearAfter time.Duration
+	Revision   int
+}
 
 // defaults has the limits that each kind uses.
 var defaults = map[inspection.AlarmKind]Rule{
@@ -35,10 +52,10 @@ var onByDefault = []inspection.AlarmKind{
 }
 
 // Defaults returns, for each kind that takes rules, what applies where no rule does.
-func Defaults() (all []inspection.AlarmRule) {
+func Defaults() (all []Rule) {
 	for _, kind := range slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge) {
 		r := Rule{Kind: kind, Disabled: !slices.Contains(onByDefault, kind)}
-		all = append(all, inspection.AlarmRule(r.withDefaults()))
+		all = append(all, r.withDefaults())
 	}
 	return all
 }

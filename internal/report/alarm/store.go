@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -194,7 +195,7 @@ func (s SQLStore) AlarmEvents(
 }
 
 // AlarmHistory returns one page of events, the latest first.
-func (s SQLStore) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (page []inspection.Alarm, err error) {
+func (s SQLStore) AlarmHistory(ctx context.Context, q Query) (page []inspection.Alarm, err error) {
 	limit, err := store.PageSize(q.Limit)
 	if err != nil {
 		return nil, err
@@ -214,4 +215,33 @@ func (s SQLStore) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (pa
 			return page, nil
 		}
 	}
+}
+
+// LotIsComplete reports whether a station has seen as many parts of its job order's lot as the order expects. A part
+// that was measured again counts once.
+func (s SQLStore) LotIsComplete(ctx context.Context, o inspection.JobOrder) (complete bool, err error) {
+	if o.Lot == "" || o.Expected == 0 {
+		return false, nil
+	}
+	query := "SELECT count(*) FROM " + s.DB().Dialect.Indexed("parts p", "parts_lot") + `
+		WHERE p.lot = $1 AND p.lot <> '' AND p.line = $2 AND p.station = $3 AND (p.replaced = 0 OR p.carrier = 1)
+		AND p.views <> '[]' AND p.master = 0`
+	n, err := store.ReadFirst(ctx, s.DB().Queries, store.SelectValues[int](query, o.Lot, o.Line, o.Station))
+	if err != nil {
+		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)
+	}
+	return n >= o.Expected, nil
+}
+
+// Query selects recorded alarm events. Zero fields do not limit.
+type Query struct {
+	Line, Station string   // see AlarmKey.Concerns
+	Lines         []string // the lines that the caller may see; empty: all
+	Before        uint64   // only events with a smaller Event
+	Limit         int      // 1..1000; 0 means 100
+}
+
+// Matches reports whether an alarm concerns the query's lines and station.
+func (q Query) Matches(k inspection.AlarmKey) bool {
+	return k.Concerns(q.Line, q.Station) && (k.Station == "" || len(q.Lines) == 0 || slices.Contains(q.Lines, k.Line))
 }

@@ -131,7 +131,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 		change(&wrong)
 		o, stop := run(t, s, wrong)
 		got := waitForStatus(t, o,
-			func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 })
+			func(d delivery.Status) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 })
 		if got.Behind != 1 {
 			t.Fatalf("%s: got %+v, want the part to wait", want, got)
 		}

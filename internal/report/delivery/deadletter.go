@@ -18,7 +18,7 @@ func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why err
 		c.log.Warn("a part was not delivered: it is set aside and tried again",
 			"part", p.ID, "serial", p.Serial, "error", why)
 	}
-	return c.store.AddDeadLetter(ctx, inspection.RefusedPart{
+	return c.store.AddDeadLetter(ctx, RefusedPart{
 		Consumer: c.Name,
 		Part:     p.ID,
 		Revision: p.Revision,
@@ -96,4 +96,13 @@ func (c *consumer) retryPage(
 		next = deadLetters[pageSize-1].Part
 	}
 	return next, progress, nil
+}
+
+// RefusedPart is a dead-letter entry: a revision of a part that a receiver rejected.
+type RefusedPart struct {
+	Consumer string // the consumer's name
+	Part     inspection.ResultID
+	Revision uint64
+	Error    string
+	At       time.Time
 }

@@ -108,7 +108,7 @@ func TestOpenBatchSurvivesRestartAndRepeatsNoOtherLot(t *testing.T) {
 	})
 	stop()
 	o, _ := run(t, s, d)
-	if got := waitForStatus(t, o, func(inspection.DeliveryStatus) bool { return true }); got.Behind != 2 {
+	if got := waitForStatus(t, o, func(delivery.Status) bool { return true }); got.Behind != 2 {
 		t.Errorf("got %+v, want the cursor before the open batch", got)
 	}
 	late := openBatchEntry("open")
@@ -190,7 +190,7 @@ func TestIntegrationFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
 	waitForAcks(t, o)
 	must(t, unmount())
 	commit(t, s, lotEntry("B", "LOT"))
-	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
+	waitForStatus(t, o, func(d delivery.Status) bool { return failing(d) || d.Behind == 0 })
 	expectEmpty(t, d.Folder)
 	must(t, mount())
 	takeCSV(t, d, "LOT.2.csv", "B PASS")

@@ -129,7 +129,7 @@ func TestIntegrationNodesShareConsumers(t *testing.T) {
 	key := record(t, b, "SN1", inspection.Pass)
 	must(
 		t,
-		b.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: key.ID(), Error: "\xff", At: time.Now()}),
+		b.AddDeadLetter(ctx, delivery.RefusedPart{Consumer: "mes", Part: key.ID(), Error: "\xff", At: time.Now()}),
 	)
 
 	failing, errFailing := a.FailingConsumers(ctx)

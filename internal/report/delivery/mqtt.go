@@ -15,8 +15,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
-	"github.com/assay-vision/assay/proto"
 )
 
 const (
@@ -117,7 +117,7 @@ func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink)
 }
 
 func (s *mqttSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
-	body, err := proto.AlarmJSON(a)
+	body, err := alarm.JSON(a)
 	if err != nil {
 		return fmt.Errorf("write alarm %s: %w", a.ID, err)
 	}

@@ -269,5 +269,5 @@ func TestIntegrationMQTTLoginOverTLS(t *testing.T) {
 	d.Password = "right"
 	o, _ := run(t, s, d)
 	record(t, s, "A", inspection.Pass) // PUBACK says "no matching subscribers", which is no failure
-	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 && d.Refused == 0 })
+	waitForStatus(t, o, func(d delivery.Status) bool { return d.Behind == 0 && d.Refused == 0 })
 }

@@ -33,15 +33,15 @@ type Store interface {
 	ConsumerElsewhere(ctx context.Context, name string, ttl time.Duration) (Consumer, bool, error)
 	RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
-	AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error
+	AddDeadLetter(ctx context.Context, a RefusedPart) error
 	DeadLettersAfter(
 		ctx context.Context,
 		consumer string,
 		after inspection.ResultID,
 		limit int,
-	) ([]inspection.RefusedPart, error)
-	RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error
-	DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error)
+	) ([]RefusedPart, error)
+	RemoveDeadLetter(ctx context.Context, a RefusedPart) error
+	DeadLetters(ctx context.Context, consumer string) (n int, latest []RefusedPart, err error)
 	EventsAfter(ctx context.Context, cursor uint64) (int, error)
 	CursorAt(ctx context.Context, from time.Time) (uint64, error)
 	ChangeCursor(ctx context.Context, revision uint64) (string, error)
@@ -181,10 +181,10 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 }
 
 // Deliveries returns the progress of each consumer.
-func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatus, err error) {
+func (o *Outbox) Deliveries(ctx context.Context) (all []Status, err error) {
 	for _, c := range o.consumers() {
 		state := c.state()
-		d := inspection.DeliveryStatus{
+		d := Status{
 			Name:         state.Name,
 			URL:          c.address,
 			FailingSince: state.FailingSince,
@@ -221,10 +221,10 @@ func (o *Outbox) Redeliver(ctx context.Context, name string, from time.Time) err
 }
 
 // Failing returns the consumers that accept nothing at present, without their backlog. It does not read the store.
-func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
+func (o *Outbox) Failing() (failing []Status) {
 	for _, c := range o.consumers() {
 		if state := c.state(); !state.FailingSince.IsZero() {
-			failing = append(failing, inspection.DeliveryStatus{
+			failing = append(failing, Status{
 				Name:         c.Name,
 				FailingSince: state.FailingSince,
 				LastError:    state.LastError,
@@ -232,4 +232,15 @@ func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
 		}
 	}
 	return failing
+}
+
+// Status is the delivery state of one consumer: a webhook, a broker or a folder.
+type Status struct {
+	Name         string
+	URL          string    // without path and query
+	Behind       int       // undelivered parts, including those that the filter excludes
+	FailingSince time.Time // zero while deliveries succeed
+	LastError    string
+	Refused      int // rejected parts that are set aside for retries
+	Latest       []RefusedPart
 }

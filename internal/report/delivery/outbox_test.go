@@ -129,10 +129,10 @@ func startOutbox(
 func waitForStatus(
 	t *testing.T,
 	o *delivery.Outbox,
-	is func(d inspection.DeliveryStatus) bool,
-) inspection.DeliveryStatus {
+	is func(d delivery.Status) bool,
+) delivery.Status {
 	t.Helper()
-	var status inspection.DeliveryStatus
+	var status delivery.Status
 	poll.Until(t, "the delivery has the wanted status", func() error {
 		all, err := o.Deliveries(t.Context())
 		if err != nil {
@@ -151,7 +151,7 @@ func waitForStatus(
 // restart.
 func waitForAcks(t *testing.T, o *delivery.Outbox) {
 	t.Helper()
-	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 })
+	waitForStatus(t, o, func(d delivery.Status) bool { return d.Behind == 0 })
 }
 
 var seq uint64
@@ -191,7 +191,7 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
-	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() })
+	d := waitForStatus(t, o, func(d delivery.Status) bool { return !d.FailingSince.IsZero() })
 	if d.Behind != 2 ||
 		!strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)

@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/report/delivery"
 )
 
-func failing(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() }
+func failing(d delivery.Status) bool { return !d.FailingSince.IsZero() }
 
 func acceptAll(string) int { return http.StatusOK }
 
@@ -42,7 +42,7 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 	m.setAnswer(func(string) int { return http.StatusBadRequest })
 	record(t, s, "A", inspection.Fail)
 	record(t, s, "B", inspection.Pass)
-	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool {
+	d := waitForStatus(t, o, func(d delivery.Status) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return d.Refused > 0 || m.tries["B"] > 6
@@ -78,7 +78,7 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		m.setAnswer(acceptAll)
 		o, _ = startOutbox(t, s, m, inspection.PartQuery{})
 		m.waitForExactly("C PASS", "BAD PASS")
-		waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
+		waitForStatus(t, o, func(d delivery.Status) bool { return d.Refused == 0 })
 	}
 }
 
@@ -95,14 +95,14 @@ func TestRefusedLotDoesNotHoldTheNext(t *testing.T) {
 		record(t, s, fmt.Sprint("BAD", i), inspection.Pass)
 	}
 	next := 0
-	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool {
+	waitForStatus(t, o, func(d delivery.Status) bool {
 		next++
 		record(t, s, fmt.Sprint(next), inspection.Pass)
 		return d.Refused == lot
 	})
 	waitForAcks(t, o)
 	m.setAnswer(acceptAll)
-	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
+	waitForStatus(t, o, func(d delivery.Status) bool { return d.Refused == 0 })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts := map[string]bool{}
@@ -158,7 +158,7 @@ func TestWebhookIgnoresTheProxy(t *testing.T) {
 	// TestMain names a proxy. Go would not use it for 127.0.0.1; 0.0.0.0 reaches this machine too.
 	o := sendOne(t, delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
 		prometheus.NewRegistry())
-	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
+	d := waitForStatus(t, o, func(d delivery.Status) bool { return failing(d) || d.Behind == 0 })
 	if failing(d) {
 		t.Error(d.LastError)
 	}

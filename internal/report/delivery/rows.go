@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -131,7 +132,7 @@ func listCell[E, F any](list []E, field func(E) F) string {
 
 func writeAlarm(w io.Writer, format string, a inspection.Alarm) error {
 	if format == formatNDJSON {
-		return writeJSONLine(w, proto.AlarmJSON, a)
+		return writeJSONLine(w, alarm.JSON, a)
 	}
 	return writeCSV(w, true, []cell{
 		{"id", a.ID},

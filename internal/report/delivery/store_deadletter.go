@@ -12,7 +12,7 @@ import (
 const maxDeadLetters = 100
 
 // AddDeadLetter stores a rejected part. It replaces earlier entries for that part.
-func (s SQLStore) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
+func (s SQLStore) AddDeadLetter(ctx context.Context, a RefusedPart) error {
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		if err := deleteDeadLetters(t, a); err != nil {
 			return err
@@ -32,7 +32,7 @@ func (s SQLStore) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) e
 }
 
 // RemoveDeadLetter forgets a part that was delivered after all. A later revision that was refused meanwhile stays.
-func (s SQLStore) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
+func (s SQLStore) RemoveDeadLetter(ctx context.Context, a RefusedPart) error {
 	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		return deleteDeadLetters(t, a)
 	}); err != nil {
@@ -41,7 +41,7 @@ func (s SQLStore) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart
 	return nil
 }
 
-func deleteDeadLetters(t *store.Tx, a inspection.RefusedPart) error {
+func deleteDeadLetters(t *store.Tx, a RefusedPart) error {
 	_, err := t.Exec("DELETE FROM dead_letters WHERE consumer = $1 AND part = $2 AND revision <= $3",
 		a.Consumer, string(a.Part), int64(a.Revision))
 	return err
@@ -53,7 +53,7 @@ func (s SQLStore) DeadLettersAfter(
 	consumer string,
 	after inspection.ResultID,
 	limit int,
-) (page []inspection.RefusedPart, err error) {
+) (page []RefusedPart, err error) {
 	letters := selectDeadLetters("AND part > $2 ORDER BY part LIMIT $3", consumer, string(after), limit)
 	page, err = store.ReadAll(ctx, s.DB().Queries, letters)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s SQLStore) DeadLettersAfter(
 func (s SQLStore) DeadLetters(
 	ctx context.Context,
 	consumer string,
-) (n int, latest []inspection.RefusedPart, err error) {
+) (n int, latest []RefusedPart, err error) {
 	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
 		n, err = store.SelectValues[int]("SELECT count(*) FROM dead_letters WHERE consumer = $1", consumer).One(ctx, q)
 		if err != nil || n == 0 {
@@ -82,8 +82,8 @@ func (s SQLStore) DeadLetters(
 }
 
 // selectDeadLetters selects those of the consumer $1.
-func selectDeadLetters(terms string, args ...any) store.Query[inspection.RefusedPart] {
-	return store.SelectRows(func(a *inspection.RefusedPart) []store.Column {
+func selectDeadLetters(terms string, args ...any) store.Query[RefusedPart] {
+	return store.SelectRows(func(a *RefusedPart) []store.Column {
 		return []store.Column{
 			{"consumer", &a.Consumer},
 			{"part", &a.Part},

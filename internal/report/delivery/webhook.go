@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
@@ -106,7 +107,7 @@ func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ chainLi
 }
 
 func (s *webhookSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
-	body, err := proto.AlarmJSON(a)
+	body, err := alarm.JSON(a)
 	if err != nil {
 		return fmt.Errorf("write alarm %s: %w", a.ID, err)
 	}

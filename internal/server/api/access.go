@@ -62,11 +62,11 @@ type Endpoints struct {
 // AccessService manages credentials, and admits invited nodes to the cluster.
 type AccessService struct {
 	assayv1.UnsafeAccessServiceServer
+	*Env
 	Credentials Credentials
 	Node        string // this node's name
 	Cluster     Directory
 	Endpoints   Endpoints
-	Audit       inspection.Auditor
 }
 
 // Register adds the service.

@@ -17,7 +17,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/agents"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -33,13 +32,11 @@ const (
 type AgentService struct {
 	assayv1.UnsafeAgentServiceServer
 	assayv1.UnsafeCameraServiceServer
+	*Env
 	Node    string
 	Cluster Cluster
 	Connect func(node string) (grpc.ClientConnInterface, error) // nil: there are no other nodes
 	InSetup func(line, station string) bool                     // nil: every station is in production
-	Audit   inspection.Auditor
-	Drain   *transport.Drain
-	Errors  *apierror.Reporter
 
 	hub agents.Hub
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access/audit"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -31,9 +30,8 @@ type AuditLog interface {
 // AuditService shows, verifies and exports the audit log.
 type AuditService struct {
 	assayv1.UnsafeAuditServiceServer
-	Log    AuditLog
-	Drain  *transport.Drain
-	Errors *apierror.Reporter
+	*Env
+	Log AuditLog
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -47,7 +45,7 @@ func (s *AuditService) ListAuditEntries(
 	ctx context.Context,
 	r *assayv1.ListAuditEntriesRequest,
 ) (*assayv1.ListAuditEntriesResponse, error) {
-	size, before, err := parsePage(r)
+	size, before, err := ParsePage(r)
 	if err = cmp.Or(err, proto.ValidTime("from", r.GetFrom()), proto.ValidTime("to", r.GetTo())); err != nil {
 		return nil, err
 	}
@@ -70,7 +68,7 @@ func (s *AuditService) ListAuditEntries(
 		resp.Entries = append(resp.Entries, fromAuditEntry(e))
 	}
 	if len(entries) == size {
-		resp.NextPageToken = pageToken(entries[size-1].Seq)
+		resp.NextPageToken = PageToken(entries[size-1].Seq)
 	}
 	return resp, nil
 }
@@ -106,7 +104,7 @@ func (s *AuditService) VerifyAudit(
 	if err != nil {
 		return nil, err
 	}
-	report, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (audit.Report, error) {
+	report, err := AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (audit.Report, error) {
 		return s.Log.Verify(ctx, audit.Check{After: r.GetAfter(), Noted: noted})
 	})
 	return report.Proto(), err
@@ -149,7 +147,7 @@ func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *AuditService) export(ctx context.Context, after uint64, w chunkWriter) error {
-	_, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (struct{}, error) {
+	_, err := AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, s.Log.Export(ctx, after, w)
 	})
 	return err

@@ -8,11 +8,11 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 )
 
-// maxAuthorText limits the author and reason in the audit log, in bytes.
-const maxAuthorText = 1000
+// MaxAuthorText limits the author and reason in the audit log, in bytes.
+const MaxAuthorText = 1000
 
-// authorName returns the credential's name for the audit log. Local callers and nodes have none, and state one.
-func authorName(ctx context.Context, stated string) string {
+// AuthorName returns the credential's name for the audit log. Local callers and nodes have none, and state one.
+func AuthorName(ctx context.Context, stated string) string {
 	switch who := access.Caller(ctx); who.Role {
 	case "", access.Local, access.Node:
 		return stated
@@ -21,12 +21,12 @@ func authorName(ctx context.Context, stated string) string {
 	}
 }
 
-// validateAuthor validates the author and reason for the audit log.
-func validateAuthor(by, reason string) error {
+// ValidateAuthor validates the author and reason for the audit log.
+func ValidateAuthor(by, reason string) error {
 	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
-		if len(f.text) > maxAuthorText {
+		if len(f.text) > MaxAuthorText {
 			return fmt.Errorf("%w: %s has %d bytes: write at most %d",
-				inspection.ErrInvalid, f.field, len(f.text), maxAuthorText)
+				inspection.ErrInvalid, f.field, len(f.text), MaxAuthorText)
 		}
 	}
 	if by == "" {

@@ -141,7 +141,7 @@ func (s *AgentService) address(ctx context.Context, r cameraRequest, c *assayv1.
 func (s *AgentService) read(ctx context.Context, id string, c *assayv1.AgentCommand) (*assayv1.AgentReply, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), agentReadTimeout)
 	defer cancel()
-	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
+	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
 		return s.call(ctx, id, c)
 	})
 }
@@ -217,7 +217,7 @@ func (s *AgentService) AddCamera(
 	if key.Line == "" || key.Station == "" || key.Camera == "" || r.GetSource() == nil {
 		return nil, fmt.Errorf("%w: give name, line, station and source", inspection.ErrInvalid)
 	}
-	_, err := allowedLines(ctx, []string{key.Line})
+	_, err := AllowedLines(ctx, []string{key.Line})
 	err = cmp.Or(err, inspection.ValidName("line", key.Line), inspection.ValidName("station", key.Station),
 		inspection.ValidName("name", key.Camera))
 	if err != nil {
@@ -301,7 +301,7 @@ func (s *AgentService) change(
 	c *assayv1.AgentCommand,
 	body confirmation,
 ) (*assayv1.CameraActionResponse, error) {
-	if err := validateAuthor(cmp.Or(body.GetBy(), "nobody"), body.GetReason()); err != nil {
+	if err := ValidateAuthor(cmp.Or(body.GetBy(), "nobody"), body.GetReason()); err != nil {
 		return nil, err
 	}
 	setup := s.inSetup(c.GetLine(), c.GetStation())
@@ -315,7 +315,7 @@ func (s *AgentService) change(
 	detached := context.WithoutCancel(ctx)
 	ctx, cancel := context.WithTimeout(detached, agentChangeTimeout)
 	defer cancel()
-	reply, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
+	reply, err := AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
 		return s.call(ctx, body.GetId(), c)
 	})
 	entry := inspection.AuditEntry{

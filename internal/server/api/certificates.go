@@ -34,8 +34,8 @@ type Issuer interface {
 // CertificateService manages client certificates and the CA.
 type CertificateService struct {
 	assayv1.UnsafeCertificateServiceServer
+	*Env
 	Issuer Issuer // nil: the node has no TLS
-	Audit  inspection.Auditor
 }
 
 // Register adds the service.

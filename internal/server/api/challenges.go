@@ -58,7 +58,7 @@ func (s *ChallengeService) ListChallengeEvents(
 	ctx context.Context,
 	r *assayv1.ListChallengeEventsRequest,
 ) (*assayv1.ListChallengeEventsResponse, error) {
-	size, before, err := parsePage(r)
+	size, before, err := ParsePage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (s *ChallengeService) ListChallengeEvents(
 	}
 	resp := &assayv1.ListChallengeEventsResponse{Events: proto.FromChallengeEvents(events)}
 	if len(events) == size {
-		resp.NextPageToken = pageToken(uint64(events[size-1].Number))
+		resp.NextPageToken = PageToken(uint64(events[size-1].Number))
 	}
 	return resp, nil
 }
@@ -117,13 +117,13 @@ func (s *ChallengeService) waive(
 	w := inspection.ChallengeWaiver{
 		Line:    q.Line,
 		Station: q.Station,
-		By:      authorName(ctx, r.GetBy()),
+		By:      AuthorName(ctx, r.GetBy()),
 		Reason:  r.GetReason(),
 	}
 	if err := w.Validate(); err != nil {
 		return nil, err
 	}
-	if _, err := allowedLines(ctx, []string{w.Line}); err != nil {
+	if _, err := AllowedLines(ctx, []string{w.Line}); err != nil {
 		return nil, err
 	}
 	if err := record(ctx, w); err != nil {

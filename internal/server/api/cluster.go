@@ -34,9 +34,9 @@ type Leases interface {
 // ClusterService lists the members of the cluster, and forgets those that are gone.
 type ClusterService struct {
 	assayv1.UnsafeClusterServiceServer
+	*Env
 	Cluster Cluster
 	Leases  Leases // nil: the interlock waits for no node
-	Audit   inspection.Auditor
 }
 
 // Register adds the service.

@@ -53,8 +53,8 @@ func (s *ContainmentService) CreateContainment(
 	ctx context.Context,
 	r *assayv1.CreateContainmentRequest,
 ) (_ *assayv1.Containment, err error) {
-	by := authorName(ctx, r.GetBy())
-	if err := validateAuthor(by, ""); err != nil {
+	by := AuthorName(ctx, r.GetBy())
+	if err := ValidateAuthor(by, ""); err != nil {
 		return nil, err
 	}
 	if (r.GetScope() == nil) == (len(r.GetReplayIds()) == 0) {
@@ -67,7 +67,7 @@ func (s *ContainmentService) CreateContainment(
 	if scope.Line != "" {
 		scope.Lines = []string{scope.Line}
 	}
-	if scope.Lines, err = allowedLines(ctx, scope.Lines); err != nil {
+	if scope.Lines, err = AllowedLines(ctx, scope.Lines); err != nil {
 		return nil, err
 	}
 	return containmentAnswer(s.Containments.PlanHold(ctx, scope, by))
@@ -93,8 +93,8 @@ func (s *ContainmentService) ApplyContainment(
 	if _, err := s.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
-	by := authorName(ctx, r.GetBy())
-	if err := validateAuthor(by, r.GetReason()); err != nil {
+	by := AuthorName(ctx, r.GetBy())
+	if err := ValidateAuthor(by, r.GetReason()); err != nil {
 		return nil, err
 	}
 	return containmentAnswer(s.Containments.Apply(ctx, r.GetId(), r.GetUnjudged(), by, r.GetReason()))
@@ -108,8 +108,8 @@ func (s *ContainmentService) UndoContainment(
 	if _, err := s.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
-	by := authorName(ctx, r.GetBy())
-	if err := validateAuthor(by, r.GetReason()); err != nil {
+	by := AuthorName(ctx, r.GetBy())
+	if err := ValidateAuthor(by, r.GetReason()); err != nil {
 		return nil, err
 	}
 	return containmentAnswer(s.Containments.Undo(ctx, r.GetId(), by, r.GetReason()))
@@ -120,7 +120,7 @@ func (s *ContainmentService) ListContainments(
 	ctx context.Context,
 	r *assayv1.ListContainmentsRequest,
 ) (*assayv1.ListContainmentsResponse, error) {
-	size, before, err := parsePage(r)
+	size, before, err := ParsePage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +130,7 @@ func (s *ContainmentService) ListContainments(
 	}
 	resp := &assayv1.ListContainmentsResponse{}
 	if len(all) > size {
-		resp.NextPageToken = pageToken(uint64(all[size-1].Number))
+		resp.NextPageToken = PageToken(uint64(all[size-1].Number))
 	}
 	for _, c := range all[:min(len(all), size)] {
 		resp.Containments = append(resp.Containments, proto.FromContainment(c))
@@ -143,7 +143,7 @@ func (s *ContainmentService) ListContainmentItems(
 	ctx context.Context,
 	r *assayv1.ListContainmentItemsRequest,
 ) (*assayv1.ListContainmentItemsResponse, error) {
-	size, before, err := parsePage(r)
+	size, before, err := ParsePage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func (s *ContainmentService) ListContainmentItems(
 	}
 	resp := &assayv1.ListContainmentItemsResponse{}
 	if len(all) > size {
-		resp.NextPageToken = pageToken(uint64(all[size-1].Number))
+		resp.NextPageToken = PageToken(uint64(all[size-1].Number))
 	}
 	for _, it := range all[:min(len(all), size)] {
 		resp.Items = append(resp.Items, proto.FromContainmentItem(it))

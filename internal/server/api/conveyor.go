@@ -94,7 +94,7 @@ func (s *ConveyorService) ReportWaiting(
 		Waited:  in.GetWaited(),
 	}
 	at := inspection.JobOrder{Line: b.GetLine(), Station: b.GetStation()}
-	_, forbidden := allowedLines(ctx, []string{at.Line})
+	_, forbidden := AllowedLines(ctx, []string{at.Line})
 	err := cmp.Or(at.Validate(), forbidden, inspection.ValidName("serial", b.GetSerial()),
 		inspection.ValidName("reason", b.GetReason()))
 	if err == nil {

@@ -15,7 +15,7 @@ func (s *ResultService) RecordDispositions(
 	r *assayv1.RecordDispositionsRequest,
 ) (*assayv1.RecordDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		return nil, err
 	}
 	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())
@@ -49,7 +49,7 @@ func parseDispositions(
 // resolveOperator returns the caller's name, or the stated one where the caller has none.
 func resolveOperator(ctx context.Context, operator string) (string, error) {
 	stated := inspection.CleanName(operator) // a badge is scanned like a serial
-	by := inspection.CleanName(authorName(ctx, stated))
+	by := inspection.CleanName(AuthorName(ctx, stated))
 	if stated != "" && stated != by {
 		// A browser may hold one person's unsent dispositions when the next one logs in.
 		return "", fmt.Errorf(

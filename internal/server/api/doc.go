@@ -3,6 +3,8 @@
 // nil means. Its Register method adds it to a server, which also serves the routes that its calls declare.
 // A unary handler returns plain errors: the server turns them into gRPC or HTTP codes.
 //
+// A Feature has its handlers in its own package. They use the Host and the helpers that this package exports.
+//
 // A service embeds the generated Unsafe interface instead of the Unimplemented struct, so that a missing or misnamed
 // handler does not compile.
 //

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -34,9 +33,8 @@ type Exporter interface {
 // ExportService streams records as a file.
 type ExportService struct {
 	assayv1.UnsafeExportServiceServer
+	*Env
 	Exporter Exporter
-	Drain    *transport.Drain
-	Errors   *apierror.Reporter
 }
 
 // Register adds the service and its REST route.
@@ -66,13 +64,13 @@ func (s *ExportService) export(
 ) (none inspection.ExportSummary, _ error) {
 	q, err := proto.ToFilter(r.GetFilter())
 	q.CleanNames()
-	if err := cmp.Or(err, validateQuery(q)); err != nil {
+	if err := cmp.Or(err, ValidateQuery(q)); err != nil {
 		return none, err
 	}
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return none, err
 	}
-	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.ExportSummary, error) {
+	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.ExportSummary, error) {
 		return s.Exporter.Export(
 			ctx,
 			inspection.ExportRequest{

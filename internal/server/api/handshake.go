@@ -39,7 +39,7 @@ func (s *StationService) serveStation(
 	*line = inspection.CleanName(*line)
 	*station = inspection.CleanName(*station)
 	return s.serve(ctx, func(ctx context.Context) error {
-		if _, err := allowedLines(ctx, []string{*line}); err != nil {
+		if _, err := AllowedLines(ctx, []string{*line}); err != nil {
 			return err
 		}
 		return run(ctx)
@@ -49,7 +49,7 @@ func (s *StationService) serveStation(
 // actingFor returns the credential's name, with the one for which a gateway says that it acts.
 func actingFor(ctx context.Context, stated string) (string, error) {
 	stated = inspection.CleanName(stated)
-	name := cmp.Or(authorName(ctx, stated), "a local client")
+	name := cmp.Or(AuthorName(ctx, stated), "a local client")
 	if stated != "" && stated != name {
 		name += " for " + stated
 	}
@@ -113,7 +113,7 @@ func (s *StationService) ReportEviction(
 			return err
 		}
 		server := "OPC UA server"
-		if key := authorName(ctx, ""); key != "" {
+		if key := AuthorName(ctx, ""); key != "" {
 			server += " with the key " + key
 		}
 		s.Router.Handshakes().WarnOfEviction(server, r.GetCaller(), int(r.GetSessions()))

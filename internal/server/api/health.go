@@ -13,7 +13,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
@@ -30,12 +29,11 @@ type RecipeLister interface {
 // SERVING only while that recipe's model is warm.
 type HealthService struct {
 	healthgrpc.UnimplementedHealthServer
+	*Env
 	Readiness    *Readiness
 	Catalog      RecipeLister
 	Started      func() bool   // must not wait
 	PollInterval time.Duration // of a health watch
-	Drain        *transport.Drain
-	Errors       *apierror.Reporter
 }
 
 // Register adds the service and the probes.

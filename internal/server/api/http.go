@@ -9,7 +9,7 @@ import (
 )
 
 // MaxBodyMemory is the most that a handler holds of a request body, in bytes.
-const MaxBodyMemory = max(httpjson.MaxBodyBytes, productFormMemory)
+const MaxBodyMemory = max(httpjson.MaxBodyBytes, formMemory)
 
 func orEmpty(list []string) []string {
 	if list == nil {
@@ -18,8 +18,8 @@ func orEmpty(list []string) []string {
 	return list
 }
 
-// abortOnDrain runs work that takes too long for a shutdown to wait for it.
-func abortOnDrain[T any](
+// AbortOnDrain runs work that takes too long for a shutdown to wait for it.
+func AbortOnDrain[T any](
 	ctx context.Context,
 	drain *transport.Drain,
 	work func(context.Context) (T, error),

@@ -37,7 +37,7 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
 		return
 	}
-	setImageHeaders(w.Header(), string(id), info)
+	SetImageHeaders(w.Header(), string(id), info)
 	http.ServeContent(w, r, "", time.Time{}, content)
 }
 
@@ -75,7 +75,7 @@ func (s *ResultService) openImage(
 	ctx context.Context,
 	id inspection.ResultID,
 ) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		return nil, inspection.ImageInfo{}, err
 	}
 	content, info, err := s.Images.Open(ctx, id)
@@ -88,7 +88,8 @@ func (s *ResultService) openImage(
 	return content, info, nil
 }
 
-func setImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
+// SetImageHeaders describes an image whose name always means the same bytes.
+func SetImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
 	contentType := "application/octet-stream"
 	extension := "raw"
 	switch info.Format {
@@ -116,7 +117,7 @@ func setImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
 // handleHeatmap sends a result's first heatmap as PNG, with its area and score range in headers.
 func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	id := inspection.ResultID(r.PathValue("id"))
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
@@ -144,18 +145,19 @@ func (s *ResultService) handleHeatmap(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(m.PNG)
 }
 
-func (s *ResultService) resultSource(r *http.Request) (imageSource, error) {
-	return s.imageOf(r.Context(), inspection.ResultID(r.PathValue("id")))
+func (s *ResultService) resultSource(r *http.Request) (ImageSource, error) {
+	return s.ImageOf(r.Context(), inspection.ResultID(r.PathValue("id")))
 }
 
-func (s *ResultService) imageOf(ctx context.Context, id inspection.ResultID) (imageSource, error) {
-	err := validateID(id)
+// ImageOf lets the Viewer show a result's image. ErrNotFound for one of another line.
+func (s *ResultService) ImageOf(ctx context.Context, id inspection.ResultID) (ImageSource, error) {
+	err := ValidateID(id)
 	if err == nil { // another caller may have put the image in the cache
 		err = checkVisible(ctx, s.Results, id)
 	}
-	return imageSource{
-		key: string(id),
-		open: func(ctx context.Context) (inspection.Image, error) {
+	return ImageSource{
+		Key: string(id),
+		Open: func(ctx context.Context) (inspection.Image, error) {
 			content, info, err := s.openImage(ctx, id)
 			if err != nil {
 				return inspection.Image{}, err
@@ -175,4 +177,17 @@ func (s *ResultService) imageOf(ctx context.Context, id inspection.ResultID) (im
 			}, nil
 		},
 	}, err
+}
+
+// TemplateImage returns the image of a template, without a copy.
+func TemplateImage(t inspection.Template) inspection.Image {
+	return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}
+}
+
+// TemplateSource lets the Viewer show a template.
+func TemplateSource(t inspection.Template) ImageSource {
+	return ImageSource{
+		Key:  t.Digest,
+		Open: func(context.Context) (inspection.Image, error) { return TemplateImage(t), nil },
+	}
 }

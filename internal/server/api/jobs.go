@@ -57,7 +57,7 @@ func (s *JobService) GetJob(ctx context.Context, r *assayv1.GetJobRequest) (*ass
 	if err := at.Validate(); err != nil {
 		return nil, err
 	}
-	if _, err := allowedLines(ctx, []string{at.Line}); err != nil {
+	if _, err := AllowedLines(ctx, []string{at.Line}); err != nil {
 		return nil, err
 	}
 	all, err := s.JobOrders.OrdersOf(ctx, at.Line, at.Station, maxOrders+1)
@@ -85,16 +85,16 @@ func (s *JobService) SetJob(
 		Product:   r.GetProduct(),
 		Recipe:    r.GetRecipe(),
 		Expected:  int(r.GetExpected()),
-		By:        authorName(ctx, r.GetBy()),
+		By:        AuthorName(ctx, r.GetBy()),
 		Peer:      transport.PeerAddress(ctx),
 	}
 	o.CleanNames()
 	err := o.Validate()
 	if err == nil {
-		err = validateAuthor(o.By, "")
+		err = ValidateAuthor(o.By, "")
 	}
 	if err == nil {
-		_, err = allowedLines(ctx, []string{o.Line})
+		_, err = AllowedLines(ctx, []string{o.Line})
 	}
 	if err != nil {
 		return nil, err

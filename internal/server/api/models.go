@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -50,10 +49,9 @@ type Versions interface {
 // ModelService lists, profiles, uploads and activates models.
 type ModelService struct {
 	assayv1.UnsafeModelServiceServer
-	Behind   NodesBehind
+	*Env
 	Catalog  ModelCatalog
 	Versions Versions
-	Errors   *apierror.Reporter
 	Log      *slog.Logger
 
 	MaxUploadBytes int64 // of all files of a form
@@ -88,7 +86,7 @@ func (s *ModelService) GetModel(
 ) (*assayv1.GetModelResponse, error) {
 	name := r.GetName()
 	version := r.GetVersion()
-	if err := validateName(name, version); err != nil {
+	if err := ValidateName(name, version); err != nil {
 		return nil, err
 	}
 	m, manifest, err := s.Catalog.Model(name, version)
@@ -103,7 +101,7 @@ func (s *ModelService) ProfileModel(
 	ctx context.Context,
 	r *assayv1.ProfileModelRequest,
 ) (*assayv1.ProfileModelResponse, error) {
-	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
+	if err := ValidateName(r.GetName(), r.GetVersion()); err != nil {
 		return nil, err
 	}
 	p, err := s.Catalog.ProfileModel(ctx, r.GetName(), r.GetVersion(), r.GetMeasure())
@@ -156,8 +154,8 @@ func fromRunEstimate(e inspection.RunEstimate) *assayv1.RunEstimate {
 	}
 }
 
-// validateName checks the name of a recipe or a model, and its version.
-func validateName(name, version string) error {
+// ValidateName checks the name of a recipe or a model, and its version.
+func ValidateName(name, version string) error {
 	if name == "" {
 		return fmt.Errorf("%w: name is empty", inspection.ErrInvalid)
 	}

@@ -27,8 +27,8 @@ type NodeService struct {
 	Started   time.Time
 	Readiness *Readiness
 	Load      CameraLoad
-	Alarms    Alarms
-	Stations  *arming.Stations // nil: no station is armed
+	Alarms    func(context.Context) []*assayv1.Alarm // the active ones that the caller may see
+	Stations  *arming.Stations                       // nil: no station is armed
 	Members   *ClusterService
 	Peers     Peers
 }
@@ -56,7 +56,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Devices:        proto.FromDevices(st.Devices),
 		Streams:        uint32(max(s.Load.OpenStreams(), 0)),
 		InFlight:       uint32(max(s.Load.FramesInFlight(), 0)),
-		Alarms:         activeAlarms(ctx, s.Alarms, "", ""),
+		Alarms:         s.Alarms(ctx),
 		Storage: &assayv1.Storage{
 			Directory:        st.Storage.Directory,
 			FreeBytes:        st.Storage.Free,

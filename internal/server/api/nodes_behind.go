@@ -13,8 +13,8 @@ import (
 // NodesBehind names the nodes that have not seen the changes that were committed before the call. nil: there are none.
 type NodesBehind func(context.Context) ([]string, error)
 
-// warning is for the response to a change. It is empty if all nodes have the change.
-func (b NodesBehind) warning(ctx context.Context) string {
+// Warning is for the response to a change. It is empty if all nodes have the change.
+func (b NodesBehind) Warning(ctx context.Context) string {
 	if b == nil {
 		return ""
 	}
@@ -33,13 +33,13 @@ func (b NodesBehind) warning(ctx context.Context) string {
 func (b NodesBehind) revision(ctx context.Context, r inspection.Revision) *assayv1.Revision {
 	m := proto.FromRevision(r)
 	if r.Number != 0 {
-		m.Warning = b.warning(ctx)
+		m.Warning = b.Warning(ctx)
 	}
 	return m
 }
 
-// activation describes the outcome of a change.
-func (b NodesBehind) activation(ctx context.Context, a inspection.Activation) *assayv1.Activation {
-	a.Warning = strings.Trim(a.Warning+"; "+b.warning(ctx), "; ")
+// Activation describes the outcome of a change.
+func (b NodesBehind) Activation(ctx context.Context, a inspection.Activation) *assayv1.Activation {
+	a.Warning = strings.Trim(a.Warning+"; "+b.Warning(ctx), "; ")
 	return fromActivation(a)
 }

@@ -17,9 +17,9 @@ type pageRequest interface {
 	GetPageToken() string
 }
 
-// parsePage reads the paging of a list that is ordered by a descending number. The page holds the entries below
+// ParsePage reads the paging of a list that is ordered by a descending number. The page holds the entries below
 // before; 0 means from the newest.
-func parsePage(r pageRequest) (size int, before uint64, err error) {
+func ParsePage(r pageRequest) (size int, before uint64, err error) {
 	size = int(r.GetPageSize())
 	if size < 0 || size > maxPageSize {
 		return 0, 0, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100",
@@ -37,5 +37,5 @@ func parsePage(r pageRequest) (size int, before uint64, err error) {
 	return cmp.Or(size, defaultPageSize), before, nil
 }
 
-// pageToken returns the token that parsePage reads as before.
-func pageToken(before uint64) string { return strconv.FormatUint(before, 10) }
+// PageToken returns the token that ParsePage reads as before.
+func PageToken(before uint64) string { return strconv.FormatUint(before, 10) }

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -47,6 +46,8 @@ type Parts interface {
 	// concerned. ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different
 	// repair.
 	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
+	// FreeParts records which parts count again after a restore.
+	FreeParts(ctx context.Context, w inspection.RestoreWaiver) error
 }
 
 // maxDetailedParts bounds a page of parts with details, so that these fit into gRPC's default limit of 4 MiB.
@@ -69,16 +70,12 @@ type RecipeRevisions interface {
 // PartService queries and updates parts, answers the interlock, and reports on deliveries to the MES.
 type PartService struct {
 	assayv1.UnsafePartServiceServer
-	Parts          Parts        // see ScopeParts
-	Details        PartDetails  // nil: parts have no details
-	Results        ResultGetter // see ScopeResults
-	Catalog        RecipeRevisions
-	Deliveries     Deliveries
-	RestoreWaivers RestoreWaivers // nil: no part is ever held
-	Drain          *transport.Drain
-	Errors         *apierror.Reporter
-	Audit          inspection.Auditor
-	Log            *slog.Logger
+	*Env
+	Parts   Parts        // see ScopeParts
+	Details PartDetails  // nil: parts have no details
+	Results ResultGetter // see ScopeResults
+	Catalog RecipeRevisions
+	Log     *slog.Logger
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -114,7 +111,7 @@ func (s *PartService) WatchParts(
 // GetPart implements assayv1.PartServiceServer.
 func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*assayv1.GetPartResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		return nil, err
 	}
 	p, err := s.Parts.Part(ctx, id)
@@ -196,7 +193,7 @@ func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspe
 	q.CleanNames()
 	q.Limit = int(pageSize)
 	q.Cursor = cursor
-	return q, validateQuery(inspection.Query{
+	return q, ValidateQuery(inspection.Query{
 		Serial:    q.Serial,
 		Line:      q.Line,
 		Station:   q.Station,
@@ -290,7 +287,7 @@ func (s *PartService) ListPartChanges(
 		)
 	}
 	watch := &assayv1.WatchPartsRequest{Filter: r.GetFilter(), PageSize: r.GetPageSize(), Details: r.GetDetails()}
-	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.WatchPartsResponse, error) {
+	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.WatchPartsResponse, error) {
 		return s.listPartChanges(ctx, watch, r.GetCursor(), wait)
 	})
 }

@@ -17,7 +17,7 @@ func (s *PartService) SetSerial(
 ) (*assayv1.SetSerialResponse, error) {
 	id := inspection.ResultID(r.GetId())
 	serial := inspection.CleanName(r.GetSerial())
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		return nil, err
 	}
 	if serial == "" {
@@ -49,7 +49,7 @@ func (s *PartService) RecordPartDispositions(
 	r *assayv1.RecordPartDispositionsRequest,
 ) (*assayv1.RecordPartDispositionsResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	if err := validateID(id); err != nil {
+	if err := ValidateID(id); err != nil {
 		return nil, err
 	}
 	dispositions, err := parseDispositions(ctx, r.GetOperator(), r.GetDispositions())

@@ -11,7 +11,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -52,12 +51,11 @@ type ResultLister interface {
 // QueueService serves the review queue: claims, bulk decisions and the event stream.
 type QueueService struct {
 	assayv1.UnsafeReviewServiceServer
+	*Env
 	Node      string
 	Queue     Queue
 	Results   ResultLister // see ScopeResults
 	Readiness *Readiness
-	Drain     *transport.Drain
-	Errors    *apierror.Reporter
 	Log       *slog.Logger
 }
 
@@ -71,7 +69,7 @@ func (s *QueueService) Register(server grpc.ServiceRegistrar, mux transport.Rout
 func (s *QueueService) parseClaim(ctx context.Context, r *assayv1.ClaimRequest) (c inspection.Claim, err error) {
 	c.Result = inspection.ResultID(r.GetId())
 	c.Client = r.GetClient()
-	if err := errors.Join(validateID(c.Result), inspection.ValidName("client", c.Client)); err != nil {
+	if err := errors.Join(ValidateID(c.Result), inspection.ValidName("client", c.Client)); err != nil {
 		return c, err
 	}
 	if c.Operator, err = requireOperator(ctx, r.GetOperator()); err != nil {
@@ -179,7 +177,7 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	}
 	unseen := 0
 	for _, t := range body.GetResults() {
-		if err := validateID(inspection.ResultID(t.GetId())); err != nil {
+		if err := ValidateID(inspection.ResultID(t.GetId())); err != nil {
 			return err
 		}
 		if t.GetRevision() == 0 {
@@ -203,10 +201,10 @@ func checkBulk(who access.Principal, body *assayv1.BulkDecisionRequest) error {
 	return nil
 }
 
-// WithdrawBulkDecision implements assayv1.ReviewServiceServer.
-func (s *QueueService) WithdrawBulkDecision(
+// RemoveBulkDecision implements assayv1.ReviewServiceServer.
+func (s *QueueService) RemoveBulkDecision(
 	ctx context.Context,
-	r *assayv1.WithdrawBulkDecisionRequest,
+	r *assayv1.RemoveBulkDecisionRequest,
 ) (*assayv1.BulkDecisionResponse, error) {
 	by, err := requireOperator(ctx, r.GetOperator())
 	if err != nil {

@@ -97,7 +97,7 @@ func (s *RecipeService) ExportRecipe(
 			return s.Errors.Status(ctx, "ExportRecipe", err)
 		}
 		for chunk := range slices.Chunk(t.Data, templateChunk) {
-			file := fromAttachment(a)
+			file := FromAttachment(a)
 			file.Data = chunk
 			if err := stream.Send(&assayv1.ExportRecipeResponse{Template: file}); err != nil {
 				return err
@@ -107,7 +107,8 @@ func (s *RecipeService) ExportRecipe(
 	return nil
 }
 
-func fromAttachment(a inspection.Attachment) *assayv1.TemplateFile {
+// FromAttachment names a template, without its data.
+func FromAttachment(a inspection.Attachment) *assayv1.TemplateFile {
 	return &assayv1.TemplateFile{Name: path.Base(a.Path), Sha256: a.Digest}
 }
 
@@ -116,7 +117,7 @@ func (s *RecipeService) ApplyRecipe(
 	stream grpc.ClientStreamingServer[assayv1.ApplyRecipeRequest, assayv1.ApplyRecipeResponse],
 ) error {
 	ctx := stream.Context()
-	var upload recipeUpload
+	var upload RecipeUpload
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -125,7 +126,7 @@ func (s *RecipeService) ApplyRecipe(
 		if err != nil {
 			return err
 		}
-		if err := upload.add(m); err != nil {
+		if err := upload.Add(m); err != nil {
 			return s.Errors.Status(ctx, "ApplyRecipe", err)
 		}
 	}
@@ -142,20 +143,21 @@ func (s *RecipeService) handleApply(w http.ResponseWriter, r *http.Request) (*as
 	if err := httpjson.ReadBody(w, r, body); err != nil {
 		return nil, err
 	}
-	var upload recipeUpload
-	if err := upload.add(body); err != nil {
+	var upload RecipeUpload
+	if err := upload.Add(body); err != nil {
 		return nil, err
 	}
 	return s.apply(r.Context(), upload.RecipeChange)
 }
 
-// recipeUpload joins the messages of an ApplyRecipe.
-type recipeUpload struct {
+// RecipeUpload joins the messages of an ApplyRecipe.
+type RecipeUpload struct {
 	inspection.RecipeChange
-	bytes int // of all templates
+	Bytes int // of all templates
 }
 
-func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
+// Add takes the next message. The error wraps ErrInvalid.
+func (u *RecipeUpload) Add(m *assayv1.ApplyRecipeRequest) error {
 	if (m.GetYaml() == "") == (u.YAML == nil) {
 		return fmt.Errorf("%w: yaml belongs into the first message, and into no other", inspection.ErrInvalid)
 	}
@@ -177,8 +179,8 @@ func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
 		}
 		t := &u.Templates[len(u.Templates)-1]
 		t.Data = append(t.Data, file.GetData()...)
-		u.bytes += len(file.GetData()) + len(file.GetName()) + len(file.GetSha256())
-		if err := recipe.CheckTemplateSizes(len(u.Templates), len(t.Data), u.bytes); err != nil {
+		u.Bytes += len(file.GetData()) + len(file.GetName()) + len(file.GetSha256())
+		if err := recipe.CheckTemplateSizes(len(u.Templates), len(t.Data), u.Bytes); err != nil {
 			return err
 		}
 	}
@@ -186,22 +188,22 @@ func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
 }
 
 func (s *RecipeService) apply(ctx context.Context, c inspection.RecipeChange) (*assayv1.ApplyRecipeResponse, error) {
-	c.By = authorName(ctx, c.By)
-	if err := validateChange(c.By, c.Reason); err != nil {
+	c.By = AuthorName(ctx, c.By)
+	if err := ValidateChange(c.By, c.Reason); err != nil {
 		return nil, err
 	}
-	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.ApplyRecipeResponse, error) {
+	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.ApplyRecipeResponse, error) {
 		active, changed, err := s.Catalog.ApplyRecipe(ctx, c)
 		return &assayv1.ApplyRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 	})
 }
 
-// validateChange checks the author and the reason of a revision.
-func validateChange(by, reason string) error {
+// ValidateChange checks the author and the reason of a revision.
+func ValidateChange(by, reason string) error {
 	if strings.TrimSpace(reason) == "" {
 		return fmt.Errorf("%w: reason is empty: say why the change is made", inspection.ErrInvalid)
 	}
-	return validateAuthor(by, reason)
+	return ValidateAuthor(by, reason)
 }
 
 // changeRequest is what the requests for a rollback and a retirement share.
@@ -216,13 +218,13 @@ func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeReq
 	r := inspection.RecipeRequest{
 		Name:   m.GetName(),
 		Base:   int(m.GetBase()),
-		By:     authorName(ctx, m.GetBy()),
+		By:     AuthorName(ctx, m.GetBy()),
 		Reason: m.GetReason(),
 	}
 	if r.Base < 1 {
 		return r, fmt.Errorf("%w: base is %d: give the number of the active revision", inspection.ErrInvalid, r.Base)
 	}
-	return r, errors.Join(validateName(r.Name, ""), validateChange(r.By, r.Reason))
+	return r, errors.Join(ValidateName(r.Name, ""), ValidateChange(r.By, r.Reason))
 }
 
 // RollbackRecipe implements assayv1.RecipeServiceServer.
@@ -235,7 +237,7 @@ func (s *RecipeService) RollbackRecipe(
 		return nil, err
 	}
 	r.Override = m.GetOverride()
-	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
+	return AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
 		active, changed, err := s.Catalog.RollBackRecipe(ctx, r, int(m.GetTo()))
 		return &assayv1.RollbackRecipeResponse{Revision: s.Behind.revision(ctx, active), Changed: changed}, err
 	})

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -37,11 +36,8 @@ type RecipeCatalog interface {
 // RecipeService serves and changes recipes and their reference images.
 type RecipeService struct {
 	assayv1.UnsafeRecipeServiceServer
-	Behind  NodesBehind
+	*Env
 	Catalog RecipeCatalog
-	Viewer  *Viewer
-	Drain   *transport.Drain
-	Errors  *apierror.Reporter
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -49,7 +45,7 @@ func (s *RecipeService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	assayv1.RegisterRecipeServiceServer(server, s)
 	const reference = "GET /v1/recipes/{name}/revisions/{revision}/references/{key}"
 	mux.HandleFunc(reference, s.handleReference)
-	s.Viewer.registerRoutes(mux, reference, s.referenceSource)
+	s.Viewer.RegisterRoutes(mux, reference, s.referenceSource)
 	mux.Handle("POST /v1/recipes", httpjson.LongRunning(s.Errors, httpjson.Answer(s.Errors, s.handleApply)))
 }
 
@@ -60,7 +56,7 @@ func (s *RecipeService) ListRecipes(
 ) (*assayv1.ListRecipesResponse, error) {
 	resp := &assayv1.ListRecipesResponse{Problems: s.Catalog.Problems()}
 	for _, r := range s.Catalog.Recipes() {
-		resp.Recipes = append(resp.Recipes, fromRecipe(r))
+		resp.Recipes = append(resp.Recipes, FromRecipe(r))
 	}
 	return resp, nil
 }
@@ -77,9 +73,9 @@ func (s *RecipeService) GetRecipe(
 	if err != nil {
 		return nil, fmt.Errorf("recipe %q: %w", r.GetName(), err)
 	}
-	resp := &assayv1.GetRecipeResponse{Recipe: fromRecipe(st), Yaml: text}
+	resp := &assayv1.GetRecipeResponse{Recipe: FromRecipe(st), Yaml: text}
 	for _, a := range st.Revision.Attachments {
-		resp.Templates = append(resp.Templates, fromAttachment(a))
+		resp.Templates = append(resp.Templates, FromAttachment(a))
 	}
 	return resp, nil
 }
@@ -90,10 +86,11 @@ func validateRevision(name string, revision int) error {
 		return fmt.Errorf("%w: revision is %d: count from 1, or give 0 for the current one",
 			inspection.ErrInvalid, revision)
 	}
-	return validateName(name, "")
+	return ValidateName(name, "")
 }
 
-func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
+// FromRecipe returns the message for a recipe.
+func FromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	r := st.Recipe
 	out := &assayv1.Recipe{
 		Ref:           proto.FromRecipeRef(r.Ref()),
@@ -185,7 +182,7 @@ func (s *RecipeService) handleReference(w http.ResponseWriter, r *http.Request) 
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	setImageHeaders(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
+	SetImageHeaders(w.Header(), t.Digest, inspection.ImageInfo{Format: t.Format, SHA256: t.Digest})
 	if revision == 0 {
 		w.Header().Set("Cache-Control", "private, no-cache") // the current revision may change
 	}
@@ -210,7 +207,7 @@ func (s *RecipeService) getTemplate(r *http.Request) (inspection.Template, int32
 	return t, revision, nil
 }
 
-func (s *RecipeService) referenceSource(r *http.Request) (imageSource, error) {
+func (s *RecipeService) referenceSource(r *http.Request) (ImageSource, error) {
 	t, _, err := s.getTemplate(r)
-	return templateSource(t), err
+	return TemplateSource(t), err
 }

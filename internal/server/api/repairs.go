@@ -14,7 +14,7 @@ func (s *PartService) RecordRepair(
 	ctx context.Context,
 	r *assayv1.RecordRepairRequest,
 ) (*assayv1.RecordRepairResponse, error) {
-	caller := authorName(ctx, "")
+	caller := AuthorName(ctx, "")
 	parts, err := s.Parts.Repair(ctx, inspection.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),
 		Line:       inspection.CleanName(r.GetLine()),

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -50,15 +49,10 @@ type Results interface {
 // ResultService serves results with their images, and records dispositions.
 type ResultService struct {
 	assayv1.UnsafeResultServiceServer
-	Node      string
-	Results   Results      // see ScopeResults
-	Images    Images       // see ScopeImages
-	MaxPixels int64        // of an image that a browser is given to decode
-	Taught    TaughtImages // nil: no model has any
-	Catalog   RecipeCatalog
-	Viewer    *Viewer
-	Drain     *transport.Drain
-	Errors    *apierror.Reporter
+	*Env
+	Node    string
+	Results Results // see ScopeResults
+	Images  Images  // see ScopeImages
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -67,8 +61,7 @@ func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
 	mux.HandleFunc("GET /v1/results/{id}/png", s.handlePNG)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
-	s.Viewer.registerRoutes(mux, "GET /v1/results/{id}", s.resultSource)
-	mux.HandleFunc("GET /v1/results/{id}/taught/{key}/view", s.Viewer.handleView(s.taughtSource, parseBoxCrop))
+	s.Viewer.RegisterRoutes(mux, "GET /v1/results/{id}", s.resultSource)
 }
 
 const (
@@ -88,7 +81,7 @@ func (s *ResultService) GetResult(
 	case (id == "") == (r.GetKey() == nil):
 		return nil, fmt.Errorf("%w: give either id or key", inspection.ErrInvalid)
 	case id != "":
-		if err := validateID(id); err != nil {
+		if err := ValidateID(id); err != nil {
 			return nil, err
 		}
 	default:
@@ -142,7 +135,7 @@ func (s *ResultService) ListResults(
 	q, err := proto.ToQuery(r)
 	q.CleanNames()
 	if err == nil {
-		err = validateQuery(q)
+		err = ValidateQuery(q)
 	}
 	if err != nil {
 		return nil, err
@@ -167,7 +160,7 @@ func (s *ResultService) WatchResults(
 	q.CleanNames()
 	q.Cursor = r.GetCursor()
 	if err == nil {
-		err = validateQuery(q)
+		err = ValidateQuery(q)
 	}
 	if err != nil {
 		return s.Errors.Status(stream.Context(), "WatchResults", err)
@@ -190,8 +183,8 @@ func (s *ResultService) WatchResults(
 	return nil
 }
 
-// validateID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
-func validateID(id inspection.ResultID) error {
+// ValidateID checks that an id is what FrameKey.ID makes: it becomes part of a look-up, never of a path.
+func ValidateID(id inspection.ResultID) error {
 	if len(id) != resultIDLength || strings.Trim(string(id), "0123456789abcdef") != "" {
 		return fmt.Errorf("%w: id is not a result id: give the 32 hexadecimal digits of an answer's result_id",
 			inspection.ErrInvalid)
@@ -199,8 +192,8 @@ func validateID(id inspection.ResultID) error {
 	return nil
 }
 
-// validateQuery bounds what a filter may hold.
-func validateQuery(q inspection.Query) error {
+// ValidateQuery bounds what a filter may hold.
+func ValidateQuery(q inspection.Query) error {
 	for _, f := range [...]struct{ name, value string }{
 		{"serial", q.Serial},
 		{"search", q.Search},

@@ -44,7 +44,7 @@ func (s scopedResults) Get(ctx context.Context, id inspection.ResultID) (inspect
 
 func (s scopedResults) List(ctx context.Context, q inspection.Query) (inspection.Page, error) {
 	var err error
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return inspection.Page{}, err
 	}
 	return s.Results.List(ctx, q)
@@ -68,7 +68,7 @@ func (s scopedResults) Watch(
 	send func(r inspection.Result, cursor string) error,
 ) error {
 	var err error
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return err
 	}
 	return s.Results.Watch(ctx, after, q, send)
@@ -101,7 +101,7 @@ func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspecti
 
 // LatestRun returns ErrForbidden instead: the caller names the line, and "not inspected" would be untrue.
 func (s scopedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	if _, err := allowedLines(ctx, []string{line}); err != nil {
+	if _, err := AllowedLines(ctx, []string{line}); err != nil {
 		return inspection.Part{}, err
 	}
 	return s.Parts.LatestRun(ctx, line, station, serial)
@@ -109,7 +109,7 @@ func (s scopedParts) LatestRun(ctx context.Context, line, station, serial string
 
 func (s scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
 	var err error
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return inspection.PartPage{}, err
 	}
 	return s.Parts.ListParts(ctx, q)
@@ -121,7 +121,7 @@ func (s scopedParts) PartsAfter(
 	q inspection.PartQuery,
 ) (inspection.PartPage, error) {
 	var err error
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return inspection.PartPage{}, err
 	}
 	return s.Parts.PartsAfter(ctx, c, q)
@@ -149,7 +149,7 @@ func (s scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...s
 	if r.Line != "" {
 		lines = []string{r.Line}
 	}
-	lines, err := allowedLines(ctx, lines)
+	lines, err := AllowedLines(ctx, lines)
 	if err != nil {
 		return nil, err
 	}
@@ -164,9 +164,9 @@ func (s scopedParts) visible(ctx context.Context, id inspection.ResultID) error 
 	return err
 }
 
-// allowedLines intersects the requested lines with the caller's; an empty list means all. An empty intersection is
+// AllowedLines intersects the requested lines with the caller's; an empty list means all. An empty intersection is
 // therefore ErrForbidden.
-func allowedLines(ctx context.Context, requested []string) ([]string, error) {
+func AllowedLines(ctx context.Context, requested []string) ([]string, error) {
 	who := access.Caller(ctx)
 	switch {
 	case len(who.Lines) == 0:

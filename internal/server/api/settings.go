@@ -34,7 +34,7 @@ type Settings interface {
 // SettingsService shows and changes the plant's settings.
 type SettingsService struct {
 	assayv1.UnsafeSettingsServiceServer
-	Behind   NodesBehind
+	*Env
 	Settings Settings
 }
 
@@ -105,11 +105,11 @@ type settingsRequest interface {
 
 func toSettingsRequest(ctx context.Context, r settingsRequest) (inspection.SettingsRequest, error) {
 	req := inspection.SettingsRequest{
-		Author:        authorName(ctx, r.GetBy()),
+		Author:        AuthorName(ctx, r.GetBy()),
 		Reason:        r.GetReason(),
 		DeleteHistory: r.GetDeleteHistory(),
 	}
-	return req, validateAuthor(req.Author, req.Reason)
+	return req, ValidateAuthor(req.Author, req.Reason)
 }
 
 // ApplySettings implements assayv1.SettingsServiceServer.
@@ -130,7 +130,7 @@ func (s *SettingsService) ApplySettings(
 		return nil, err
 	}
 	resp := &assayv1.ApplySettingsResponse{}
-	warning := s.Behind.warning(ctx)
+	warning := s.Behind.Warning(ctx)
 	for i, revision := range active {
 		outcome := &assayv1.SettingsOutcome{Revision: proto.FromRevision(revision), Changed: added[i]}
 		outcome.Revision.Warning = warning

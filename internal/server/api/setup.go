@@ -55,7 +55,7 @@ func namedStation(ctx context.Context, r stationRequest) (line, station string, 
 		return "", "", fmt.Errorf("%w: line is %.80q and station %.80q: name both",
 			inspection.ErrInvalid, line, station)
 	}
-	_, forbidden := allowedLines(ctx, []string{line})
+	_, forbidden := AllowedLines(ctx, []string{line})
 	return line, station, cmp.Or(inspection.ValidName("line", line), inspection.ValidName("station", station),
 		forbidden)
 }
@@ -106,9 +106,9 @@ func (s *SetupService) prepare(
 	if c.Line, c.Station, err = namedStation(ctx, r); err != nil {
 		return info, err
 	}
-	c.By = authorName(ctx, c.By)
+	c.By = AuthorName(ctx, c.By)
 	c.Reason = strings.TrimSpace(c.Reason)
-	if err := cmp.Or(c.Validate(), validateAuthor(c.By, c.Reason)); err != nil {
+	if err := cmp.Or(c.Validate(), ValidateAuthor(c.By, c.Reason)); err != nil {
 		return info, err
 	}
 	return s.Stations.Station(ctx, c.Line, c.Station)

@@ -11,7 +11,6 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -26,11 +25,10 @@ type StationService struct {
 	assayv1.UnsafeHolderServiceServer
 	assayv1.UnsafeHandshakeServiceServer
 	assayv1.UnsafeHandshakeHolderServiceServer
+	*Env
 	Router  *control.Router
 	Modbus  ModbusServer // nil: there is none
 	Cluster Cluster
-	Drain   *transport.Drain
-	Errors  *apierror.Reporter
 }
 
 // Register adds the services.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
-	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -32,9 +31,9 @@ type Statistics interface {
 // StatsService serves production statistics.
 type StatsService struct {
 	assayv1.UnsafeStatsServiceServer
+	*Env
 	Statistics Statistics // nil: the node keeps none
 	Calendar   func() stats.Calendar
-	Errors     *apierror.Reporter
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -88,7 +87,7 @@ func (s *StatsService) buildReport(ctx context.Context, r *assayv1.GetStatsReque
 	if q.Line != "" { // another line is refused, because a report of zeros would mislead
 		q.Lines = []string{q.Line}
 	}
-	if q.Lines, err = allowedLines(ctx, q.Lines); err != nil {
+	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
 		return stats.Report{}, err
 	}
 	sums, err := s.Statistics.ReadStatistics(ctx, q)

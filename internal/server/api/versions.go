@@ -90,11 +90,11 @@ func versionChange(ctx context.Context, r versionRequest) (inspection.Activation
 	by := inspection.Activation{
 		Model:  r.GetName(),
 		To:     r.GetVersion(),
-		By:     cmp.Or(authorName(ctx, r.GetBy()), "a local caller"),
+		By:     cmp.Or(AuthorName(ctx, r.GetBy()), "a local caller"),
 		Peer:   transport.PeerAddress(ctx),
 		Reason: r.GetReason(),
 	}
-	return by, errors.Join(validateVersion(by.Model, by.To), validateAuthor(by.By, by.Reason))
+	return by, errors.Join(ValidateVersion(by.Model, by.To), ValidateAuthor(by.By, by.Reason))
 }
 
 // receiveFiles reads the files of an upload until the stream ends.
@@ -129,8 +129,8 @@ func (s *ModelService) ActivateModel(
 	ctx context.Context,
 	r *assayv1.ActivateModelRequest,
 ) (*assayv1.ActivateModelResponse, error) {
-	by := authorName(ctx, r.GetBy())
-	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
+	by := AuthorName(ctx, r.GetBy())
+	if err := errors.Join(ValidateVersion(r.GetName(), r.GetVersion()), ValidateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
 	a, changed, err := s.Versions.Activate(ctx, inspection.Activation{
@@ -145,7 +145,7 @@ func (s *ModelService) ActivateModel(
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
 	}
-	return &assayv1.ActivateModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
+	return &assayv1.ActivateModelResponse{Activation: s.Behind.Activation(ctx, a), Changed: changed}, nil
 }
 
 // RollbackModel implements assayv1.ModelServiceServer.
@@ -153,8 +153,8 @@ func (s *ModelService) RollbackModel(
 	ctx context.Context,
 	r *assayv1.RollbackModelRequest,
 ) (*assayv1.RollbackModelResponse, error) {
-	by := authorName(ctx, r.GetBy())
-	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
+	by := AuthorName(ctx, r.GetBy())
+	if err := errors.Join(ValidateName(r.GetName(), ""), ValidateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
 	a, changed, err := s.Versions.Rollback(ctx, inspection.Activation{
@@ -168,7 +168,7 @@ func (s *ModelService) RollbackModel(
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}
-	return &assayv1.RollbackModelResponse{Activation: s.Behind.activation(ctx, a), Changed: changed}, nil
+	return &assayv1.RollbackModelResponse{Activation: s.Behind.Activation(ctx, a), Changed: changed}, nil
 }
 
 // RemoveModel implements assayv1.ModelServiceServer.
@@ -191,7 +191,7 @@ func (s *ModelService) ListActivations(
 	_ context.Context,
 	r *assayv1.ListActivationsRequest,
 ) (*assayv1.ListActivationsResponse, error) {
-	size, before, err := parsePage(r)
+	size, before, err := ParsePage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +202,7 @@ func (s *ModelService) ListActivations(
 
 	resp := &assayv1.ListActivationsResponse{}
 	if len(rest) > size {
-		resp.NextPageToken = pageToken(uint64(len(rest) - size))
+		resp.NextPageToken = PageToken(uint64(len(rest) - size))
 		rest = rest[:size]
 	}
 	for _, a := range rest {
@@ -228,10 +228,10 @@ func fromActivation(a inspection.Activation) *assayv1.Activation {
 	}
 }
 
-// validateVersion checks the name of a model and a version that must be given.
-func validateVersion(name, version string) error {
+// ValidateVersion checks the name of a model and a version that must be given.
+func ValidateVersion(name, version string) error {
 	if version == "" {
 		return fmt.Errorf("%w: version is empty: write NAME@VERSION", inspection.ErrInvalid)
 	}
-	return validateName(name, version)
+	return ValidateName(name, version)
 }

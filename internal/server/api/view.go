@@ -30,28 +30,33 @@ const (
 	cacheTTL       = 30 * time.Second // after the last request
 )
 
-// imageSource is an image that can be shown. Its key always means the same pixels.
-type imageSource struct {
-	key  string
-	open func(context.Context) (inspection.Image, error)
+// ImageSource is an image that can be shown. Its key always means the same pixels.
+type ImageSource struct {
+	Key  string
+	Open func(context.Context) (inspection.Image, error)
 }
 
 // cropFunc maps an image's size to the requested box, in image pixels, and the output size.
 type cropFunc func(full image.Point) (box image.Rectangle, size image.Point, err error)
 
-// registerRoutes adds the crops of the image at a path: a box, or Deep Zoom tiles.
-func (v *Viewer) registerRoutes(mux transport.Router, path string, find func(*http.Request) (imageSource, error)) {
-	mux.HandleFunc(path+"/view", v.handleView(find, parseBoxCrop))
+// RegisterRoutes adds the crops of the image at a path: a box, or Deep Zoom tiles.
+func (v *Viewer) RegisterRoutes(mux transport.Router, path string, find func(*http.Request) (ImageSource, error)) {
+	v.RegisterView(mux, path, find)
 	mux.HandleFunc(path+"/tiles/{level}/{place}", v.handleView(find, parseTileCrop))
 }
 
+// RegisterView is RegisterRoutes without the tiles.
+func (v *Viewer) RegisterView(mux transport.Router, path string, find func(*http.Request) (ImageSource, error)) {
+	mux.HandleFunc(path+"/view", v.handleView(find, parseBoxCrop))
+}
+
 func (v *Viewer) handleView(
-	find func(*http.Request) (imageSource, error),
+	find func(*http.Request) (ImageSource, error),
 	read func(*http.Request) (cropFunc, error),
 ) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		crop, err := read(r)
-		var from imageSource
+		var from ImageSource
 		if err == nil {
 			from, err = find(r)
 		}
@@ -86,7 +91,7 @@ func parseBoxCrop(r *http.Request) (cropFunc, error) {
 	text := q.Get("box")
 	if text == "" {
 		return func(full image.Point) (image.Rectangle, image.Point, error) {
-			return image.Rectangle{Max: full}, fitWithin(full, width), nil
+			return image.Rectangle{Max: full}, FitWithin(full, width), nil
 		}, nil
 	}
 	box, ok := parseBox(text)
@@ -99,7 +104,7 @@ func parseBoxCrop(r *http.Request) (cropFunc, error) {
 			return inside, image.Point{}, fmt.Errorf("%w: box %q is outside an image of %d x %d px",
 				inspection.ErrInvalid, text, full.X, full.Y)
 		}
-		return inside, fitWithin(inside.Size(), width), nil
+		return inside, FitWithin(inside.Size(), width), nil
 	}, nil
 }
 
@@ -122,8 +127,8 @@ func parseBox(text string) (box image.Rectangle, ok bool) {
 	return box, true
 }
 
-// fitWithin returns a size of the same shape that is no wider than width and no higher than maxViewSize.
-func fitWithin(size image.Point, width int) image.Point {
+// FitWithin returns a size of the same shape that is no wider than width and no higher than maxViewSize.
+func FitWithin(size image.Point, width int) image.Point {
 	scale := min(1, float64(width)/float64(size.X), maxViewSize/float64(size.Y))
 	side := func(px int) int { return max(1, int(math.Round(scale*float64(px)))) }
 	return image.Pt(side(size.X), side(size.Y))
@@ -170,7 +175,7 @@ type Viewer struct {
 
 type viewJob struct {
 	ctx   context.Context
-	from  imageSource
+	from  ImageSource
 	crop  cropFunc                // nil: the whole image, as PNG
 	then  func(jpeg []byte) error // further work on the viewer's thread; may be nil
 	reply chan<- viewResult       // buffered
@@ -194,8 +199,14 @@ func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter
 
 // render returns a part of an image as JPEG, or without crop all of it as PNG. It returns ErrOverloaded if the queue
 // is full.
-func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([]byte, error) {
+func (v *Viewer) render(ctx context.Context, from ImageSource, crop cropFunc) ([]byte, error) {
 	return v.submit(viewJob{ctx: ctx, from: from, crop: crop})
+}
+
+// WithCrop gives a part of an image to use, as JPEG. use runs on the viewer's thread, which gives way to inspection.
+func (v *Viewer) WithCrop(ctx context.Context, from ImageSource, crop cropFunc, use func(jpeg []byte) error) error {
+	_, err := v.submit(viewJob{ctx: ctx, from: from, crop: crop, then: use})
+	return err
 }
 
 func (v *Viewer) submit(j viewJob) ([]byte, error) {
@@ -290,13 +301,13 @@ func (c *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 
 func (c *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, error) {
 	for i, d := range *c {
-		if d.key == j.from.key {
+		if d.key == j.from.Key {
 			copy((*c)[1:i+1], (*c)[:i])
 			(*c)[0] = d
 			return d.image, nil
 		}
 	}
-	im, err := j.from.open(j.ctx)
+	im, err := j.from.Open(j.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -305,7 +316,7 @@ func (c *imageCache) get(worker *imaging.Worker, j viewJob) (*imaging.Image, err
 		p.Close()
 		return nil, fmt.Errorf("show image: %w", err)
 	}
-	*c = append(imageCache{{j.from.key, p}}, *c...)
+	*c = append(imageCache{{j.from.Key, p}}, *c...)
 	c.evict(2, cacheBytes)
 	return p, nil
 }

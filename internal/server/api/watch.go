@@ -82,10 +82,10 @@ func (e *eventStream) parse(r *http.Request) (err error) {
 		return err
 	}
 	e.query.CleanNames()
-	if e.query.Lines, err = allowedLines(r.Context(), e.query.Lines); err != nil {
+	if e.query.Lines, err = AllowedLines(r.Context(), e.query.Lines); err != nil {
 		return err
 	}
-	return validateQuery(e.query)
+	return ValidateQuery(e.query)
 }
 
 func (e *eventStream) run(ctx context.Context) error {

@@ -6,8 +6,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// spotChecks checks that sampled frames wait for review, and that only they stand for the frames that passed.
-func spotChecks(t *testing.T, s Store) {
+// RecordSpotChecks records calls, spot checks and other frames, with and without a decision.
+func RecordSpotChecks(t *testing.T, s Store) {
 	frames := []struct {
 		verdict  inspection.Verdict
 		sampled  bool
@@ -42,6 +42,11 @@ func spotChecks(t *testing.T, s Store) {
 			check(t, err)
 		}
 	}
+}
+
+// spotChecks checks that sampled frames wait for review, and that only they stand for the frames that passed.
+func spotChecks(t *testing.T, s Store) {
+	RecordSpotChecks(t, s)
 	open, err := s.List(t.Context(), inspection.Query{Open: true, Verdicts: []inspection.Verdict{inspection.Pass}})
 	check(t, err)
 	if len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() || !open.Results[0].Primary().SpotCheck {
@@ -50,14 +55,6 @@ func spotChecks(t *testing.T, s Store) {
 	flagged, err := s.List(t.Context(), inspection.Query{Flagged: true})
 	if check(t, err); len(flagged.Results) != 9 { // the page follows these
 		t.Errorf("%d frames are flagged, want the calls, the spot checks and the complaint", len(flagged.Results))
-	}
-	j := Entry(1, inspection.Pass).Judgement
-	called, passed, err := s.CountReviews(t.Context(), j.Recipe, j.Model)
-	check(t, err)
-	wantCalled := inspection.ReviewedFrames{Frames: 4, Good: 2, Defective: 1, Waiting: 1}
-	wantPassed := inspection.ReviewedFrames{Frames: 6, Good: 1, Defective: 1, Waiting: 1}
-	if called != wantCalled || passed != wantPassed {
-		t.Errorf("got %+v and %+v, want %+v and %+v", called, passed, wantCalled, wantPassed)
 	}
 
 	sampled := inPart(shot{station: "sampled", serial: "A", verdict: inspection.Pass})

@@ -22,9 +22,6 @@ type Store interface {
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	CountReviews(
-		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
-	) (called, passed inspection.ReviewedFrames, err error)
 	Watch(
 		ctx context.Context,
 		cursor string,

@@ -3,7 +3,6 @@ package learn
 import (
 	"slices"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
@@ -58,7 +57,7 @@ func outOfFold(v teach.Validation) map[string]float64 {
 // tally counts frames that both versions judged.
 type tally struct {
 	frames, byActive, byCandidate int
-	lost                          []inspection.ImageLabel // called by the active version alone
+	lost                          []ImageLabel // called by the active version alone
 }
 
 func (c *comparison) tally(frames []frame, l label, candidate calls) (t tally) {
@@ -82,24 +81,24 @@ func (c *comparison) tally(frames []frame, l label, candidate calls) (t tally) {
 }
 
 // predict is what the threshold's choice expects of the comparison. It knows only scores, and no recipe.
-func (c *comparison) predict(d worker.Draft, threshold float64) inspection.LearningReport {
+func (c *comparison) predict(d worker.Draft, threshold float64) Report {
 	return c.at(d, threshold, callsAt(d.Scores, threshold))
 }
 
 // at rules on a draft by its cross-validation at a threshold, and by its calls on the known defects and the passed
 // frames. A replay cannot replace cross-validation: the draft has learned the held-out frames.
-func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r inspection.LearningReport) {
+func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r Report) {
 	folds := callsAt(outOfFold(d.Validation), threshold)
 	goodParts := c.tally(c.plan.heldOut, good, folds)
 	badParts := c.tally(c.plan.heldOut, defective, folds)
 	known := c.tally(c.known, defective, candidate)
 	passed := c.tally(c.control.passed, undecided, candidate)
-	r.HeldOut = inspection.FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
+	r.HeldOut = FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
 	r.Confirmed = known.frames
 	r.Passed = passed.frames
 	r.Lost = known.lost
-	score := func(called func(tally) int) inspection.VersionScore {
-		s := inspection.VersionScore{
+	score := func(called func(tally) int) VersionScore {
+		s := VersionScore{
 			FalseCalls:   called(goodParts),
 			Missed:       badParts.frames - called(badParts),
 			Found:        called(known),
@@ -129,7 +128,7 @@ func (c *comparison) extends(d worker.Draft) bool {
 }
 
 // outcome rules on a report. missesOthers means that a held-out defect is missed by the candidate alone.
-func (c *comparison) outcome(r *inspection.LearningReport, extends, missesOthers bool) inspection.LearningOutcome {
+func (c *comparison) outcome(r *Report, extends, missesOthers bool) Outcome {
 	a := r.Active
 	b := r.Candidate
 	better := b.FalseCalls < a.FalseCalls && b.CallRate <= a.CallRate &&
@@ -137,15 +136,15 @@ func (c *comparison) outcome(r *inspection.LearningReport, extends, missesOthers
 		b.Missed < a.Missed && b.FalseCalls <= a.FalseCalls && r.Passed > 0 && b.CallRate <= a.CallRate+maxCallRateRise
 	switch {
 	case len(r.Lost) > 0: // finding other defects does not compensate
-		return inspection.OutcomeLosesDefects
+		return OutcomeLosesDefects
 	case !better && !extends && c.plan.retracted == 0:
-		return inspection.OutcomeNotBetter
+		return OutcomeNotBetter
 	case missesOthers:
-		return inspection.OutcomeTradeOff
+		return OutcomeTradeOff
 	case better:
-		return inspection.OutcomeBetter
+		return OutcomeBetter
 	case c.plan.retracted > 0:
-		return inspection.OutcomeCorrected
+		return OutcomeCorrected
 	}
-	return inspection.OutcomeExtended
+	return OutcomeExtended
 }

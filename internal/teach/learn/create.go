@@ -27,7 +27,7 @@ const (
 
 // Create teaches a model, activates it, submits its recipe, and waits until that is active. Errors wrap
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
-func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out inspection.TaughtProduct, err error) {
+func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct, err error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return out, err
@@ -73,7 +73,7 @@ func templatesOf(t worker.Trained) []inspection.Template {
 	return recipe.Templates(&inspection.Recipe{Reference: t.Alignment.Reference})
 }
 
-func validate(req inspection.NewProduct) error {
+func validate(req NewProduct) error {
 	switch n := len(req.Files) + len(req.Results); {
 	case !models.ValidName(req.Name) || len(req.Name) > maxNameLength:
 		return fmt.Errorf("%w: name %.80q: use up to %d of a-z, 0-9, _ and -, and begin with a letter or digit",
@@ -102,7 +102,7 @@ func (s *Service) checkNameFree(name string) error {
 	return nil
 }
 
-func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (none worker.Trained, _ error) {
+func (s *Service) trainFirst(ctx context.Context, req NewProduct) (none worker.Trained, _ error) {
 	backbone, err := s.backbone(taught.Grade(req.Grade))
 	if err != nil {
 		return none, err
@@ -141,7 +141,7 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	return file, err
 }
 
-func warnings(images []inspection.ScreenedImage) string {
+func warnings(images []worker.ScreenedImage) string {
 	var found []string
 	for _, im := range images {
 		if len(im.Warnings) > 0 {
@@ -155,7 +155,7 @@ func warnings(images []inspection.ScreenedImage) string {
 // without a model.
 func (s *Service) publish(
 	ctx context.Context,
-	req inspection.NewProduct,
+	req NewProduct,
 	t worker.Trained,
 	text string,
 ) (ref inspection.ModelRef, _ error) {

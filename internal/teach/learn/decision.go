@@ -128,8 +128,8 @@ func (f frame) origin() models.TrainingImage {
 }
 
 // imageLabel names the frame in a report.
-func (f frame) imageLabel(score float64) inspection.ImageLabel {
-	l := inspection.ImageLabel{Name: f.file, Defective: f.label == defective, Score: score}
+func (f frame) imageLabel(score float64) ImageLabel {
+	l := ImageLabel{Name: f.file, Defective: f.label == defective, Score: score}
 	if f.file == "" {
 		l.Result = f.ID
 	}

@@ -4,5 +4,5 @@
 // is replayed beside the active one; a proposal is a candidate that won and waits for activation. A restart loses only
 // the request that was running.
 //
-// Package worker trains, and package replay judges. This package knows no transport and no credentials.
+// Package worker trains, and package replay judges.
 package learn

@@ -20,7 +20,7 @@ const maxConsidered = 8000
 // Nothing is activated.
 // Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrRefused, or ErrNotReady if an image or the database cannot be
 // reached.
-func (s *Service) Learn(ctx context.Context, req inspection.LearnRequest) (none inspection.LearningReport, _ error) {
+func (s *Service) Learn(ctx context.Context, req Request) (none Report, _ error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return none, err
@@ -76,7 +76,7 @@ type round struct {
 	backbone []byte // if the new grade needs one
 }
 
-func (s *Service) newRound(ctx context.Context, req inspection.LearnRequest) (r round, err error) {
+func (s *Service) newRound(ctx context.Context, req Request) (r round, err error) {
 	r.by = req.By
 	if r.product, err = s.product(req.Name); err != nil {
 		return r, err
@@ -107,7 +107,7 @@ func (s *Service) newRound(ctx context.Context, req inspection.LearnRequest) (r 
 
 type candidate struct {
 	worker.Trained
-	report inspection.LearningReport
+	report Report
 }
 
 // tryCandidate trains one candidate, and proposes it if it wins against the active version.
@@ -122,7 +122,7 @@ func (s *Service) tryCandidate(ctx context.Context, r round, p *plan) (c candida
 			n, models.MaxTrainingImages)
 	}
 	if !p.hasNews() && !r.regraded {
-		c.report.Outcome = inspection.OutcomeTooFew
+		c.report.Outcome = OutcomeTooFew
 		p.describe(&c.report, r)
 		return c, nil
 	}
@@ -138,7 +138,7 @@ func (s *Service) tryCandidate(ctx context.Context, r round, p *plan) (c candida
 }
 
 // describe adds to a report what is known without a candidate.
-func (p *plan) describe(report *inspection.LearningReport, r round) {
+func (p *plan) describe(report *Report, r round) {
 	report.Base = r.model.Ref.Version
 	report.Retracted = p.retracted
 	report.Disputed = p.disputed
@@ -151,7 +151,7 @@ func (s *Service) compare(
 	r round,
 	c *comparison,
 	t worker.Trained,
-) (report inspection.LearningReport, err error) {
+) (report Report, err error) {
 	t.Training.BaseDigest = r.model.Ref.Digest
 	t.Training.Considered = considered(r.frames, t.Training.Images)
 	if c.plan.postponed {

@@ -26,7 +26,7 @@ type plan struct {
 	contradicted  []models.TrainingImage // the retracted images that were learned as good
 	disputedFiles []string               // uploads that are labelled good, and also defective
 
-	fresh                                  inspection.FrameCounts // decided frames that are new since the base version
+	fresh                                  FrameCounts // decided frames that are new since the base version
 	retracted, renamed, disputed, unusable int
 	postponed                              bool // the new decisions are left out, and stay new
 
@@ -182,7 +182,7 @@ func (p *plan) applyLimits(frames []frame, considered []inspection.ResultID) {
 	})
 }
 
-func count(c *inspection.FrameCounts, f frame) {
+func count(c *FrameCounts, f frame) {
 	if f.label == good {
 		c.Good++
 	} else {
@@ -200,5 +200,5 @@ func (p *plan) addNothing() {
 
 // hasNews reports whether a candidate would differ from the base version by a decision or a file.
 func (p *plan) hasNews() bool {
-	return p.retracted+p.renamed > 0 || p.fresh != (inspection.FrameCounts{}) && len(p.add) > 0
+	return p.retracted+p.renamed > 0 || p.fresh != (FrameCounts{}) && len(p.add) > 0
 }

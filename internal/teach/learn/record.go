@@ -63,7 +63,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
-	var decidedCalls inspection.FrameCounts
+	var decidedCalls FrameCounts
 	for _, recipe := range p.recipeNames() {
 		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Products: true, Limit: recentFrames})
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -52,7 +53,7 @@ func (all calls) add(id string, j *inspection.Judgement) {
 type replayed struct {
 	ids           []string
 	active, draft calls
-	defects       []inspection.ReplayImage // of the recipes' own test sets
+	defects       []replay.ReplayImage // of the recipes' own test sets
 }
 
 // replay lets the nodes judge frames with a draft and with the active version; without a draft, with that alone. A
@@ -65,7 +66,7 @@ func (s *Service) replay(ctx context.Context, r round, draftID string, frames []
 			return out, err
 		}
 		req := requests[0]
-		req.Purpose = inspection.ReplayForLearning
+		req.Purpose = replay.ForLearning
 		req.By = r.by
 		done := map[string]bool{}
 		if draftID != "" {
@@ -91,7 +92,7 @@ func (s *Service) replay(ctx context.Context, r round, draftID string, frames []
 // replayOwnSet marks the items that it has judged as done.
 func (s *Service) replayOwnSet(
 	ctx context.Context,
-	req inspection.ReplayRequest,
+	req replay.Request,
 	recipe *inspection.Recipe,
 	out *replayed,
 	done map[string]bool,
@@ -118,9 +119,9 @@ func (s *Service) replayOwnSet(
 // that the candidate misses.
 func (s *Service) runReplay(
 	ctx context.Context,
-	req inspection.ReplayRequest,
+	req replay.Request,
 	out *replayed,
-) (images []inspection.ReplayImage, _ error) {
+) (images []replay.ReplayImage, _ error) {
 	r, err := s.deps.Replays.Run(ctx, req)
 	if err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ func (s *Service) runReplay(
 		switch {
 		case err != nil:
 			return nil, err
-		case im.State != inspection.ReplayMissing && (im.Draft == nil || im.Baseline == nil):
+		case im.State != replay.ImageMissing && (im.Draft == nil || im.Baseline == nil):
 			return nil, fmt.Errorf("%w: replay %s could not judge %s (%s): learn again",
 				inspection.ErrNotReady, r.ID, im.Name(), im.Problem)
 		case im.Draft != nil && im.Draft.Reason == inspection.ReasonModelOutput:

@@ -14,7 +14,7 @@ import (
 const maxNotes = 20
 
 // report describes a finished candidate. candidate holds its calls in the replays.
-func (c *comparison) report(t worker.Trained, candidate calls) inspection.LearningReport {
+func (c *comparison) report(t worker.Trained, candidate calls) Report {
 	v := t.Draft.Validation
 	r := c.at(t.Draft, teach.ProposedScore, candidate)
 	r.Classifier = v.Classifier
@@ -26,7 +26,7 @@ func (c *comparison) report(t worker.Trained, candidate calls) inspection.Learni
 	r.RejectAt = rejectAt(v)
 	c.countAdded(&r, t.Draft)
 
-	labels := map[string]inspection.ImageLabel{}
+	labels := map[string]ImageLabel{}
 	for _, im := range c.plan.kept {
 		l := keptFrame(im).imageLabel(0)
 		l.Result = im.Result
@@ -36,7 +36,7 @@ func (c *comparison) report(t worker.Trained, candidate calls) inspection.Learni
 		labels[f.Key()] = f.imageLabel(0)
 	}
 	folds := outOfFold(v)
-	scored := func(name string) inspection.ImageLabel {
+	scored := func(name string) ImageLabel {
 		l := labels[name]
 		l.Score = folds[name]
 		return l
@@ -51,7 +51,7 @@ func (c *comparison) report(t worker.Trained, candidate calls) inspection.Learni
 }
 
 // countAdded counts what was learned and what was not, and writes the notes on files.
-func (c *comparison) countAdded(r *inspection.LearningReport, d worker.Draft) {
+func (c *comparison) countAdded(r *Report, d worker.Draft) {
 	for _, name := range c.plan.disputedFiles {
 		r.Notes = append(r.Notes, name+" was not learned: the same image or part is also labelled defective")
 	}

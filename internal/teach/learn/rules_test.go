@@ -17,7 +17,7 @@ func (p *serviceFixture) proposeWithClass(rules string) {
 	p.decide("b1 b2", inspection.FalseCall)
 	p.decide("c1", inspection.RealDefect)
 	p.results[len(p.results)-1].Dispositions[0].Class = "crack"
-	p.learn(inspection.OutcomeBetter)
+	p.learn(OutcomeBetter)
 }
 
 func TestVersionAndThresholdsAreActivatedTogether(t *testing.T) {

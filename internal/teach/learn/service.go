@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
@@ -23,22 +24,22 @@ type Results interface {
 	CountReviews(
 		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
 	) (called, passed inspection.ReviewedFrames, err error)
-	SaveLearningReport(ctx context.Context, m inspection.ModelRef, r inspection.LearningReport) error
-	LearningReport(ctx context.Context, m inspection.ModelRef) (*inspection.LearningReport, error)
+	SaveLearningReport(ctx context.Context, m inspection.ModelRef, r Report) error
+	LearningReport(ctx context.Context, m inspection.ModelRef) (*Report, error)
 }
 
 // Replays judges images on all nodes. replay.Service implements it, and documents the methods.
 type Replays interface {
-	Requests(ctx context.Context, draftID, recipe string) ([]inspection.ReplayRequest, error)
-	Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error)
+	Requests(ctx context.Context, draftID, recipe string) ([]replay.Request, error)
+	Run(ctx context.Context, req replay.Request) (replay.Replay, error)
 	Images(
-		ctx context.Context, id string, states ...inspection.ReplayImageState,
-	) iter.Seq2[inspection.ReplayImage, error]
+		ctx context.Context, id string, states ...replay.ImageState,
+	) iter.Seq2[replay.ReplayImage, error]
 }
 
 // TestSets has the images that all nodes can read. testset.Service implements it.
 type TestSets interface {
-	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
 }
 
@@ -155,8 +156,8 @@ func (s *Service) products() (all []product) {
 }
 
 // Products lists the products of this node by name.
-func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
-	var all []inspection.Product
+func (s *Service) Products(ctx context.Context) ([]Product, error) {
+	var all []Product
 	for _, p := range s.products() {
 		base := trainingOf(p.model)
 		frames, err := s.decisions(ctx, p, base)
@@ -164,7 +165,7 @@ func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
 			return nil, err
 		}
 		pl := newPlan(base, frames)
-		out := inspection.Product{
+		out := Product{
 			Model:        p.model.Ref,
 			Recipes:      p.recipeNames(),
 			Images:       len(base.Images),

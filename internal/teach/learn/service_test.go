@@ -20,6 +20,8 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
 	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -34,15 +36,15 @@ type serviceFixture struct {
 	t       *testing.T
 	results []inspection.Result
 	catalog *fakeCatalog
-	reports map[string]*inspection.LearningReport // by digest
+	reports map[string]*Report // by digest
 	ownSet  []inspection.TestItem
-	replays [][]inspection.ReplayImage
+	replays [][]replay.ReplayImage
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
 func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &serviceFixture{t: t, catalog: &fakeCatalog{}, reports: map[string]*inspection.LearningReport{}}
+	p := &serviceFixture{t: t, catalog: &fakeCatalog{}, reports: map[string]*Report{}}
 	p.setRules(`{"*": {review_at: 0.5}}`)
 	log := slog.New(slog.DiscardHandler)
 	db, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
@@ -104,9 +106,9 @@ func (p *serviceFixture) decide(ids string, kinds ...inspection.DispositionKind)
 	}
 }
 
-func (p *serviceFixture) learn(want inspection.LearningOutcome) inspection.LearningReport {
+func (p *serviceFixture) learn(want Outcome) Report {
 	p.t.Helper()
-	r, err := p.Learn(p.t.Context(), inspection.LearnRequest{Name: "part", By: "eve"})
+	r, err := p.Learn(p.t.Context(), Request{Name: "part", By: "eve"})
 	if err != nil || r.Outcome != want {
 		p.t.Fatalf("got %+v, %v; want %s", r, err, want)
 	}
@@ -198,13 +200,13 @@ func scoreBy(files map[string][]byte, id string) float64 {
 func (p *serviceFixture) SaveLearningReport(
 	_ context.Context,
 	m inspection.ModelRef,
-	r inspection.LearningReport,
+	r Report,
 ) error {
 	p.reports[m.Digest] = &r
 	return nil
 }
 
-func (p *serviceFixture) LearningReport(_ context.Context, m inspection.ModelRef) (*inspection.LearningReport, error) {
+func (p *serviceFixture) LearningReport(_ context.Context, m inspection.ModelRef) (*Report, error) {
 	return p.reports[m.Digest], nil
 }
 
@@ -216,8 +218,8 @@ func (p *serviceFixture) Items(
 	_ context.Context,
 	name string,
 	_ ...string,
-) (inspection.TestSet, []inspection.TestItem, error) {
-	return inspection.NewTestSet(name, p.ownSet), p.ownSet, nil
+) (testset.Set, []inspection.TestItem, error) {
+	return testset.NewSet(name, p.ownSet), p.ownSet, nil
 }
 
 func (*serviceFixture) Keep(context.Context, inspection.Image) (inspection.ImageInfo, error) {
@@ -225,11 +227,11 @@ func (*serviceFixture) Keep(context.Context, inspection.Image) (inspection.Image
 }
 
 // Requests takes a draft's id for its version, as fakeCatalog does.
-func (*serviceFixture) Requests(_ context.Context, draftID, _ string) ([]inspection.ReplayRequest, error) {
-	return []inspection.ReplayRequest{{DraftID: draftID}}, nil
+func (*serviceFixture) Requests(_ context.Context, draftID, _ string) ([]replay.Request, error) {
+	return []replay.Request{{DraftID: draftID}}, nil
 }
 
-func (p *serviceFixture) Run(_ context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+func (p *serviceFixture) Run(_ context.Context, req replay.Request) (replay.Replay, error) {
 	judge := func(version, id string) *inspection.Judgement {
 		m, err := p.deps.Models.Get("part", version)
 		p.check(err)
@@ -244,9 +246,9 @@ func (p *serviceFixture) Run(_ context.Context, req inspection.ReplayRequest) (i
 	if req.TestSet != "" {
 		req.Items = p.ownSet
 	}
-	var images []inspection.ReplayImage
+	var images []replay.ReplayImage
 	for _, it := range req.Items {
-		images = append(images, inspection.ReplayImage{
+		images = append(images, replay.ReplayImage{
 			Item:     it.ID,
 			Result:   it.Result,
 			Truth:    it.Kind.Truth(),
@@ -255,13 +257,13 @@ func (p *serviceFixture) Run(_ context.Context, req inspection.ReplayRequest) (i
 		})
 	}
 	p.replays = append(p.replays, images)
-	return inspection.Replay{ID: strconv.Itoa(len(p.replays) - 1)}, nil
+	return replay.Replay{ID: strconv.Itoa(len(p.replays) - 1)}, nil
 }
 
 func (p *serviceFixture) Images(
-	_ context.Context, id string, _ ...inspection.ReplayImageState,
-) iter.Seq2[inspection.ReplayImage, error] {
-	return func(yield func(inspection.ReplayImage, error) bool) {
+	_ context.Context, id string, _ ...replay.ImageState,
+) iter.Seq2[replay.ReplayImage, error] {
+	return func(yield func(replay.ReplayImage, error) bool) {
 		n, err := strconv.Atoi(id)
 		for _, im := range p.replays[n] {
 			if !yield(im, err) {
@@ -359,9 +361,9 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1 b2", inspection.FalseCall)
 	p.decide("b3", inspection.RealDefect)
-	p.learn(inspection.OutcomeLosesDefects)
+	p.learn(OutcomeLosesDefects)
 	p.decide("a1", inspection.FalseCall, inspection.Withdrawn)
-	m, err := p.deps.Models.Get("part", p.learn(inspection.OutcomeCorrected).Version)
+	m, err := p.deps.Models.Get("part", p.learn(OutcomeCorrected).Version)
 	p.check(err)
 	if images := m.TrainingImages(); len(images) != 1 || images[0].File != "good/first.png" {
 		t.Errorf("got %+v, want only the engineer's image", images)
@@ -372,7 +374,7 @@ func TestDefectThatOnlyTheTestSetHasStopsAProposal(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1 b2", inspection.FalseCall)
 	p.ownSet = []inspection.TestItem{{ID: "b9", Result: "b9", Kind: inspection.TestDefect}} // retention took its result
-	r := p.learn(inspection.OutcomeLosesDefects)
+	r := p.learn(OutcomeLosesDefects)
 	if len(r.Lost) != 1 || r.Lost[0].Result != "b9" || len(r.Replays) != 1 {
 		t.Errorf("got %+v, want b9 lost in one replay", r)
 	}
@@ -393,7 +395,7 @@ func TestActivateRechecksProposal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newServiceFixture(t)
 			p.decide("b1 b2", inspection.FalseCall)
-			p.learn(inspection.OutcomeBetter)
+			p.learn(OutcomeBetter)
 			p.decide(tc.frame, tc.kinds...)
 			_, err := p.Activate(t.Context(), inspection.Activation{Model: "part", To: "2", By: "eve"})
 			want := "1"
@@ -418,7 +420,7 @@ func TestDisputeEndingInReviewRetractsPart(t *testing.T) {
 		t.Fatalf("got %+v, want REVIEW", again.Effective)
 	}
 	p.results = append(p.results, again)
-	if r := p.learn(inspection.OutcomeCorrected); r.Retracted != 1 || r.Disputed != 2 || r.Added.Good+r.Confirmed != 0 {
+	if r := p.learn(OutcomeCorrected); r.Retracted != 1 || r.Disputed != 2 || r.Added.Good+r.Confirmed != 0 {
 		t.Errorf("got %+v, want the image retracted and both frames disputed", r)
 	}
 }
@@ -426,7 +428,7 @@ func TestDisputeEndingInReviewRetractsPart(t *testing.T) {
 func TestProposalListsOutliers(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1 b2 o1", inspection.FalseCall)
-	p.learn(inspection.OutcomeBetter)
+	p.learn(OutcomeBetter)
 	all, err := p.Products(t.Context())
 	p.check(err)
 	if got := all[0].Proposal.Outliers; len(got) != 1 || got[0].Result != "o1" {

@@ -20,9 +20,9 @@ import (
 func (s *Service) TeachTool(
 	ctx context.Context,
 	r *inspection.Recipe,
-	req inspection.NewProduct,
+	req NewProduct,
 	files inspection.Frame,
-) (out inspection.TaughtProduct, err error) {
+) (out TaughtProduct, err error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return out, err
@@ -86,7 +86,7 @@ func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 }
 
 // toolTask returns a task without its examples.
-func (s *Service) toolTask(r *inspection.Recipe, req inspection.NewProduct) (t worker.TrainTask, err error) {
+func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.TrainTask, err error) {
 	t.Grade = taught.Grade(req.Grade)
 	t.For = r
 	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
@@ -136,7 +136,7 @@ func regionsOf(r *inspection.Recipe, model, view string) (names []string) {
 // name. It refuses a result in which an operator has found a defect.
 func (s *Service) goodFrames(
 	ctx context.Context,
-	req inspection.NewProduct,
+	req NewProduct,
 	like inspection.Frame,
 ) (frames []frame, _ worker.Source, _ error) {
 	files := map[string]inspection.ImageFile{}

@@ -73,19 +73,19 @@ func TestThresholdAndOutcome(t *testing.T) {
 		scores       scores
 		contradicted string
 		threshold    float64
-		outcome      inspection.LearningOutcome
+		outcome      Outcome
 	}{
-		{"right on all", nil, "", 0.5, inspection.OutcomeBetter},
-		{"no different", same, "", 0.5, inspection.OutcomeNotBetter},
-		{"calls everything", callsAll, "", 0.5, inspection.OutcomeNotBetter},
-		{"other false calls", scores{"0": 0.7, "1": 0.7}, "", 0.5, inspection.OutcomeNotBetter},
-		{"a lower threshold keeps a defect", scores{"x": 0.49}, "", 0.47, inspection.OutcomeBetter},
-		{"and one that is missed out of fold", scores{"x'": 0.45}, "", 0.43, inspection.OutcomeBetter},
-		{"a defect that nobody found sets none", scores{"y": 0.45}, "", 0.5, inspection.OutcomeBetter},
-		{"nor does a doubtful label", scores{"x'": 0.45}, "x", 0.5, inspection.OutcomeTradeOff},
-		{"an out-of-fold defect costs too much", scores{"x'": 0.39}, "", 0.5, inspection.OutcomeTradeOff},
-		{"a defect among the good parts", scores{"x": 0.3}, "", 0.5, inspection.OutcomeLosesDefects},
-		{"keeping it calls passed parts", scores{"x": 0.45, "0": 0.46, "1": 0.46}, "", 0.5, inspection.OutcomeLosesDefects},
+		{"right on all", nil, "", 0.5, OutcomeBetter},
+		{"no different", same, "", 0.5, OutcomeNotBetter},
+		{"calls everything", callsAll, "", 0.5, OutcomeNotBetter},
+		{"other false calls", scores{"0": 0.7, "1": 0.7}, "", 0.5, OutcomeNotBetter},
+		{"a lower threshold keeps a defect", scores{"x": 0.49}, "", 0.47, OutcomeBetter},
+		{"and one that is missed out of fold", scores{"x'": 0.45}, "", 0.43, OutcomeBetter},
+		{"a defect that nobody found sets none", scores{"y": 0.45}, "", 0.5, OutcomeBetter},
+		{"nor does a doubtful label", scores{"x'": 0.45}, "x", 0.5, OutcomeTradeOff},
+		{"an out-of-fold defect costs too much", scores{"x'": 0.39}, "", 0.5, OutcomeTradeOff},
+		{"a defect among the good parts", scores{"x": 0.3}, "", 0.5, OutcomeLosesDefects},
+		{"keeping it calls passed parts", scores{"x": 0.45, "0": 0.46, "1": 0.46}, "", 0.5, OutcomeLosesDefects},
 	} {
 		c, d := scene(tc.scores, tc.contradicted)
 		got := c.threshold(d)
@@ -93,8 +93,8 @@ func TestThresholdAndOutcome(t *testing.T) {
 		if math.Abs(got-tc.threshold) > 1e-9 || r.Outcome != tc.outcome {
 			t.Errorf("%s: got %g and %+v, want %g and %s", tc.name, got, r, tc.threshold, tc.outcome)
 		}
-		if lost := slices.ContainsFunc(r.Lost, func(l inspection.ImageLabel) bool { return l.Result == "x" }); lost !=
-			(tc.outcome == inspection.OutcomeLosesDefects) {
+		if lost := slices.ContainsFunc(r.Lost, func(l ImageLabel) bool { return l.Result == "x" }); lost !=
+			(tc.outcome == OutcomeLosesDefects) {
 			t.Errorf("%s: the report names %v as lost", tc.name, r.Lost)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // proposal returns the latest version that won against the active one and was never activated, with its report, or nil.
-func (s *Service) proposal(ctx context.Context, p product) (*models.Model, *inspection.LearningReport, error) {
+func (s *Service) proposal(ctx context.Context, p product) (*models.Model, *Report, error) {
 	history := s.deps.Versions.Activations(p.model.Ref.Name, false)
 	for _, e := range slices.Backward(s.deps.Models.List()) {
 		activated := func(a inspection.Activation) bool { return a.To == e.Version }

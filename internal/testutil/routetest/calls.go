@@ -45,7 +45,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.AccessService/Invite", "/assay.v1.AccessService/JoinCluster", "/assay.v1.ClusterService/Forget",
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
-	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Redeliver",
+	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.DeliveryService/Redeliver",
 	"/assay.v1.AlarmService/ForgetCamera",
 	"/assay.v1.AlarmService/SetAlarmRules",
 	"/assay.v1.AlarmService/AcknowledgeAlarms", // two statements for each of 200 alarms

@@ -2484,340 +2484,6 @@ func (*FreePartsResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
 }
 
-type ListDeliveriesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListDeliveriesRequest) Reset() {
-	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListDeliveriesRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListDeliveriesRequest) ProtoMessage() {}
-
-func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
-func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
-}
-
-type ListDeliveriesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Deliveries    []*Delivery            `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListDeliveriesResponse) Reset() {
-	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListDeliveriesResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListDeliveriesResponse) ProtoMessage() {}
-
-func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
-func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
-}
-
-func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
-	if x != nil {
-		return x.Deliveries
-	}
-	return nil
-}
-
-// A consumer of the node's configuration.
-type Delivery struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Scheme, host and port only: path and query may be secret. For a folder, "file:" and its path.
-	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// Parts not yet delivered, including those that its filter will exclude.
-	Backlog int32 `protobuf:"varint,3,opt,name=backlog,proto3" json:"backlog,omitempty"`
-	// Absent while deliveries succeed.
-	FailingSince *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=failing_since,json=failingSince,proto3" json:"failing_since,omitempty"`
-	LastError    string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
-	// How many parts the consumer refused and are being retried, and the latest of them.
-	Refused       int32          `protobuf:"varint,6,opt,name=refused,proto3" json:"refused,omitempty"`
-	LatestRefused []*RefusedPart `protobuf:"bytes,7,rep,name=latest_refused,json=latestRefused,proto3" json:"latest_refused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Delivery) Reset() {
-	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Delivery) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Delivery) ProtoMessage() {}
-
-func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
-func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
-}
-
-func (x *Delivery) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *Delivery) GetUrl() string {
-	if x != nil {
-		return x.Url
-	}
-	return ""
-}
-
-func (x *Delivery) GetBacklog() int32 {
-	if x != nil {
-		return x.Backlog
-	}
-	return 0
-}
-
-func (x *Delivery) GetFailingSince() *timestamppb.Timestamp {
-	if x != nil {
-		return x.FailingSince
-	}
-	return nil
-}
-
-func (x *Delivery) GetLastError() string {
-	if x != nil {
-		return x.LastError
-	}
-	return ""
-}
-
-func (x *Delivery) GetRefused() int32 {
-	if x != nil {
-		return x.Refused
-	}
-	return 0
-}
-
-func (x *Delivery) GetLatestRefused() []*RefusedPart {
-	if x != nil {
-		return x.LatestRefused
-	}
-	return nil
-}
-
-type RefusedPart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RefusedPart) Reset() {
-	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RefusedPart) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RefusedPart) ProtoMessage() {}
-
-func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[32]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
-func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
-}
-
-func (x *RefusedPart) GetId() string {
-	if x != nil {
-		return x.Id
-	}
-	return ""
-}
-
-func (x *RefusedPart) GetRevision() uint64 {
-	if x != nil {
-		return x.Revision
-	}
-	return 0
-}
-
-func (x *RefusedPart) GetError() string {
-	if x != nil {
-		return x.Error
-	}
-	return ""
-}
-
-func (x *RefusedPart) GetAt() *timestamppb.Timestamp {
-	if x != nil {
-		return x.At
-	}
-	return nil
-}
-
-type RedeliverRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Parts that had a frame at this time or later.
-	From          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RedeliverRequest) Reset() {
-	*x = RedeliverRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[33]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RedeliverRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RedeliverRequest) ProtoMessage() {}
-
-func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[33]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
-func (*RedeliverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{33}
-}
-
-func (x *RedeliverRequest) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-func (x *RedeliverRequest) GetFrom() *timestamppb.Timestamp {
-	if x != nil {
-		return x.From
-	}
-	return nil
-}
-
-type RedeliverResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RedeliverResponse) Reset() {
-	*x = RedeliverResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[34]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RedeliverResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RedeliverResponse) ProtoMessage() {}
-
-func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[34]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
-func (*RedeliverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{34}
-}
-
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
@@ -3023,36 +2689,13 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\aserials\x18\x01 \x03(\tR\aserials\x12\x10\n" +
 	"\x03all\x18\x02 \x01(\bR\x03all\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x13\n" +
-	"\x11FreePartsResponse\"\x17\n" +
-	"\x15ListDeliveriesRequest\"L\n" +
-	"\x16ListDeliveriesResponse\x122\n" +
-	"\n" +
-	"deliveries\x18\x01 \x03(\v2\x12.assay.v1.DeliveryR\n" +
-	"deliveries\"\x82\x02\n" +
-	"\bDelivery\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
-	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
-	"\abacklog\x18\x03 \x01(\x05R\abacklog\x12?\n" +
-	"\rfailing_since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\x12\x1d\n" +
-	"\n" +
-	"last_error\x18\x05 \x01(\tR\tlastError\x12\x18\n" +
-	"\arefused\x18\x06 \x01(\x05R\arefused\x12<\n" +
-	"\x0elatest_refused\x18\a \x03(\v2\x15.assay.v1.RefusedPartR\rlatestRefused\"{\n" +
-	"\vRefusedPart\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"V\n" +
-	"\x10RedeliverRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
-	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x13\n" +
-	"\x11RedeliverResponse*\x8d\x01\n" +
+	"\x11FreePartsResponse*\x8d\x01\n" +
 	"\vFindingKind\x12\x1c\n" +
 	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
 	"\x11FINDING_KIND_HELD\x10\x03\x12\x1a\n" +
-	"\x16FINDING_KIND_CONTAINED\x10\x042\xc4\t\n" +
+	"\x16FINDING_KIND_CONTAINED\x10\x042\xe0\a\n" +
 	"\vPartService\x12^\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\"\x1e\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/parts/{id}\x12_\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\"\x19\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\v\x12\t/v1/parts\x12S\n" +
@@ -3064,9 +2707,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\tSetSerial\x12\x1a.assay.v1.SetSerialRequest\x1a\x1b.assay.v1.SetSerialResponse\"(\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/v1/parts/{id}/serial\x12\x9b\x01\n" +
 	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\".\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02 :\x01*\"\x1b/v1/parts/{id}/dispositions\x12m\n" +
 	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\"\x1e\x8a\xb5\x18\x04\b\x06\x10\x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/repairs\x12e\n" +
-	"\tFreeParts\x12\x1a.assay.v1.FreePartsRequest\x1a\x1b.assay.v1.FreePartsResponse\"\x1f\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x13:\x01*\"\x0e/v1/parts/free\x12q\n" +
-	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\"\x1c\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x10\x12\x0e/v1/deliveries\x12o\n" +
-	"\tRedeliver\x12\x1a.assay.v1.RedeliverRequest\x1a\x1b.assay.v1.RedeliverResponse\")\x8a\xb5\x18\x02\b\a\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/v1/deliveries/redeliverB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\tFreeParts\x12\x1a.assay.v1.FreePartsRequest\x1a\x1b.assay.v1.FreePartsResponse\"\x1f\x8a\xb5\x18\x02\b\x01\x82\xd3\xe4\x93\x02\x13:\x01*\"\x0e/v1/parts/freeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_parts_proto_rawDescOnce sync.Once
@@ -3081,7 +2722,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
@@ -3113,27 +2754,21 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*UnitResult)(nil),                     // 27: assay.v1.UnitResult
 	(*FreePartsRequest)(nil),               // 28: assay.v1.FreePartsRequest
 	(*FreePartsResponse)(nil),              // 29: assay.v1.FreePartsResponse
-	(*ListDeliveriesRequest)(nil),          // 30: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),         // 31: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),                       // 32: assay.v1.Delivery
-	(*RefusedPart)(nil),                    // 33: assay.v1.RefusedPart
-	(*RedeliverRequest)(nil),               // 34: assay.v1.RedeliverRequest
-	(*RedeliverResponse)(nil),              // 35: assay.v1.RedeliverResponse
-	(Verdict)(0),                           // 36: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 37: google.protobuf.Timestamp
-	(*Box)(nil),                            // 38: assay.v1.Box
-	(DispositionKind)(0),                   // 39: assay.v1.DispositionKind
-	(*EffectiveVerdict)(nil),               // 40: assay.v1.EffectiveVerdict
-	(*ToolValue)(nil),                      // 41: assay.v1.ToolValue
-	(*durationpb.Duration)(nil),            // 42: google.protobuf.Duration
-	(*NewDisposition)(nil),                 // 43: assay.v1.NewDisposition
+	(Verdict)(0),                           // 30: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 31: google.protobuf.Timestamp
+	(*Box)(nil),                            // 32: assay.v1.Box
+	(DispositionKind)(0),                   // 33: assay.v1.DispositionKind
+	(*EffectiveVerdict)(nil),               // 34: assay.v1.EffectiveVerdict
+	(*ToolValue)(nil),                      // 35: assay.v1.ToolValue
+	(*durationpb.Duration)(nil),            // 36: google.protobuf.Duration
+	(*NewDisposition)(nil),                 // 37: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	36, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	30, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	11, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	37, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	37, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	37, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	31, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	31, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	31, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
 	7,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	8,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
@@ -3141,65 +2776,56 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
 	6,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
 	5,  // 11: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
-	38, // 12: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	39, // 13: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	40, // 14: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
-	41, // 15: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
+	32, // 12: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	33, // 13: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	34, // 14: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	35, // 15: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
 	0,  // 16: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	36, // 17: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	37, // 18: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	30, // 17: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	31, // 18: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
 	1,  // 19: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	36, // 20: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	36, // 21: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	37, // 22: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	37, // 23: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	30, // 20: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	30, // 21: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	31, // 22: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	31, // 23: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
 	1,  // 24: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
 	12, // 25: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 26: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
 	12, // 27: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	42, // 28: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	36, // 28: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
 	12, // 29: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 30: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
 	1,  // 31: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	43, // 32: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	37, // 32: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
 	1,  // 33: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	37, // 34: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	31, // 34: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
 	1,  // 35: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	37, // 36: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	31, // 36: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
 	27, // 37: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
 	26, // 38: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	32, // 39: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	37, // 40: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	33, // 41: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	37, // 42: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	37, // 43: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
-	13, // 44: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 45: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 46: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 47: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 48: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 49: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 50: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 51: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	28, // 52: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	30, // 53: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	34, // 54: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
-	14, // 55: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 56: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 57: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 58: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 59: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 60: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 61: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 62: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	29, // 63: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	31, // 64: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	35, // 65: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
-	55, // [55:66] is the sub-list for method output_type
-	44, // [44:55] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	13, // 39: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 40: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 41: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 42: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 43: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 44: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 45: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 46: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	28, // 47: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 48: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 49: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 50: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 51: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 52: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 53: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 54: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 55: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	29, // 56: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	48, // [48:57] is the sub-list for method output_type
+	39, // [39:48] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -3216,7 +2842,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   35,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,8 +28,6 @@ const (
 	PartService_RecordPartDispositions_FullMethodName = "/assay.v1.PartService/RecordPartDispositions"
 	PartService_RecordRepair_FullMethodName           = "/assay.v1.PartService/RecordRepair"
 	PartService_FreeParts_FullMethodName              = "/assay.v1.PartService/FreeParts"
-	PartService_ListDeliveries_FullMethodName         = "/assay.v1.PartService/ListDeliveries"
-	PartService_Redeliver_FullMethodName              = "/assay.v1.PartService/Redeliver"
 )
 
 // PartServiceClient is the client API for PartService service.
@@ -64,10 +62,6 @@ type PartServiceClient interface {
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	FreeParts(ctx context.Context, in *FreePartsRequest, opts ...grpc.CallOption) (*FreePartsResponse, error)
-	// Lists the consumers (webhooks, brokers, folders) and their backlog.
-	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
-	// Resends parts to a consumer. NOT_FOUND for an unknown name.
-	Redeliver(ctx context.Context, in *RedeliverRequest, opts ...grpc.CallOption) (*RedeliverResponse, error)
 }
 
 type partServiceClient struct {
@@ -177,26 +171,6 @@ func (c *partServiceClient) FreeParts(ctx context.Context, in *FreePartsRequest,
 	return out, nil
 }
 
-func (c *partServiceClient) ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListDeliveriesResponse)
-	err := c.cc.Invoke(ctx, PartService_ListDeliveries_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *partServiceClient) Redeliver(ctx context.Context, in *RedeliverRequest, opts ...grpc.CallOption) (*RedeliverResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(RedeliverResponse)
-	err := c.cc.Invoke(ctx, PartService_Redeliver_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // PartServiceServer is the server API for PartService service.
 // All implementations must embed UnimplementedPartServiceServer
 // for forward compatibility.
@@ -229,10 +203,6 @@ type PartServiceServer interface {
 	// Lets runs from before this node's last restore count again; their verdicts stay. For admins. FAILED_PRECONDITION
 	// where the node was not restored, NOT_FOUND for a serial without a run.
 	FreeParts(context.Context, *FreePartsRequest) (*FreePartsResponse, error)
-	// Lists the consumers (webhooks, brokers, folders) and their backlog.
-	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
-	// Resends parts to a consumer. NOT_FOUND for an unknown name.
-	Redeliver(context.Context, *RedeliverRequest) (*RedeliverResponse, error)
 	mustEmbedUnimplementedPartServiceServer()
 }
 
@@ -269,12 +239,6 @@ func (UnimplementedPartServiceServer) RecordRepair(context.Context, *RecordRepai
 }
 func (UnimplementedPartServiceServer) FreeParts(context.Context, *FreePartsRequest) (*FreePartsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FreeParts not implemented")
-}
-func (UnimplementedPartServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
-}
-func (UnimplementedPartServiceServer) Redeliver(context.Context, *RedeliverRequest) (*RedeliverResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Redeliver not implemented")
 }
 func (UnimplementedPartServiceServer) mustEmbedUnimplementedPartServiceServer() {}
 func (UnimplementedPartServiceServer) testEmbeddedByValue()                     {}
@@ -452,42 +416,6 @@ func _PartService_FreeParts_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _PartService_ListDeliveries_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListDeliveriesRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PartServiceServer).ListDeliveries(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PartService_ListDeliveries_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).ListDeliveries(ctx, req.(*ListDeliveriesRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _PartService_Redeliver_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RedeliverRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PartServiceServer).Redeliver(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: PartService_Redeliver_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).Redeliver(ctx, req.(*RedeliverRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // PartService_ServiceDesc is the grpc.ServiceDesc for PartService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -526,14 +454,6 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "FreeParts",
 			Handler:    _PartService_FreeParts_Handler,
-		},
-		{
-			MethodName: "ListDeliveries",
-			Handler:    _PartService_ListDeliveries_Handler,
-		},
-		{
-			MethodName: "Redeliver",
-			Handler:    _PartService_Redeliver_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

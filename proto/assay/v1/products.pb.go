@@ -1833,6 +1833,123 @@ func (x *ScreenedImage) GetHeatmapWidth() int32 {
 	return 0
 }
 
+type FindTaughtImageRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The result id: 32 hexadecimal digits.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindTaughtImageRequest) Reset() {
+	*x = FindTaughtImageRequest{}
+	mi := &file_assay_v1_products_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindTaughtImageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindTaughtImageRequest) ProtoMessage() {}
+
+func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
+func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *FindTaughtImageRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// An image that the model was taught as good, to compare with.
+type TaughtImageResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The size to which the image must be stretched, in px of the frame.
+	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
+	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
+	// Lays the stretched image over the part. Absent while the result has no stored image to compare.
+	Pose          *Pose `protobuf:"bytes,4,opt,name=pose,proto3" json:"pose,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaughtImageResponse) Reset() {
+	*x = TaughtImageResponse{}
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaughtImageResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaughtImageResponse) ProtoMessage() {}
+
+func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
+func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *TaughtImageResponse) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TaughtImageResponse) GetWidth() int32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *TaughtImageResponse) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *TaughtImageResponse) GetPose() *Pose {
+	if x != nil {
+		return x.Pose
+	}
+	return nil
+}
+
 var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
@@ -1971,7 +2088,14 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\bwarnings\x18\x04 \x03(\x0e2\x16.assay.v1.ImageWarningR\bwarnings\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x18\n" +
 	"\aheatmap\x18\x06 \x03(\x02R\aheatmap\x12#\n" +
-	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth*\x92\x02\n" +
+	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth\"(\n" +
+	"\x16FindTaughtImageRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
+	"\x13TaughtImageResponse\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
+	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose*\x92\x02\n" +
 	"\x0fLearningOutcome\x12 \n" +
 	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
@@ -1988,12 +2112,13 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcf\x03\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcc\x04\n" +
 	"\x0eProductService\x12i\n" +
 	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12f\n" +
 	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/products/{name}/learn\x12]\n" +
 	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x8a\x01\n" +
-	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activateB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activate\x12{\n" +
+	"\x0fFindTaughtImage\x12 .assay.v1.FindTaughtImageRequest\x1a\x1d.assay.v1.TaughtImageResponse\"'\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/results/{id}/taughtB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_products_proto_rawDescOnce sync.Once
@@ -2008,7 +2133,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),             // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                // 1: assay.v1.ImageWarning
@@ -2033,15 +2158,18 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*ActivateProposalResponse)(nil), // 20: assay.v1.ActivateProposalResponse
 	(*CreateProductResponse)(nil),    // 21: assay.v1.CreateProductResponse
 	(*ScreenedImage)(nil),            // 22: assay.v1.ScreenedImage
-	(*ModelRef)(nil),                 // 23: assay.v1.ModelRef
-	(*Thresholds)(nil),               // 24: assay.v1.Thresholds
-	(*Box)(nil),                      // 25: assay.v1.Box
-	(ImageFormat)(0),                 // 26: assay.v1.ImageFormat
-	(*Activation)(nil),               // 27: assay.v1.Activation
+	(*FindTaughtImageRequest)(nil),   // 23: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),      // 24: assay.v1.TaughtImageResponse
+	(*ModelRef)(nil),                 // 25: assay.v1.ModelRef
+	(*Thresholds)(nil),               // 26: assay.v1.Thresholds
+	(*Box)(nil),                      // 27: assay.v1.Box
+	(ImageFormat)(0),                 // 28: assay.v1.ImageFormat
+	(*Activation)(nil),               // 29: assay.v1.Activation
+	(*Pose)(nil),                     // 30: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	23, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	25, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
 	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
 	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
@@ -2060,31 +2188,34 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	11, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
 	6,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
 	12, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	24, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	24, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	26, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	26, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
 	10, // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
 	14, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
 	17, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	25, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	26, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	27, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	28, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
 	10, // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	27, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	23, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	29, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	25, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
 	22, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
 	1,  // 31: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	2,  // 32: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 33: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 34: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 35: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	3,  // 36: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 37: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 38: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 39: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	36, // [36:40] is the sub-list for method output_type
-	32, // [32:36] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	30, // 32: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 33: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 34: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 35: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 36: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	23, // 37: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 38: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 39: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 40: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 41: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	24, // 42: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	38, // [38:43] is the sub-list for method output_type
+	33, // [33:38] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -2107,7 +2238,7 @@ func file_assay_v1_products_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   21,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,7 @@ const (
 	ProductService_Learn_FullMethodName            = "/assay.v1.ProductService/Learn"
 	ProductService_LearnFromFiles_FullMethodName   = "/assay.v1.ProductService/LearnFromFiles"
 	ProductService_ActivateProposal_FullMethodName = "/assay.v1.ProductService/ActivateProposal"
+	ProductService_FindTaughtImage_FullMethodName  = "/assay.v1.ProductService/FindTaughtImage"
 )
 
 // ProductServiceClient is the client API for ProductService service.
@@ -41,6 +42,8 @@ type ProductServiceClient interface {
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
 	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
+	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+	FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error)
 }
 
 type productServiceClient struct {
@@ -94,6 +97,16 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 	return out, nil
 }
 
+func (c *productServiceClient) FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TaughtImageResponse)
+	err := c.cc.Invoke(ctx, ProductService_FindTaughtImage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ProductServiceServer is the server API for ProductService service.
 // All implementations must embed UnimplementedProductServiceServer
 // for forward compatibility.
@@ -110,6 +123,8 @@ type ProductServiceServer interface {
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
 	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
+	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+	FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error)
 	mustEmbedUnimplementedProductServiceServer()
 }
 
@@ -131,6 +146,9 @@ func (UnimplementedProductServiceServer) LearnFromFiles(grpc.ClientStreamingServ
 }
 func (UnimplementedProductServiceServer) ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ActivateProposal not implemented")
+}
+func (UnimplementedProductServiceServer) FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FindTaughtImage not implemented")
 }
 func (UnimplementedProductServiceServer) mustEmbedUnimplementedProductServiceServer() {}
 func (UnimplementedProductServiceServer) testEmbeddedByValue()                        {}
@@ -214,6 +232,24 @@ func _ProductService_ActivateProposal_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ProductService_FindTaughtImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindTaughtImageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProductServiceServer).FindTaughtImage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProductService_FindTaughtImage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProductServiceServer).FindTaughtImage(ctx, req.(*FindTaughtImageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ProductService_ServiceDesc is the grpc.ServiceDesc for ProductService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -232,6 +268,10 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ActivateProposal",
 			Handler:    _ProductService_ActivateProposal_Handler,
+		},
+		{
+			MethodName: "FindTaughtImage",
+			Handler:    _ProductService_FindTaughtImage_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1648,123 +1648,6 @@ func (x *WatchResultsResponse) GetCursor() string {
 	return ""
 }
 
-type FindTaughtImageRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The result id: 32 hexadecimal digits.
-	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *FindTaughtImageRequest) Reset() {
-	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_results_proto_msgTypes[15]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *FindTaughtImageRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*FindTaughtImageRequest) ProtoMessage() {}
-
-func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_results_proto_msgTypes[15]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
-func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_results_proto_rawDescGZIP(), []int{15}
-}
-
-func (x *FindTaughtImageRequest) GetId() string {
-	if x != nil {
-		return x.Id
-	}
-	return ""
-}
-
-// An image that the model was taught as good, to compare with.
-type TaughtImageResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part.
-	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The size to which the image must be stretched, in px of the frame.
-	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
-	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
-	// Lays the stretched image over the part. Absent while the result has no stored image to compare.
-	Pose          *Pose `protobuf:"bytes,4,opt,name=pose,proto3" json:"pose,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *TaughtImageResponse) Reset() {
-	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_results_proto_msgTypes[16]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *TaughtImageResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*TaughtImageResponse) ProtoMessage() {}
-
-func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_results_proto_msgTypes[16]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
-func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_results_proto_rawDescGZIP(), []int{16}
-}
-
-func (x *TaughtImageResponse) GetKey() string {
-	if x != nil {
-		return x.Key
-	}
-	return ""
-}
-
-func (x *TaughtImageResponse) GetWidth() int32 {
-	if x != nil {
-		return x.Width
-	}
-	return 0
-}
-
-func (x *TaughtImageResponse) GetHeight() int32 {
-	if x != nil {
-		return x.Height
-	}
-	return 0
-}
-
-func (x *TaughtImageResponse) GetPose() *Pose {
-	if x != nil {
-		return x.Pose
-	}
-	return nil
-}
-
 var File_assay_v1_results_proto protoreflect.FileDescriptor
 
 const file_assay_v1_results_proto_rawDesc = "" +
@@ -1913,14 +1796,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"X\n" +
 	"\x14WatchResultsResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"(\n" +
-	"\x16FindTaughtImageRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
-	"\x13TaughtImageResponse\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
-	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
-	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose*\xb2\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor*\xb2\x02\n" +
 	"\x0fDispositionKind\x12 \n" +
 	"\x1cDISPOSITION_KIND_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15DISPOSITION_KIND_REAL\x10\x01\x12\x1f\n" +
@@ -1934,13 +1810,12 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\tSimulated\x12\x15\n" +
 	"\x11SIMULATED_EXCLUDE\x10\x00\x12\x12\n" +
 	"\x0eSIMULATED_ONLY\x10\x01\x12\x15\n" +
-	"\x11SIMULATED_INCLUDE\x10\x022\xcc\x04\n" +
+	"\x11SIMULATED_INCLUDE\x10\x022\xcf\x03\n" +
 	"\rResultService\x12f\n" +
 	"\tGetResult\x12\x1a.assay.v1.GetResultRequest\x1a\x1b.assay.v1.GetResultResponse\" \x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/results/{id}\x12g\n" +
 	"\vListResults\x12\x1c.assay.v1.ListResultsRequest\x1a\x1d.assay.v1.ListResultsResponse\"\x1b\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\r\x12\v/v1/results\x12Y\n" +
 	"\fWatchResults\x12\x1d.assay.v1.WatchResultsRequest\x1a\x1e.assay.v1.WatchResultsResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12\x91\x01\n" +
-	"\x12RecordDispositions\x12#.assay.v1.RecordDispositionsRequest\x1a$.assay.v1.RecordDispositionsResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/dispositions\x12{\n" +
-	"\x0fFindTaughtImage\x12 .assay.v1.FindTaughtImageRequest\x1a\x1d.assay.v1.TaughtImageResponse\"'\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/results/{id}/taughtB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x12RecordDispositions\x12#.assay.v1.RecordDispositionsRequest\x1a$.assay.v1.RecordDispositionsResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/dispositionsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_results_proto_rawDescOnce sync.Once
@@ -1955,7 +1830,7 @@ func file_assay_v1_results_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_results_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_results_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_results_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_results_proto_goTypes = []any{
 	(DispositionKind)(0),               // 0: assay.v1.DispositionKind
 	(Simulated)(0),                     // 1: assay.v1.Simulated
@@ -1974,70 +1849,64 @@ var file_assay_v1_results_proto_goTypes = []any{
 	(*ListResultsResponse)(nil),        // 14: assay.v1.ListResultsResponse
 	(*WatchResultsRequest)(nil),        // 15: assay.v1.WatchResultsRequest
 	(*WatchResultsResponse)(nil),       // 16: assay.v1.WatchResultsResponse
-	(*FindTaughtImageRequest)(nil),     // 17: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),        // 18: assay.v1.TaughtImageResponse
-	(*FrameKey)(nil),                   // 19: assay.v1.FrameKey
-	(*EffectiveVerdict)(nil),           // 20: assay.v1.EffectiveVerdict
-	(*Judgement)(nil),                  // 21: assay.v1.Judgement
-	(*timestamppb.Timestamp)(nil),      // 22: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),        // 23: google.protobuf.Duration
-	(ImageFormat)(0),                   // 24: assay.v1.ImageFormat
-	(ImageState)(0),                    // 25: assay.v1.ImageState
-	(Verdict)(0),                       // 26: assay.v1.Verdict
-	(Source)(0),                        // 27: assay.v1.Source
-	(*Box)(nil),                        // 28: assay.v1.Box
-	(*Pose)(nil),                       // 29: assay.v1.Pose
+	(*FrameKey)(nil),                   // 17: assay.v1.FrameKey
+	(*EffectiveVerdict)(nil),           // 18: assay.v1.EffectiveVerdict
+	(*Judgement)(nil),                  // 19: assay.v1.Judgement
+	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
+	(ImageFormat)(0),                   // 22: assay.v1.ImageFormat
+	(ImageState)(0),                    // 23: assay.v1.ImageState
+	(Verdict)(0),                       // 24: assay.v1.Verdict
+	(Source)(0),                        // 25: assay.v1.Source
+	(*Box)(nil),                        // 26: assay.v1.Box
 }
 var file_assay_v1_results_proto_depIdxs = []int32{
-	19, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
-	20, // 1: assay.v1.Result.effective:type_name -> assay.v1.EffectiveVerdict
+	17, // 0: assay.v1.Result.key:type_name -> assay.v1.FrameKey
+	18, // 1: assay.v1.Result.effective:type_name -> assay.v1.EffectiveVerdict
 	3,  // 2: assay.v1.Result.frame:type_name -> assay.v1.FrameInfo
 	4,  // 3: assay.v1.Result.image:type_name -> assay.v1.ImageInfo
-	21, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
+	19, // 4: assay.v1.Result.judgements:type_name -> assay.v1.Judgement
 	5,  // 5: assay.v1.Result.announced:type_name -> assay.v1.Announcement
 	6,  // 6: assay.v1.Result.dispositions:type_name -> assay.v1.Disposition
-	22, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
-	22, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
-	22, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
-	23, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
-	24, // 11: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
-	25, // 12: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
-	26, // 13: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
-	27, // 14: assay.v1.Announcement.source:type_name -> assay.v1.Source
-	22, // 15: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
+	20, // 7: assay.v1.Result.received:type_name -> google.protobuf.Timestamp
+	20, // 8: assay.v1.Result.recorded:type_name -> google.protobuf.Timestamp
+	20, // 9: assay.v1.FrameInfo.captured_at:type_name -> google.protobuf.Timestamp
+	21, // 10: assay.v1.FrameInfo.budget:type_name -> google.protobuf.Duration
+	22, // 11: assay.v1.ImageInfo.format:type_name -> assay.v1.ImageFormat
+	23, // 12: assay.v1.ImageInfo.state:type_name -> assay.v1.ImageState
+	24, // 13: assay.v1.Announcement.verdict:type_name -> assay.v1.Verdict
+	25, // 14: assay.v1.Announcement.source:type_name -> assay.v1.Source
+	20, // 15: assay.v1.Announcement.at:type_name -> google.protobuf.Timestamp
 	0,  // 16: assay.v1.Disposition.kind:type_name -> assay.v1.DispositionKind
-	22, // 17: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
-	28, // 18: assay.v1.Disposition.box:type_name -> assay.v1.Box
+	20, // 17: assay.v1.Disposition.at:type_name -> google.protobuf.Timestamp
+	26, // 18: assay.v1.Disposition.box:type_name -> assay.v1.Box
 	0,  // 19: assay.v1.NewDisposition.kind:type_name -> assay.v1.DispositionKind
-	28, // 20: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
+	26, // 20: assay.v1.NewDisposition.box:type_name -> assay.v1.Box
 	7,  // 21: assay.v1.RecordDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
 	2,  // 22: assay.v1.RecordDispositionsResponse.result:type_name -> assay.v1.Result
-	19, // 23: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
+	17, // 23: assay.v1.GetResultRequest.key:type_name -> assay.v1.FrameKey
 	2,  // 24: assay.v1.GetResultResponse.result:type_name -> assay.v1.Result
-	26, // 25: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
-	22, // 26: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
-	22, // 27: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
+	24, // 25: assay.v1.ResultFilter.verdicts:type_name -> assay.v1.Verdict
+	20, // 26: assay.v1.ResultFilter.from:type_name -> google.protobuf.Timestamp
+	20, // 27: assay.v1.ResultFilter.to:type_name -> google.protobuf.Timestamp
 	1,  // 28: assay.v1.ResultFilter.simulated:type_name -> assay.v1.Simulated
 	12, // 29: assay.v1.ListResultsRequest.filter:type_name -> assay.v1.ResultFilter
 	2,  // 30: assay.v1.ListResultsResponse.results:type_name -> assay.v1.Result
 	12, // 31: assay.v1.WatchResultsRequest.filter:type_name -> assay.v1.ResultFilter
 	2,  // 32: assay.v1.WatchResultsResponse.result:type_name -> assay.v1.Result
-	29, // 33: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	10, // 34: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
-	13, // 35: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
-	15, // 36: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
-	8,  // 37: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
-	17, // 38: assay.v1.ResultService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	11, // 39: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
-	14, // 40: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
-	16, // 41: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
-	9,  // 42: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
-	18, // 43: assay.v1.ResultService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	39, // [39:44] is the sub-list for method output_type
-	34, // [34:39] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	10, // 33: assay.v1.ResultService.GetResult:input_type -> assay.v1.GetResultRequest
+	13, // 34: assay.v1.ResultService.ListResults:input_type -> assay.v1.ListResultsRequest
+	15, // 35: assay.v1.ResultService.WatchResults:input_type -> assay.v1.WatchResultsRequest
+	8,  // 36: assay.v1.ResultService.RecordDispositions:input_type -> assay.v1.RecordDispositionsRequest
+	11, // 37: assay.v1.ResultService.GetResult:output_type -> assay.v1.GetResultResponse
+	14, // 38: assay.v1.ResultService.ListResults:output_type -> assay.v1.ListResultsResponse
+	16, // 39: assay.v1.ResultService.WatchResults:output_type -> assay.v1.WatchResultsResponse
+	9,  // 40: assay.v1.ResultService.RecordDispositions:output_type -> assay.v1.RecordDispositionsResponse
+	37, // [37:41] is the sub-list for method output_type
+	33, // [33:37] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_results_proto_init() }
@@ -2054,7 +1923,7 @@ func file_assay_v1_results_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_results_proto_rawDesc), len(file_assay_v1_results_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,7 +23,6 @@ const (
 	ResultService_ListResults_FullMethodName        = "/assay.v1.ResultService/ListResults"
 	ResultService_WatchResults_FullMethodName       = "/assay.v1.ResultService/WatchResults"
 	ResultService_RecordDispositions_FullMethodName = "/assay.v1.ResultService/RecordDispositions"
-	ResultService_FindTaughtImage_FullMethodName    = "/assay.v1.ResultService/FindTaughtImage"
 )
 
 // ResultServiceClient is the client API for ResultService service.
@@ -44,8 +43,6 @@ type ResultServiceClient interface {
 	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
 	// disposition, ABORTED for a stale one (see NewDisposition.revision).
 	RecordDispositions(ctx context.Context, in *RecordDispositionsRequest, opts ...grpc.CallOption) (*RecordDispositionsResponse, error)
-	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
-	FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error)
 }
 
 type resultServiceClient struct {
@@ -105,16 +102,6 @@ func (c *resultServiceClient) RecordDispositions(ctx context.Context, in *Record
 	return out, nil
 }
 
-func (c *resultServiceClient) FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(TaughtImageResponse)
-	err := c.cc.Invoke(ctx, ResultService_FindTaughtImage_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // ResultServiceServer is the server API for ResultService service.
 // All implementations must embed UnimplementedResultServiceServer
 // for forward compatibility.
@@ -133,8 +120,6 @@ type ResultServiceServer interface {
 	// INVALID_ARGUMENT for an invalid disposition or target, ALREADY_EXISTS if an id was used for a different
 	// disposition, ABORTED for a stale one (see NewDisposition.revision).
 	RecordDispositions(context.Context, *RecordDispositionsRequest) (*RecordDispositionsResponse, error)
-	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
-	FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error)
 	mustEmbedUnimplementedResultServiceServer()
 }
 
@@ -156,9 +141,6 @@ func (UnimplementedResultServiceServer) WatchResults(*WatchResultsRequest, grpc.
 }
 func (UnimplementedResultServiceServer) RecordDispositions(context.Context, *RecordDispositionsRequest) (*RecordDispositionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordDispositions not implemented")
-}
-func (UnimplementedResultServiceServer) FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method FindTaughtImage not implemented")
 }
 func (UnimplementedResultServiceServer) mustEmbedUnimplementedResultServiceServer() {}
 func (UnimplementedResultServiceServer) testEmbeddedByValue()                       {}
@@ -246,24 +228,6 @@ func _ResultService_RecordDispositions_Handler(srv interface{}, ctx context.Cont
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ResultService_FindTaughtImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(FindTaughtImageRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ResultServiceServer).FindTaughtImage(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ResultService_FindTaughtImage_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ResultServiceServer).FindTaughtImage(ctx, req.(*FindTaughtImageRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // ResultService_ServiceDesc is the grpc.ServiceDesc for ResultService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -282,10 +246,6 @@ var ResultService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RecordDispositions",
 			Handler:    _ResultService_RecordDispositions_Handler,
-		},
-		{
-			MethodName: "FindTaughtImage",
-			Handler:    _ResultService_FindTaughtImage_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -122,7 +122,7 @@ func (*RemoveClaimResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_review_proto_rawDescGZIP(), []int{1}
 }
 
-type WithdrawBulkDecisionRequest struct {
+type RemoveBulkDecisionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The id of the bulk decision.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -132,20 +132,20 @@ type WithdrawBulkDecisionRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *WithdrawBulkDecisionRequest) Reset() {
-	*x = WithdrawBulkDecisionRequest{}
+func (x *RemoveBulkDecisionRequest) Reset() {
+	*x = RemoveBulkDecisionRequest{}
 	mi := &file_assay_v1_review_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *WithdrawBulkDecisionRequest) String() string {
+func (x *RemoveBulkDecisionRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*WithdrawBulkDecisionRequest) ProtoMessage() {}
+func (*RemoveBulkDecisionRequest) ProtoMessage() {}
 
-func (x *WithdrawBulkDecisionRequest) ProtoReflect() protoreflect.Message {
+func (x *RemoveBulkDecisionRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_review_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -157,19 +157,19 @@ func (x *WithdrawBulkDecisionRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use WithdrawBulkDecisionRequest.ProtoReflect.Descriptor instead.
-func (*WithdrawBulkDecisionRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RemoveBulkDecisionRequest.ProtoReflect.Descriptor instead.
+func (*RemoveBulkDecisionRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_review_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *WithdrawBulkDecisionRequest) GetId() string {
+func (x *RemoveBulkDecisionRequest) GetId() string {
 	if x != nil {
 		return x.Id
 	}
 	return ""
 }
 
-func (x *WithdrawBulkDecisionRequest) GetOperator() string {
+func (x *RemoveBulkDecisionRequest) GetOperator() string {
 	if x != nil {
 		return x.Operator
 	}
@@ -576,8 +576,8 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
 	"\x06client\x18\x03 \x01(\tR\x06client\"\x15\n" +
-	"\x13RemoveClaimResponse\"I\n" +
-	"\x1bWithdrawBulkDecisionRequest\x12\x0e\n" +
+	"\x13RemoveClaimResponse\"G\n" +
+	"\x19RemoveBulkDecisionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\"\x92\x01\n" +
 	"\x05Claim\x12\x1b\n" +
@@ -607,12 +607,12 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\vQueueStatus\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x05R\x04open\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x05R\x04held\x12'\n" +
-	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims2\x83\x04\n" +
+	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims2\xff\x03\n" +
 	"\rReviewService\x12f\n" +
 	"\vClaimResult\x12\x16.assay.v1.ClaimRequest\x1a\x17.assay.v1.ClaimResponse\"&\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x18\x1a\x16/v1/results/{id}/claim\x12v\n" +
 	"\vRemoveClaim\x12\x16.assay.v1.ClaimRequest\x1a\x1d.assay.v1.RemoveClaimResponse\"0\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\":\x01*\"\x1d/v1/results/{id}/claim/remove\x12\x7f\n" +
-	"\x12RecordBulkDecision\x12\x1d.assay.v1.BulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"*\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/bulk-decisions/{id}\x12\x90\x01\n" +
-	"\x14WithdrawBulkDecision\x12%.assay.v1.WithdrawBulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"1\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/bulk-decisions/{id}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x12RecordBulkDecision\x12\x1d.assay.v1.BulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"*\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/bulk-decisions/{id}\x12\x8c\x01\n" +
+	"\x12RemoveBulkDecision\x12#.assay.v1.RemoveBulkDecisionRequest\x1a\x1e.assay.v1.BulkDecisionResponse\"1\x8a\xb5\x18\x04\b\x05\x10\x01\x82\xd3\xe4\x93\x02#:\x01*\"\x1e/v1/bulk-decisions/{id}/removeB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_review_proto_rawDescOnce sync.Once
@@ -628,18 +628,18 @@ func file_assay_v1_review_proto_rawDescGZIP() []byte {
 
 var file_assay_v1_review_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_review_proto_goTypes = []any{
-	(*ClaimRequest)(nil),                // 0: assay.v1.ClaimRequest
-	(*RemoveClaimResponse)(nil),         // 1: assay.v1.RemoveClaimResponse
-	(*WithdrawBulkDecisionRequest)(nil), // 2: assay.v1.WithdrawBulkDecisionRequest
-	(*Claim)(nil),                       // 3: assay.v1.Claim
-	(*ClaimResponse)(nil),               // 4: assay.v1.ClaimResponse
-	(*BulkDecisionRequest)(nil),         // 5: assay.v1.BulkDecisionRequest
-	(*BulkTarget)(nil),                  // 6: assay.v1.BulkTarget
-	(*BulkDecisionResponse)(nil),        // 7: assay.v1.BulkDecisionResponse
-	(*QueueStatus)(nil),                 // 8: assay.v1.QueueStatus
-	(*durationpb.Duration)(nil),         // 9: google.protobuf.Duration
-	(*Result)(nil),                      // 10: assay.v1.Result
-	(DispositionKind)(0),                // 11: assay.v1.DispositionKind
+	(*ClaimRequest)(nil),              // 0: assay.v1.ClaimRequest
+	(*RemoveClaimResponse)(nil),       // 1: assay.v1.RemoveClaimResponse
+	(*RemoveBulkDecisionRequest)(nil), // 2: assay.v1.RemoveBulkDecisionRequest
+	(*Claim)(nil),                     // 3: assay.v1.Claim
+	(*ClaimResponse)(nil),             // 4: assay.v1.ClaimResponse
+	(*BulkDecisionRequest)(nil),       // 5: assay.v1.BulkDecisionRequest
+	(*BulkTarget)(nil),                // 6: assay.v1.BulkTarget
+	(*BulkDecisionResponse)(nil),      // 7: assay.v1.BulkDecisionResponse
+	(*QueueStatus)(nil),               // 8: assay.v1.QueueStatus
+	(*durationpb.Duration)(nil),       // 9: google.protobuf.Duration
+	(*Result)(nil),                    // 10: assay.v1.Result
+	(DispositionKind)(0),              // 11: assay.v1.DispositionKind
 }
 var file_assay_v1_review_proto_depIdxs = []int32{
 	9,  // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
@@ -651,11 +651,11 @@ var file_assay_v1_review_proto_depIdxs = []int32{
 	0,  // 6: assay.v1.ReviewService.ClaimResult:input_type -> assay.v1.ClaimRequest
 	0,  // 7: assay.v1.ReviewService.RemoveClaim:input_type -> assay.v1.ClaimRequest
 	5,  // 8: assay.v1.ReviewService.RecordBulkDecision:input_type -> assay.v1.BulkDecisionRequest
-	2,  // 9: assay.v1.ReviewService.WithdrawBulkDecision:input_type -> assay.v1.WithdrawBulkDecisionRequest
+	2,  // 9: assay.v1.ReviewService.RemoveBulkDecision:input_type -> assay.v1.RemoveBulkDecisionRequest
 	4,  // 10: assay.v1.ReviewService.ClaimResult:output_type -> assay.v1.ClaimResponse
 	1,  // 11: assay.v1.ReviewService.RemoveClaim:output_type -> assay.v1.RemoveClaimResponse
 	7,  // 12: assay.v1.ReviewService.RecordBulkDecision:output_type -> assay.v1.BulkDecisionResponse
-	7,  // 13: assay.v1.ReviewService.WithdrawBulkDecision:output_type -> assay.v1.BulkDecisionResponse
+	7,  // 13: assay.v1.ReviewService.RemoveBulkDecision:output_type -> assay.v1.BulkDecisionResponse
 	10, // [10:14] is the sub-list for method output_type
 	6,  // [6:10] is the sub-list for method input_type
 	6,  // [6:6] is the sub-list for extension type_name

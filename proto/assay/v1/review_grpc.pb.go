@@ -19,10 +19,10 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ReviewService_ClaimResult_FullMethodName          = "/assay.v1.ReviewService/ClaimResult"
-	ReviewService_RemoveClaim_FullMethodName          = "/assay.v1.ReviewService/RemoveClaim"
-	ReviewService_RecordBulkDecision_FullMethodName   = "/assay.v1.ReviewService/RecordBulkDecision"
-	ReviewService_WithdrawBulkDecision_FullMethodName = "/assay.v1.ReviewService/WithdrawBulkDecision"
+	ReviewService_ClaimResult_FullMethodName        = "/assay.v1.ReviewService/ClaimResult"
+	ReviewService_RemoveClaim_FullMethodName        = "/assay.v1.ReviewService/RemoveClaim"
+	ReviewService_RecordBulkDecision_FullMethodName = "/assay.v1.ReviewService/RecordBulkDecision"
+	ReviewService_RemoveBulkDecision_FullMethodName = "/assay.v1.ReviewService/RemoveBulkDecision"
 )
 
 // ReviewServiceClient is the client API for ReviewService service.
@@ -38,7 +38,7 @@ type ReviewServiceClient interface {
 	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
 	RecordBulkDecision(ctx context.Context, in *BulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
 	// Withdraws all dispositions of a bulk decision. Only its author may.
-	WithdrawBulkDecision(ctx context.Context, in *WithdrawBulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
+	RemoveBulkDecision(ctx context.Context, in *RemoveBulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
 }
 
 type reviewServiceClient struct {
@@ -79,10 +79,10 @@ func (c *reviewServiceClient) RecordBulkDecision(ctx context.Context, in *BulkDe
 	return out, nil
 }
 
-func (c *reviewServiceClient) WithdrawBulkDecision(ctx context.Context, in *WithdrawBulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error) {
+func (c *reviewServiceClient) RemoveBulkDecision(ctx context.Context, in *RemoveBulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(BulkDecisionResponse)
-	err := c.cc.Invoke(ctx, ReviewService_WithdrawBulkDecision_FullMethodName, in, out, cOpts...)
+	err := c.cc.Invoke(ctx, ReviewService_RemoveBulkDecision_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ type ReviewServiceServer interface {
 	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
 	RecordBulkDecision(context.Context, *BulkDecisionRequest) (*BulkDecisionResponse, error)
 	// Withdraws all dispositions of a bulk decision. Only its author may.
-	WithdrawBulkDecision(context.Context, *WithdrawBulkDecisionRequest) (*BulkDecisionResponse, error)
+	RemoveBulkDecision(context.Context, *RemoveBulkDecisionRequest) (*BulkDecisionResponse, error)
 	mustEmbedUnimplementedReviewServiceServer()
 }
 
@@ -122,8 +122,8 @@ func (UnimplementedReviewServiceServer) RemoveClaim(context.Context, *ClaimReque
 func (UnimplementedReviewServiceServer) RecordBulkDecision(context.Context, *BulkDecisionRequest) (*BulkDecisionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordBulkDecision not implemented")
 }
-func (UnimplementedReviewServiceServer) WithdrawBulkDecision(context.Context, *WithdrawBulkDecisionRequest) (*BulkDecisionResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method WithdrawBulkDecision not implemented")
+func (UnimplementedReviewServiceServer) RemoveBulkDecision(context.Context, *RemoveBulkDecisionRequest) (*BulkDecisionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemoveBulkDecision not implemented")
 }
 func (UnimplementedReviewServiceServer) mustEmbedUnimplementedReviewServiceServer() {}
 func (UnimplementedReviewServiceServer) testEmbeddedByValue()                       {}
@@ -200,20 +200,20 @@ func _ReviewService_RecordBulkDecision_Handler(srv interface{}, ctx context.Cont
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ReviewService_WithdrawBulkDecision_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(WithdrawBulkDecisionRequest)
+func _ReviewService_RemoveBulkDecision_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemoveBulkDecisionRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(ReviewServiceServer).WithdrawBulkDecision(ctx, in)
+		return srv.(ReviewServiceServer).RemoveBulkDecision(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: ReviewService_WithdrawBulkDecision_FullMethodName,
+		FullMethod: ReviewService_RemoveBulkDecision_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ReviewServiceServer).WithdrawBulkDecision(ctx, req.(*WithdrawBulkDecisionRequest))
+		return srv.(ReviewServiceServer).RemoveBulkDecision(ctx, req.(*RemoveBulkDecisionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -238,8 +238,8 @@ var ReviewService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ReviewService_RecordBulkDecision_Handler,
 		},
 		{
-			MethodName: "WithdrawBulkDecision",
-			Handler:    _ReviewService_WithdrawBulkDecision_Handler,
+			MethodName: "RemoveBulkDecision",
+			Handler:    _ReviewService_RemoveBulkDecision_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

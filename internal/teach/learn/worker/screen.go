@@ -18,12 +18,12 @@ const (
 )
 
 // screen reports on each of a first version's images.
-func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (out []inspection.ScreenedImage) {
-	byName := map[string]inspection.ScreenedImage{}
+func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (out []ScreenedImage) {
+	byName := map[string]ScreenedImage{}
 	for _, s := range m.Skipped {
-		byName[s.Name] = inspection.ScreenedImage{
+		byName[s.Name] = ScreenedImage{
 			Name:     s.Name,
-			Warnings: []inspection.ImageWarning{inspection.WarnUnusable},
+			Warnings: []ImageWarning{WarnUnusable},
 			Detail:   s.Err.Error(),
 		}
 	}
@@ -34,7 +34,7 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 	samePart := taught.NearDuplicateIndices(resized)
 	light := lightingOutliers(resized)
 	for i, p := range m.Images {
-		im := inspection.ScreenedImage{
+		im := ScreenedImage{
 			Name:      p.Name,
 			Learned:   !p.Excluded,
 			Score:     p.Score,
@@ -49,16 +49,16 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 			}
 			im.Heat = append(im.Heat, float32(p.HeatInFrame(at, frame)))
 		}
-		warn := func(w inspection.ImageWarning, applies bool) {
+		warn := func(w ImageWarning, applies bool) {
 			if applies {
 				im.Warnings = append(im.Warnings, w)
 			}
 		}
-		warn(inspection.WarnOutlier, p.Excluded)
-		warn(inspection.WarnWouldPass, p.Excluded && p.Score < 0.5)
-		warn(inspection.WarnSamePart, samePart[i])
-		warn(inspection.WarnOtherLight, light[i])
-		warn(inspection.WarnAnotherSize, sizes[p.Name] != m.Frames[0])
+		warn(WarnOutlier, p.Excluded)
+		warn(WarnWouldPass, p.Excluded && p.Score < 0.5)
+		warn(WarnSamePart, samePart[i])
+		warn(WarnOtherLight, light[i])
+		warn(WarnAnotherSize, sizes[p.Name] != m.Frames[0])
 		byName[p.Name] = im
 	}
 	for _, name := range names {
@@ -87,4 +87,28 @@ func lightingOutliers(images []*image.NRGBA) []bool {
 		}
 	}
 	return other
+}
+
+// ImageWarning is a reason to look at a training image.
+type ImageWarning string
+
+// The warnings.
+const (
+	WarnUnusable    ImageWarning = "unusable"     // unreadable, blank or a copy; left out
+	WarnOutlier     ImageWarning = "outlier"      // unlike the others, as an empty fixture is; left out
+	WarnWouldPass   ImageWarning = "would_pass"   // an outlier that the model does not call
+	WarnSamePart    ImageWarning = "same_part"    // seems to show the same part as another image
+	WarnOtherLight  ImageWarning = "other_light"  // brightness or colour differs from most images
+	WarnAnotherSize ImageWarning = "another_size" // than most images
+)
+
+// ScreenedImage is the result of comparing a training image with the others.
+type ScreenedImage struct {
+	Name      string
+	Learned   bool
+	Score     float64 // 0..1; from 0.5 it would be called
+	Warnings  []ImageWarning
+	Detail    string    // why it is unusable
+	Heat      []float32 // scores over the whole image, row by row
+	HeatWidth int
 }

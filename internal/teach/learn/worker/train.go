@@ -82,7 +82,7 @@ type Trained struct {
 	Outliers  []string // keys of new images that were learned as good, although they are unlike all others
 
 	// Of a first version:
-	Screened  []inspection.ScreenedImage // in the order of TrainTask.New
+	Screened  []ScreenedImage // in the order of TrainTask.New
 	Limits    inspection.ImageLimits
 	Hidden    float64 // see teach.Model
 	Alignment teach.Alignment

@@ -128,7 +128,7 @@ document:
 # The sections of the reference, in order. Each has the calls of some services, and of its namesake in routes.proto.
 tags:
   - name: Parts
-    services: [PartService]
+    services: [PartService, DeliveryService]
     description: >-
       What an MES needs. A part is one run: one inspection of a serial at one station, made up of its frames.
   - name: Jobs

@@ -1,4 +1,4 @@
-package api
+package learn
 
 import (
 	"context"
@@ -9,36 +9,30 @@ import (
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
-	"github.com/assay-vision/assay/proto"
+	"github.com/assay-vision/assay/internal/synthetic/parts"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-)
-
-const (
-	maxProductFormBytes = 1 << 30
-	productFormMemory   = 16 << 20 // the rest waits in temporary files
 )
 
 // productForm is the body of POST /v1/products.
 type productForm struct {
-	inspection.NewProduct
+	NewProduct
 	station inspection.JobOrder // only Line and Station; zero: none
 }
 
-func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxProductFormBytes)
-	if err := r.ParseMultipartForm(productFormMemory); err != nil { //nolint:gosec // bounded above
-		s.Errors.WriteHTTP(w, r,
-			fmt.Errorf("%w: the body is no multipart form of at most 1 GiB: %w", inspection.ErrInvalid, err))
+func (s handlers) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
+	if err := api.ParseForm(w, r); err != nil {
+		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
 	defer func() { _ = r.MultipartForm.RemoveAll() }()
 	form, err := readProductForm(r.MultipartForm, s.MaxImageBytes)
-	form.By = authorName(r.Context(), form.By)
+	form.By = api.AuthorName(r.Context(), form.By)
 	form.Peer = r.RemoteAddr
 	if err == nil {
-		err = validateAuthor(form.By, "")
+		err = api.ValidateAuthor(form.By, "")
 	}
 	if err == nil && r.URL.RawQuery != "" { // an ignored ?dry_run=true would create the product
 		err = fmt.Errorf("%w: the URL has parameters: send them as fields of the form", inspection.ErrInvalid)
@@ -47,24 +41,24 @@ func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Requ
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	created, err := abortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (inspection.TaughtProduct, error) {
-		return s.Products.Create(ctx, form.NewProduct)
+	created, err := api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (TaughtProduct, error) {
+		return s.learner.Create(ctx, form.NewProduct)
 	})
 	switch {
 	case err != nil:
 		s.Errors.WriteHTTP(w, r, err)
 	case form.DryRun:
-		httpjson.Write(s.Errors, w, r, http.StatusOK, proto.FromTaughtProduct(created))
+		httpjson.Write(s.Errors, w, r, http.StatusOK, FromTaughtProduct(created))
 	default:
 		if err := s.assignStation(r.Context(), form); err != nil {
 			created.Notes = append(created.Notes, "The station was not changed: "+apierror.From(err).Message)
 		}
-		httpjson.Write(s.Errors, w, r, http.StatusCreated, proto.FromTaughtProduct(created))
+		httpjson.Write(s.Errors, w, r, http.StatusCreated, FromTaughtProduct(created))
 	}
 }
 
 // assignStation gives the new recipe to a station whose job order names none. A changeover remains the MES's right.
-func (s *ProductService) assignStation(ctx context.Context, f productForm) error {
+func (s handlers) assignStation(ctx context.Context, f productForm) error {
 	if f.station.Line == "" {
 		return nil
 	}
@@ -100,7 +94,7 @@ func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err erro
 				return f, fmt.Errorf("%w: file %.80q: send it in the field image, with at most %d bytes",
 					inspection.ErrInvalid, h.Filename, maxImage)
 			}
-			f.Files = append(f.Files, uploadedFile(h))
+			f.Files = append(f.Files, api.UploadedFile(h))
 		}
 	}
 	f.station.CleanNames()
@@ -133,7 +127,7 @@ func (f *productForm) set(key, value string) (err error) {
 		f.AcceptHidden, err = strconv.ParseBool(value)
 	case "result":
 		f.Results = append(f.Results, inspection.ResultID(value))
-		err = validateID(inspection.ResultID(value))
+		err = api.ValidateID(inspection.ResultID(value))
 	case "ignore":
 		var x1, y1, x2, y2 uint32
 		if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {
@@ -150,4 +144,30 @@ func (f *productForm) set(key, value string) (err error) {
 			"accept_hidden, or image for files")
 	}
 	return err
+}
+
+// handleSample serves a rendered part, with which a user who has no image can teach and try. Nothing is recorded.
+func (s handlers) handleSample(w http.ResponseWriter, r *http.Request) {
+	image, err := drawSample(r.PathValue("kind"), r.PathValue("number"))
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "image/jpeg")
+	_, _ = w.Write(image) //nolint:gosec // a drawing, without any byte of the request
+}
+
+func drawSample(kind, number string) ([]byte, error) {
+	n, err := strconv.ParseUint(number, 10, 16)
+	if err != nil {
+		return nil, fmt.Errorf("%w: number %.20q: give 0 to 65535", inspection.ErrInvalid, number)
+	}
+	switch defects := parts.Defects(); kind {
+	case "good":
+		return parts.JPEG(int(n), parts.Good)
+	case "bad":
+		return parts.JPEG(int(n), defects[int(n)%len(defects)])
+	default:
+		return nil, fmt.Errorf("%w: kind %.20q: give good or bad", inspection.ErrInvalid, kind)
+	}
 }

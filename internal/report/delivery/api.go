@@ -1,4 +1,4 @@
-package api
+package delivery
 
 import (
 	"context"
@@ -6,23 +6,31 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Deliveries reports on consumers and resends parts to them.
-type Deliveries interface {
-	Deliveries(ctx context.Context) ([]inspection.DeliveryStatus, error)
-	// Redeliver resends the parts with a frame at or after from. ErrNotFound for an unknown consumer.
-	Redeliver(ctx context.Context, name string, from time.Time) error
+// Feature delivers, and serves the state of the consumers.
+func (o *Outbox) Feature() api.Feature {
+	return api.Feature{Mount: o.mount, Run: o.Run, Warnings: o.Warnings}
 }
 
-// ListDeliveries implements assayv1.PartServiceServer.
-func (s *PartService) ListDeliveries(
+func (o *Outbox) mount(host *api.Host) {
+	assayv1.RegisterDeliveryServiceServer(host.GRPC, handlers{Host: host, outbox: o})
+}
+
+type handlers struct {
+	assayv1.UnsafeDeliveryServiceServer
+	*api.Host
+	outbox *Outbox
+}
+
+func (s handlers) ListDeliveries(
 	ctx context.Context,
 	_ *assayv1.ListDeliveriesRequest,
 ) (*assayv1.ListDeliveriesResponse, error) {
-	all, err := s.Deliveries.Deliveries(ctx)
+	all, err := s.outbox.Deliveries(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list deliveries: %w", err)
 	}
@@ -52,14 +60,13 @@ func (s *PartService) ListDeliveries(
 	return resp, nil
 }
 
-// Redeliver implements assayv1.PartServiceServer.
-func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
+func (s handlers) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
 	err := proto.ValidTime("from", r.GetFrom())
 	if err == nil && r.GetFrom() == nil {
 		err = fmt.Errorf("%w: from is missing: give the start time of the redelivery", inspection.ErrInvalid)
 	}
 	if err == nil {
-		err = s.Deliveries.Redeliver(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
+		err = s.outbox.Redeliver(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
 	}
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package api
+package learn
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -19,22 +20,16 @@ import (
 // comparedSide is the longer side, in px, of the copy of a part that is compared with taught images.
 const comparedSide = 384
 
-// TaughtImages are the images that models were taught as good. learn.TaughtImages implements it, and documents it.
-type TaughtImages interface {
-	Nearest(model inspection.ModelRef, part image.Image) (key string, pose inspection.Pose, err error)
-	Image(model inspection.ModelRef, key string) (inspection.Template, error)
-}
-
 // taughtJudgement returns a result, and the judgement of the model that saw its whole part.
 // The models of tools know only crops. ErrNotFound is for the result alone: without such a judgement ok is false.
-func (s *ResultService) taughtJudgement(
+func (s handlers) taughtJudgement(
 	ctx context.Context,
 	id inspection.ResultID,
 ) (res inspection.Result, j inspection.Judgement, ok bool, err error) {
-	if err := validateID(id); err != nil {
+	if err := api.ValidateID(id); err != nil {
 		return res, j, false, err
 	}
-	if res, err = s.Results.Get(ctx, id); err != nil || s.Taught == nil {
+	if res, err = s.Record.Results.Get(ctx, id); err != nil {
 		return res, j, false, err
 	}
 	for _, j := range res.Judgements {
@@ -46,7 +41,7 @@ func (s *ResultService) taughtJudgement(
 }
 
 // FindTaughtImage names the taught image that looks most like a result's part, and aligns it with that.
-func (s *ResultService) FindTaughtImage(
+func (s handlers) FindTaughtImage(
 	ctx context.Context,
 	r *assayv1.FindTaughtImageRequest,
 ) (*assayv1.TaughtImageResponse, error) {
@@ -54,7 +49,7 @@ func (s *ResultService) FindTaughtImage(
 	if err != nil || !ok {
 		return &assayv1.TaughtImageResponse{}, err
 	}
-	first, _, err := s.Taught.Nearest(j.Model, nil)
+	first, _, err := s.taught.Nearest(j.Model, nil)
 	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment {
 		return &assayv1.TaughtImageResponse{}, nil
 	}
@@ -66,20 +61,19 @@ func (s *ResultService) FindTaughtImage(
 	if res.Image.State != inspection.ImageKept || seen.size.X*seen.size.Y == 0 {
 		return resp, nil
 	}
-	source, err := s.imageOf(ctx, inspection.ResultID(r.GetId()))
+	source, err := s.Record.ImageOf(ctx, inspection.ResultID(r.GetId()))
 	if err != nil {
 		return nil, err
 	}
-	// The comparison takes its turn on the viewer's thread, which gives way to inspection.
 	var key string
 	var pose inspection.Pose
-	_, err = s.Viewer.submit(viewJob{ctx: ctx, from: source, crop: seen.crop, then: func(crop []byte) error {
+	err = s.Viewer.WithCrop(ctx, source, seen.crop, func(crop []byte) error {
 		part, err := seen.upright(crop)
 		if err == nil {
-			key, pose, err = s.Taught.Nearest(j.Model, part)
+			key, pose, err = s.taught.Nearest(j.Model, part)
 		}
 		return err
-	}})
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +89,7 @@ type seenArea struct {
 	box  image.Rectangle // around it, within the frame; set by crop
 }
 
-func (s *ResultService) seenArea(
+func (s handlers) seenArea(
 	ctx context.Context,
 	res inspection.Result,
 	j inspection.Judgement,
@@ -115,19 +109,19 @@ func (s *ResultService) seenArea(
 	if err != nil {
 		return nil, fmt.Errorf("template %q of recipe %s: %w", key, j.Recipe.Name, err)
 	}
-	h, err := imaging.ReadHeader(templateImage(t), imaging.Limits{})
+	h, err := imaging.ReadHeader(api.TemplateImage(t), imaging.Limits{})
 	return &seenArea{size: image.Pt(h.Width, h.Height), pose: *j.Facts.Pose}, err
 }
 
 // scale is the px of the frame in one px of the compared copy.
 func (a *seenArea) scale() float64 { return max(1, float64(max(a.size.X, a.size.Y))/comparedSide) }
 
-// crop is a cropFunc.
+// crop returns the box around the area, and the size of its copy.
 func (a *seenArea) crop(full image.Point) (image.Rectangle, image.Point, error) {
 	b := a.pose.BoxToFrame(inspection.Box{X2: float64(a.size.X), Y2: float64(a.size.Y)})
 	a.box = image.Rect(int(b.X1), int(b.Y1), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2))).
 		Intersect(image.Rectangle{Max: full})
-	return a.box, fitWithin(a.box.Size(), max(1, int(float64(a.box.Dx())/a.scale()))), nil
+	return a.box, api.FitWithin(a.box.Size(), max(1, int(float64(a.box.Dx())/a.scale()))), nil
 }
 
 // upright cuts the area out of the JPEG of its crop. Beyond the frame the border repeats.
@@ -158,25 +152,14 @@ func (a *seenArea) toFrame(p inspection.Pose) inspection.Pose {
 	return inspection.Pose{X: origin.X, Y: origin.Y, Angle: math.Remainder(a.pose.Angle+p.Angle, 360)}
 }
 
-func (s *ResultService) taughtSource(r *http.Request) (imageSource, error) {
+func (s handlers) taughtSource(r *http.Request) (api.ImageSource, error) {
 	res, j, ok, err := s.taughtJudgement(r.Context(), inspection.ResultID(r.PathValue("id")))
 	if err != nil {
-		return imageSource{}, err
+		return api.ImageSource{}, err
 	}
 	if !ok {
-		return imageSource{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
+		return api.ImageSource{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
 	}
-	t, err := s.Taught.Image(j.Model, r.PathValue("key"))
-	return templateSource(t), err
-}
-
-func templateImage(t inspection.Template) inspection.Image {
-	return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}
-}
-
-func templateSource(t inspection.Template) imageSource {
-	return imageSource{
-		key:  t.Digest,
-		open: func(context.Context) (inspection.Image, error) { return templateImage(t), nil },
-	}
+	t, err := s.taught.Image(j.Model, r.PathValue("key"))
+	return api.TemplateSource(t), err
 }

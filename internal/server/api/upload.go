@@ -6,56 +6,31 @@ import (
 	"io"
 	"os"
 
-	"google.golang.org/grpc"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Limits of one fileUpload.
+// Limits of one FileUpload.
 const (
 	maxLabelledFiles = 1000
 	maxLabelledBytes = 1 << 30
 	maxLabelledBoxes = 256 // of one file
 )
 
-type learnStream = grpc.ClientStreamingServer[assayv1.LearnFromFilesRequest, assayv1.LearnFromFilesResponse]
-
-// LearnFromFiles implements assayv1.ProductServiceServer.
-func (s *ProductService) LearnFromFiles(stream learnStream) error {
-	resp, err := s.learnFromFiles(stream)
-	if err != nil {
-		return s.Errors.Status(stream.Context(), "LearnFromFiles", err)
-	}
-	return stream.SendAndClose(&assayv1.LearnFromFilesResponse{Report: resp.GetReport()})
-}
-
-func (s *ProductService) learnFromFiles(stream learnStream) (*assayv1.LearnResponse, error) {
-	upload, err := newFileUpload(s.MaxImageBytes)
-	if err != nil {
-		return nil, err
-	}
-	defer upload.close()
-	header, err := receiveUpload[*assayv1.LearnRequest](upload, stream.Recv)
-	if err != nil {
-		return nil, err
-	}
-	return s.learn(stream.Context(), header, upload.files)
-}
-
-// fileUpload collects labelled images. They wait on disk, because the node is inspecting a line.
-type fileUpload struct {
+// FileUpload collects labelled images. They wait on disk, because the node is inspecting a line.
+type FileUpload struct {
 	spool         *os.File
 	maxImageBytes int64
-	files         []inspection.LabelledFile
+	Files         []inspection.LabelledFile
 	ends          []int64 // of each file in spool
 	start, size   int64   // of the last file, and of spool
 }
 
-func newFileUpload(maxImageBytes int64) (*fileUpload, error) {
+// NewFileUpload returns an empty upload, which the caller must close.
+func NewFileUpload(maxImageBytes int64) (*FileUpload, error) {
 	spool, err := newSpool()
-	return &fileUpload{spool: spool, maxImageBytes: maxImageBytes}, err
+	return &FileUpload{spool: spool, maxImageBytes: maxImageBytes}, err
 }
 
 // newSpool returns a temporary file that is gone once it is closed.
@@ -70,7 +45,8 @@ func newSpool() (*os.File, error) {
 	return spool, nil
 }
 
-func (u *fileUpload) close() { _ = u.spool.Close() }
+// Close deletes the files.
+func (u *FileUpload) Close() { _ = u.spool.Close() }
 
 // uploadMessage is a header, a file, or a chunk of the last file.
 type uploadMessage[Header any] interface {
@@ -79,8 +55,8 @@ type uploadMessage[Header any] interface {
 	GetChunk() []byte
 }
 
-// receiveUpload reads a stream to its end, and returns its header.
-func receiveUpload[H comparable, M uploadMessage[H]](u *fileUpload, recv func() (M, error)) (header H, _ error) {
+// ReceiveUpload reads a stream to its end, and returns its header.
+func ReceiveUpload[H comparable, M uploadMessage[H]](u *FileUpload, recv func() (M, error)) (header H, _ error) {
 	var none H
 	for {
 		m, err := recv()
@@ -91,7 +67,7 @@ func receiveUpload[H comparable, M uploadMessage[H]](u *fileUpload, recv func() 
 		case m.GetHeader() != none && header == none:
 			header = m.GetHeader()
 		case m.GetFile() != nil && header != none:
-			err = u.begin(m.GetFile())
+			err = u.Begin(m.GetFile())
 		default:
 			_, err = u.Write(m.GetChunk())
 		}
@@ -102,24 +78,25 @@ func receiveUpload[H comparable, M uploadMessage[H]](u *fileUpload, recv func() 
 }
 
 // Write adds bytes to the last file.
-func (u *fileUpload) Write(chunk []byte) (int, error) {
+func (u *FileUpload) Write(chunk []byte) (int, error) {
 	switch n := int64(len(chunk)); {
-	case n == 0 || len(u.files) == 0:
+	case n == 0 || len(u.Files) == 0:
 		return 0, fmt.Errorf("%w: a message is out of order: send the header, then each file and its chunks",
 			inspection.ErrInvalid)
 	case u.size+n > maxLabelledBytes:
 		return 0, fmt.Errorf("%w: the files have more than 1 GiB: send them in several rounds", inspection.ErrInvalid)
 	case u.size+n-u.start > u.maxImageBytes:
 		return 0, fmt.Errorf("%w: %s has more than %d bytes: give images as the camera sends them",
-			inspection.ErrInvalid, u.files[len(u.files)-1].Name, u.maxImageBytes)
+			inspection.ErrInvalid, u.Files[len(u.Files)-1].Name, u.maxImageBytes)
 	}
 	u.size += int64(len(chunk))
 	u.ends[len(u.ends)-1] = u.size
 	return u.spool.Write(chunk)
 }
 
-func (u *fileUpload) begin(f *assayv1.LabelledFile) error {
-	if len(u.files) == maxLabelledFiles || len(f.GetBoxes()) > maxLabelledBoxes {
+// Begin starts the next file. The error wraps ErrInvalid.
+func (u *FileUpload) Begin(f *assayv1.LabelledFile) error {
+	if len(u.Files) == maxLabelledFiles || len(f.GetBoxes()) > maxLabelledBoxes {
 		return fmt.Errorf("%w: too many files or boxes: give at most %d files with %d boxes each",
 			inspection.ErrInvalid, maxLabelledFiles, maxLabelledBoxes)
 	}
@@ -133,7 +110,7 @@ func (u *fileUpload) begin(f *assayv1.LabelledFile) error {
 		Height:      int(f.GetHeight()),
 		Stride:      int(f.GetStride()),
 	}
-	index := len(u.files)
+	index := len(u.Files)
 	start := u.size
 	file := inspection.LabelledFile{
 		Name:      inspection.TruncateDetail(f.GetName()),
@@ -152,6 +129,6 @@ func (u *fileUpload) begin(f *assayv1.LabelledFile) error {
 	}
 	u.start = start
 	u.ends = append(u.ends, start)
-	u.files = append(u.files, file)
+	u.Files = append(u.Files, file)
 	return nil
 }

@@ -1,4 +1,4 @@
-package api
+package testset
 
 import (
 	"bytes"
@@ -13,14 +13,14 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 type testFilesStream = grpc.ClientStreamingServer[assayv1.AddTestFilesRequest, assayv1.AddTestFilesResponse]
 
-// AddTestFiles implements assayv1.TestSetServiceServer.
-func (s *TestSetService) AddTestFiles(stream testFilesStream) error {
+func (s handlers) AddTestFiles(stream testFilesStream) error {
 	resp, err := s.receiveFiles(stream)
 	if err != nil {
 		return s.Errors.Status(stream.Context(), "AddTestFiles", err)
@@ -28,44 +28,44 @@ func (s *TestSetService) AddTestFiles(stream testFilesStream) error {
 	return stream.SendAndClose(resp)
 }
 
-func (s *TestSetService) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesResponse, error) {
-	upload, err := newFileUpload(s.MaxImageBytes)
+func (s handlers) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesResponse, error) {
+	upload, err := api.NewFileUpload(s.MaxImageBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer upload.close()
-	header, err := receiveUpload[*assayv1.TestFilesHeader](upload, stream.Recv)
+	defer upload.Close()
+	header, err := api.ReceiveUpload[*assayv1.TestFilesHeader](upload, stream.Recv)
 	if err != nil {
 		return nil, err
 	}
-	return s.addFiles(stream.Context(), header, upload.files)
+	return s.addFiles(stream.Context(), header, upload.Files)
 }
 
 // handleAddFiles reads a multipart form with the fields of TestFilesHeader, and JPEG or PNG files in good and defect.
-func (s *TestSetService) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assayv1.AddTestFilesResponse, error) {
+func (s handlers) handleAddFiles(_ http.ResponseWriter, r *http.Request) (*assayv1.AddTestFilesResponse, error) {
 	form, err := r.MultipartReader()
 	if err != nil || r.URL.RawQuery != "" {
 		return nil, fmt.Errorf("%w: send a multipart form, and no parameters in the URL", inspection.ErrInvalid)
 	}
-	upload, err := newFileUpload(s.MaxImageBytes)
+	upload, err := api.NewFileUpload(s.MaxImageBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer upload.close()
+	defer upload.Close()
 	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
 	texts := map[string]*string{"view": &h.View, "reference": &h.Reference, "by": &h.By, "reason": &h.Reason}
 	for {
 		part, err := form.NextPart()
 		switch {
 		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
-			return s.addFiles(r.Context(), h, upload.files)
+			return s.addFiles(r.Context(), h, upload.Files)
 		case err != nil:
 			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
 		case part.FormName() == "good", part.FormName() == "defect":
 			err = s.spoolPart(upload, part)
 		case texts[part.FormName()] != nil:
 			var text []byte
-			text, err = io.ReadAll(io.LimitReader(part, maxAuthorText+1))
+			text, err = io.ReadAll(io.LimitReader(part, api.MaxAuthorText+1))
 			*texts[part.FormName()] = string(text)
 			delete(texts, part.FormName())
 		default:
@@ -78,7 +78,7 @@ func (s *TestSetService) handleAddFiles(_ http.ResponseWriter, r *http.Request) 
 	}
 }
 
-func (s *TestSetService) spoolPart(upload *fileUpload, part *multipart.Part) error {
+func (s handlers) spoolPart(upload *api.FileUpload, part *multipart.Part) error {
 	start := make([]byte, 4)
 	n, _ := io.ReadFull(part, start) // io.Copy reports the error
 	f := &assayv1.LabelledFile{
@@ -89,7 +89,7 @@ func (s *TestSetService) spoolPart(upload *fileUpload, part *multipart.Part) err
 	if string(start) == "\x89PNG" {
 		f.Format = proto.FromImageFormat(inspection.FormatPNG)
 	}
-	if err := upload.begin(f); err != nil {
+	if err := upload.Begin(f); err != nil {
 		return err
 	}
 	_, err := io.Copy(upload, io.MultiReader(bytes.NewReader(start[:n]), part))
@@ -99,7 +99,7 @@ func (s *TestSetService) spoolPart(upload *fileUpload, part *multipart.Part) err
 	return err
 }
 
-func (s *TestSetService) addFiles(
+func (s handlers) addFiles(
 	ctx context.Context,
 	h *assayv1.TestFilesHeader,
 	files []inspection.LabelledFile,
@@ -120,8 +120,8 @@ func (s *TestSetService) addFiles(
 			return im, err
 		}
 	}
-	added, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.TestSetAddition, error) {
-		return s.Sets.AddFiles(ctx, c, h.GetView(), h.GetReference(), files)
+	added, err := api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (Addition, error) {
+		return s.sets.AddFiles(ctx, c, h.GetView(), h.GetReference(), files)
 	})
-	return &assayv1.AddTestFilesResponse{Addition: proto.FromTestSetAddition(added)}, err
+	return &assayv1.AddTestFilesResponse{Addition: fromTestSetAddition(added)}, err
 }

@@ -1,29 +1,29 @@
-package proto
+package learn
 
 import (
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// FromProduct converts a product to its message.
-func FromProduct(p inspection.Product) *assayv1.Product {
+func fromProduct(p Product) *assayv1.Product {
 	m := &assayv1.Product{
-		Model:        FromModelRef(p.Model),
+		Model:        proto.FromModelRef(p.Model),
 		Recipes:      p.Recipes,
 		Images:       int32(p.Images),
-		NewDecisions: fromFrameCounts(inspection.FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
+		NewDecisions: fromFrameCounts(FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
 		Retracted:    int32(p.Retracted),
 	}
 	if p.Proposal != nil {
-		m.Proposal = FromLearningReport(*p.Proposal)
+		m.Proposal = fromLearningReport(*p.Proposal)
 	}
 	return m
 }
 
-// FromLearningReport converts a report to its message.
-func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
+func fromLearningReport(r Report) *assayv1.LearningReport {
 	m := &assayv1.LearningReport{
-		Outcome:    enumByName[assayv1.LearningOutcome](r.Outcome),
+		Outcome:    proto.EnumByName[assayv1.LearningOutcome](r.Outcome),
 		Base:       r.Base,
 		Version:    r.Version,
 		Operators:  r.Operators,
@@ -36,26 +36,25 @@ func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 		Passed:     int32(r.Passed),
 		Active:     fromVersionScore(r.Active),
 		Candidate:  fromVersionScore(r.Candidate),
-		Lost:       mapSlice(r.Lost, fromImageLabel),
-		Outliers:   mapSlice(r.Outliers, fromImageLabel),
-		Doubtful:   mapSlice(r.Doubtful, fromImageLabel),
+		Lost:       proto.MapSlice(r.Lost, fromImageLabel),
+		Outliers:   proto.MapSlice(r.Outliers, fromImageLabel),
+		Doubtful:   proto.MapSlice(r.Doubtful, fromImageLabel),
 		Notes:      r.Notes,
 		Grade:      r.Grade,
 		Classifier: r.Classifier,
 		Classes:    r.Classes,
 		Threshold:  r.Threshold,
-		Changes:    mapSlice(r.Changes, fromRuleChange),
+		Changes:    proto.MapSlice(r.Changes, fromRuleChange),
 		Replays:    r.Replays,
 		Draft:      r.Draft,
 	}
-	if r.Outcome != inspection.OutcomeTooFew {
+	if r.Outcome != OutcomeTooFew {
 		m.Expected = fromErrorRates(r.Expected)
 	}
 	return m
 }
 
-// FromLineRates converts the rates of a recipe to their message.
-func FromLineRates(r inspection.LineRates) *assayv1.LineRates {
+func fromLineRates(r inspection.LineRates) *assayv1.LineRates {
 	return &assayv1.LineRates{
 		Recipe:         r.Recipe,
 		SpotCheckEvery: int32(r.SpotCheckEvery),
@@ -75,20 +74,10 @@ func fromReviewedFrames(f inspection.ReviewedFrames) *assayv1.ReviewedFrames {
 }
 
 func fromErrorRates(r inspection.ErrorRates) *assayv1.ErrorRates {
-	return &assayv1.ErrorRates{FalseCalls: fromRate(r.FalseCalls), Escapes: fromRate(r.Escapes)}
+	return &assayv1.ErrorRates{FalseCalls: proto.FromRate(r.FalseCalls), Escapes: proto.FromRate(r.Escapes)}
 }
 
-func fromRate(r inspection.Rate) *assayv1.Rate {
-	return &assayv1.Rate{
-		Value: r.Value,
-		Low:   r.Low,
-		High:  r.High,
-		Count: int32(r.Count),
-		Of:    int32(r.Of),
-	}
-}
-
-func fromImageLabel(l inspection.ImageLabel) *assayv1.ImageLabel {
+func fromImageLabel(l ImageLabel) *assayv1.ImageLabel {
 	return &assayv1.ImageLabel{
 		Result:    string(l.Result),
 		Name:      l.Name,
@@ -108,21 +97,21 @@ func fromRuleChange(c inspection.RuleChange) *assayv1.RuleChange {
 }
 
 // FromTaughtProduct converts the answer to a request for a new product.
-func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductResponse {
+func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
 	m := &assayv1.CreateProductResponse{
 		Recipe:      p.Recipe,
 		Notes:       p.Notes,
 		HiddenShare: p.Hidden,
 	}
 	if p.Model.Name != "" {
-		m.Model = FromModelRef(p.Model)
+		m.Model = proto.FromModelRef(p.Model)
 	}
 	for _, im := range p.Images {
 		m.Images = append(m.Images, &assayv1.ScreenedImage{
 			Name:         im.Name,
 			Learned:      im.Learned,
 			Score:        im.Score,
-			Warnings:     mapSlice(im.Warnings, enumByName[assayv1.ImageWarning, inspection.ImageWarning]),
+			Warnings:     proto.MapSlice(im.Warnings, proto.EnumByName[assayv1.ImageWarning, worker.ImageWarning]),
 			Detail:       im.Detail,
 			Heatmap:      im.Heat,
 			HeatmapWidth: int32(im.HeatWidth),
@@ -131,11 +120,11 @@ func FromTaughtProduct(p inspection.TaughtProduct) *assayv1.CreateProductRespons
 	return m
 }
 
-func fromFrameCounts(c inspection.FrameCounts) *assayv1.FrameCounts {
+func fromFrameCounts(c FrameCounts) *assayv1.FrameCounts {
 	return &assayv1.FrameCounts{Good: int32(c.Good), Defective: int32(c.Defective)}
 }
 
-func fromVersionScore(s inspection.VersionScore) *assayv1.VersionScore {
+func fromVersionScore(s VersionScore) *assayv1.VersionScore {
 	return &assayv1.VersionScore{
 		FalseCalls:   int32(s.FalseCalls),
 		Missed:       int32(s.Missed),

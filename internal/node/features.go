@@ -1,0 +1,91 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/containment"
+	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/quality/release"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/quality/thresholds"
+	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+)
+
+// openFeatures lists the features. The server mounts them, Run runs them, and Status shows their warnings.
+func (n *Node) openFeatures(images testset.Images) {
+	sets := testset.New(n.testSetStore(), images)
+	replays := replay.New(replay.Deps{
+		Node:     n.cfg.Name(),
+		Store:    replay.SQLStore{Store: n.store},
+		Catalog:  n.catalog,
+		TestSets: sets,
+		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
+			return testset.ReadImage(ctx, images, id)
+		},
+		Engine:  n.engine,
+		Threads: cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
+		Models:  n.models.Repository(),
+		Tap:     &n.liveFrames,
+		Log:     n.log,
+	})
+	learner := learn.New(learn.Deps{
+		Node:      n.cfg.Name(),
+		ModelsDir: n.cfg.Models.Dir,
+		NoRead:    n.noReadTexts,
+		Results:   learn.SQLStore{Store: n.store},
+		Images:    images,
+		TestSets:  sets,
+		Replays:   replays,
+		Catalog:   n.catalog,
+		Models:    n.models.Repository(),
+		Versions:  n.versions,
+		Worker:    worker.Runner{Config: TeachConfig(n.cfg)},
+		Log:       n.log,
+	})
+	trials := trial.New(trial.Deps{
+		Node:    n.cfg.Name(),
+		Catalog: n.catalog,
+		Engine:  n.engine,
+		Teacher: learner,
+		Store:   n.store,
+		Images:  images,
+	})
+	n.onClose(func(context.Context) error {
+		trials.Close()
+		return nil
+	})
+	n.catalog.SetGate(release.New(sets, replays))
+	n.catalog.SetLearner(learner)
+	n.containments = containment.New(n.store, replays, n.log)
+
+	n.features = []api.Feature{
+		sets.Feature(n.log),
+		replays.Feature(),
+		learner.Feature(),
+		trials.Feature(),
+		draft.Feature(n.store, n.catalog, n.versions),
+		thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog}).Feature(),
+		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
+		n.outbox.Feature(),
+	}
+}
+
+func (n *Node) testSetStore() testset.SQLStore {
+	return testset.SQLStore{Store: n.store, Keeper: &n.testSetKeeper}
+}
+
+// copyTestImages is images.Config.BeforeEviction. Retention starts before the features. An error does not stop the
+// eviction, because the line needs the space; the item then names its image as missing.
+func (n *Node) copyTestImages(ctx context.Context, from *images.Store, ids []inspection.ResultID) {
+	if err := testset.New(n.testSetStore(), from).CopyImagesOf(ctx, ids); err != nil && ctx.Err() == nil {
+		n.log.Error("images are evicted before a test set has its copy", "error", err)
+	}
+}

@@ -1,0 +1,186 @@
+// Package draft keeps and serves drafts: changes of recipes and model versions that are live nowhere yet (ADR 0074).
+// Package catalog makes and releases them. The store closes a draft in the transaction that adds its revisions.
+package draft
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// SQLStore adds drafts to the node's store.
+type SQLStore struct{ *store.Store }
+
+func selectDraft(id string) store.Query[inspection.Draft] {
+	return store.SelectDrafts("WHERE id = $1", id)
+}
+
+func noDraft(id string) error {
+	return fmt.Errorf("draft %.40q: %w: see 'assay drafts --all'", id, inspection.ErrNotFound)
+}
+
+// Draft returns a draft without the data of its templates, or ErrNotFound.
+func (s SQLStore) Draft(ctx context.Context, id string) (inspection.Draft, error) {
+	d, err := store.ReadFirst(ctx, s.DB().Node, selectDraft(id))
+	if err == nil && d.ID == "" {
+		err = noDraft(id)
+	}
+	return d, err
+}
+
+// Drafts returns at most limit drafts with a Seq below before, the latest first. before 0 starts at the latest. Without
+// all, it returns only open ones.
+func (s SQLStore) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
+	terms := "WHERE seq < $1"
+	if !all {
+		terms += " AND state = 'open'"
+	}
+	if before == 0 || before > math.MaxInt64 {
+		before = math.MaxInt64
+	}
+	page := store.SelectDrafts(terms+" ORDER BY seq DESC LIMIT $2", int64(before), limit)
+	return store.ReadAll(ctx, s.DB().Node, page)
+}
+
+// SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
+// and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its
+// base is gone for good, and a slower node with the same file may save it late.
+func (s SQLStore) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
+	var attachments []inspection.Attachment
+	for _, r := range d.Recipes {
+		attachments = append(attachments, r.Attachments...)
+	}
+	if err := s.DB().StageAttachments(ctx, attachments); err != nil {
+		return stored, err
+	}
+	err := s.DB().Transact(ctx, func(t *store.Tx) (err error) {
+		if stored, err = selectDraft(d.ID).First(t.Context(), t); err != nil {
+			return err
+		}
+		if stored.State == inspection.DraftReleased && len(d.Models) == 0 {
+			return nil
+		}
+		var set []store.Column
+		if stored.State != inspection.DraftOpen {
+			set = []store.Column{
+				{"state", string(inspection.DraftOpen)},
+				{"held", ""},
+				{"closed_by", ""},
+				{"closed_at", nil},
+			}
+		}
+		if d.Authenticated && !stored.Authenticated {
+			set = append(set, store.Column{"author", d.Author}, store.Column{"authenticated", true})
+		}
+		switch {
+		case stored.ID == "":
+			err = insertDraft(t, d)
+		case len(set) > 0:
+			err = t.Update("drafts", set, store.Column{"id", d.ID})
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if stored, err = selectDraft(d.ID).One(t.Context(), t); err != nil {
+			return err
+		}
+		return t.Audit(inspection.AuditEntry{
+			Action:  "draft.save",
+			Subject: d.ID,
+			Detail:  fmt.Sprintf("%s; author %s", d.Label(), stored.Author),
+			Reason:  d.Reason,
+			Actor:   inspection.Actor{Name: d.Author},
+		})
+	})
+	return stored, err
+}
+
+func insertDraft(t *store.Tx, d inspection.Draft) error {
+	for _, r := range d.Recipes {
+		if err := t.InsertAttachments(r.Attachments); err != nil {
+			return err
+		}
+	}
+	last, err := store.SelectValues[int64]("SELECT coalesce(max(seq), 0) FROM drafts").One(t.Context(), t)
+	if err != nil {
+		return err
+	}
+	recipes, _ := json.Marshal(d.Recipes) // only strings, numbers and bytes
+	models, _ := json.Marshal(d.Models)
+	return t.Insert("drafts", []store.Column{
+		{"id", d.ID},
+		{"seq", last + 1},
+		{"recipes", string(recipes)},
+		{"models", string(models)},
+		{"author", d.Author},
+		{"authenticated", d.Authenticated},
+		{"reason", d.Reason},
+		{"at", store.Micros(t.WallClock())},
+		{"state", string(inspection.DraftOpen)},
+	})
+}
+
+// RefuseDraft notes why the gate has refused an open draft.
+func (s SQLStore) RefuseDraft(ctx context.Context, refused *inspection.GateError) error {
+	id := refused.Draft
+	return s.DB().Transact(ctx, func(t *store.Tx) error {
+		d, err := selectDraft(id).First(t.Context(), t)
+		if err != nil || d.State != inspection.DraftOpen {
+			return err
+		}
+		if err := t.Update("drafts", []store.Column{{"held", refused.Why()}}, store.Column{"id", id}); err != nil {
+			return err
+		}
+		detail := strings.Join(refused.Summaries, "; ")
+		return t.AuditInJournal(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: detail})
+	})
+}
+
+// WasRefused reports whether a draft was ever refused or discarded, also if a restore has lost the draft.
+// ErrNotReady while a node that may know so has not been back since the shared database started.
+func (s SQLStore) WasRefused(ctx context.Context, id string) (refused bool, err error) {
+	const query = "SELECT count(*) FROM audit_log WHERE subject = $1 AND action IN ('draft.refuse', 'draft.discard')"
+	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
+		refusals, err := store.SelectValues[int](query, id).One(ctx, q)
+		if refused = refusals > 0; refused || err != nil {
+			return err
+		}
+		node, err := s.DB().AwaitedNode(ctx, q)
+		if node != "" {
+			return fmt.Errorf("%w: node %s has not been back since the database started, and may have refused "+
+				"this text: start that node, or use 'assay recipes apply'", inspection.ErrNotReady, node)
+		}
+		return err
+	})
+	return refused, err
+}
+
+// DiscardDraft closes an open draft, and returns it. A discarded one stays as it is. Errors wrap ErrNotFound, or
+// ErrRefused if it was released.
+func (s SQLStore) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		d, err := selectDraft(id).First(t.Context(), t)
+		switch {
+		case err != nil || d.State == inspection.DraftDiscarded:
+			return err
+		case d.ID == "":
+			return noDraft(id)
+		case d.State == inspection.DraftReleased:
+			return fmt.Errorf("%w: %s has released draft %s: a rollback undoes that",
+				inspection.ErrRefused, d.ClosedBy, id)
+		}
+		return t.CloseDraft(d, inspection.DraftDiscarded, by,
+			inspection.AuditEntry{Action: "draft.discard", Detail: d.Label(), Reason: reason})
+	})
+	if err != nil {
+		return inspection.Draft{}, err
+	}
+	return s.Draft(ctx, id)
+}

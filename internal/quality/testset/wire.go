@@ -1,0 +1,66 @@
+package testset
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func fromTestSet(s Set) *assayv1.TestSet {
+	return &assayv1.TestSet{
+		Name:         s.Name,
+		Recipe:       s.Recipe,
+		Own:          s.Own(),
+		Counts:       fromTestCounts(s.Counts),
+		Missing:      proto.FromInt(s.Missing),
+		Bytes:        s.Bytes,
+		Dropped:      fromTestCounts(s.Dropped),
+		Digest:       s.Digest,
+		DefectDigest: s.DefectDigest,
+	}
+}
+
+func fromTestCounts(n map[inspection.TestKind]int) *assayv1.TestCounts {
+	return &assayv1.TestCounts{
+		Escapes:    proto.FromInt(n[inspection.TestEscape]),
+		Defects:    proto.FromInt(n[inspection.TestDefect]),
+		FalseCalls: proto.FromInt(n[inspection.TestFalseCall]),
+		Good:       proto.FromInt(n[inspection.TestGood]),
+		Undecided:  proto.FromInt(n[inspection.TestUndecided]),
+	}
+}
+
+func fromTestItem(it inspection.TestItem) *assayv1.TestItem {
+	m := &assayv1.TestItem{
+		Id:        it.ID,
+		Kind:      proto.EnumByName[assayv1.TestKind](it.Kind),
+		Result:    string(it.Result),
+		File:      it.File,
+		View:      it.Frame.View,
+		Reference: it.Frame.Reference,
+		Serial:    it.Frame.Serial,
+		Lot:       it.Frame.Lot,
+		Image:     proto.FromImageInfo(it.Image),
+		Missing:   it.Missing,
+		Class:     it.Class,
+		Boxes:     proto.MapSlice(it.Boxes, proto.FromBox),
+		Pinned:    it.Pinned,
+		By:        it.By,
+		At:        proto.FromTime(it.At),
+	}
+	if it.Result != "" {
+		m.Key = proto.FromKey(it.Frame.Key)
+	}
+	return m
+}
+
+func fromTestSetAddition(a Addition) *assayv1.TestSetAddition {
+	return &assayv1.TestSetAddition{
+		Added:    proto.FromInt(a.Added),
+		Known:    proto.FromInt(a.Known),
+		NoTruth:  proto.FromInt(a.NoTruth),
+		Missing:  a.Missing,
+		Rejected: a.Rejected,
+		Set:      fromTestSet(a.Set),
+	}
+}

@@ -1,0 +1,142 @@
+package thresholds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Feature serves the scores of recipes, and changes of their thresholds.
+func (s *Service) Feature() api.Feature {
+	return api.Feature{Mount: s.mount}
+}
+
+func (s *Service) mount(host *api.Host) {
+	assayv1.RegisterThresholdServiceServer(host.GRPC, handlers{Host: host, thresholds: s})
+}
+
+type handlers struct {
+	assayv1.UnsafeThresholdServiceServer
+	*api.Host
+	thresholds *Service
+}
+
+func (s handlers) GetScores(
+	ctx context.Context,
+	r *assayv1.GetScoresRequest,
+) (*assayv1.GetScoresResponse, error) {
+	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
+		return nil, err
+	}
+	q := inspection.PartQuery{
+		Recipe: r.GetRecipe(),
+		Limit:  int(r.GetLast()),
+		Lines:  access.Caller(ctx).Lines,
+	}
+	report, err := s.thresholds.Scores(ctx, q, r.GetClass())
+	if err != nil {
+		return nil, err
+	}
+	return fromScoreReport(report), nil
+}
+
+func (s handlers) SaveThresholds(
+	ctx context.Context,
+	r *assayv1.SaveThresholdsRequest,
+) (*assayv1.SaveThresholdsResponse, error) {
+	c := toThresholdChange(r)
+	c.By = api.AuthorName(ctx, c.By)
+	if err := errors.Join(inspection.ValidName("recipe", c.Recipe), api.ValidateAuthor(c.By, c.Reason)); err != nil {
+		return nil, err
+	}
+	if r.GetThresholds() == nil { // zeros would fail every part
+		return nil, fmt.Errorf("%w: thresholds is missing: give review_at and reject_at", inspection.ErrInvalid)
+	}
+	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.SaveThresholdsResponse, error) {
+		revision, err := s.thresholds.Save(ctx, c)
+		resp := &assayv1.SaveThresholdsResponse{Revision: int32(revision)}
+		if revision != 0 {
+			resp.Warning = s.Behind.Warning(ctx)
+		}
+		return resp, err
+	})
+}
+
+func fromScoreReport(r ScoreReport) *assayv1.GetScoresResponse {
+	m := &assayv1.GetScoresResponse{
+		Recipe:        proto.FromRecipeRef(r.Recipe),
+		Model:         proto.FromModelRef(r.Model),
+		History:       r.History,
+		Parts:         int32(r.Parts),
+		NotJudged:     int32(r.NotJudged),
+		OtherModel:    int32(r.OtherModel),
+		OtherSettings: int32(r.OtherSettings),
+	}
+	for _, c := range r.Classes {
+		class := &assayv1.ClassScores{
+			Class:    c.Class,
+			Current:  fromThresholdOutcome(&c.Current),
+			Proposal: fromThresholdOutcome(c.Proposal),
+		}
+		if d := c.WeakestConfirmed; d != nil {
+			class.WeakestConfirmed = &assayv1.ConfirmedDefect{Result: string(d.Result), Score: d.Score}
+		}
+		for _, p := range c.Parts {
+			class.Parts = append(class.Parts, &assayv1.ScoredPart{
+				Id:            string(p.ID),
+				Serial:        p.Serial,
+				Truth:         proto.EnumByName[assayv1.Truth](p.Truth),
+				Score:         p.Score,
+				DefectScore:   p.DefectScore,
+				CountScore:    p.CountScore,
+				Floor:         p.Floor,
+				Others:        assayv1.Verdict(p.Others),
+				FoundByOthers: p.FoundByOthers,
+			})
+		}
+		m.Classes = append(m.Classes, class)
+	}
+	return m
+}
+
+func fromThresholdOutcome(o *Outcome) *assayv1.ThresholdOutcome {
+	if o == nil {
+		return nil
+	}
+	return &assayv1.ThresholdOutcome{
+		Thresholds:        &assayv1.Thresholds{ReviewAt: o.ReviewAt, RejectAt: o.RejectAt},
+		Pass:              int32(o.Pass),
+		Review:            int32(o.Review),
+		Fail:              int32(o.Fail),
+		Unknown:           int32(o.Unknown),
+		Missed:            int32(o.Missed),
+		FalseCalls:        int32(o.FalseCalls),
+		FalseRejects:      int32(o.FalseRejects),
+		Saved:             int32(o.Saved),
+		UndecidedReleased: int32(o.UndecidedReleased),
+	}
+}
+
+// toThresholdChange returns the change that a message asks for.
+func toThresholdChange(m *assayv1.SaveThresholdsRequest) Change {
+	return Change{
+		Recipe:      m.GetRecipe(),
+		Digest:      m.GetDigest(),
+		ModelDigest: m.GetModelDigest(),
+		Class:       m.GetClass(),
+		By:          m.GetBy(),
+		Reason:      m.GetReason(),
+		DryRun:      m.GetDryRun(),
+		Override:    m.GetOverride(),
+		To: inspection.Thresholds{
+			ReviewAt: m.GetThresholds().GetReviewAt(),
+			RejectAt: m.GetThresholds().GetRejectAt(),
+		},
+	}
+}

@@ -1,0 +1,183 @@
+package trial
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/httpjson"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Feature serves the editing of a recipe. Its requests are forms with files, so it is on HTTP only.
+func (s *Service) Feature() api.Feature {
+	return api.Feature{Mount: s.mount}
+}
+
+func (s *Service) mount(host *api.Host) {
+	h := handlers{Host: host, trials: s}
+	// Each may wait for the line, or for a model to load.
+	slow := func(pattern string, next http.Handler) { h.HTTP.Handle(pattern, httpjson.LongRunning(h.Errors, next)) }
+	slow("POST /v1/recipes/check", api.WithForm(h.Errors, 0, h.check))
+	slow("POST /v1/try", api.WithForm(h.Errors, h.MaxImageBytes, h.try))
+	slow("POST /v1/recipes/teach", api.WithForm(h.Errors, h.MaxImageBytes, h.teach))
+	h.HTTP.HandleFunc("GET /v1/templates/{sha256}", h.handleTemplate)
+}
+
+type handlers struct {
+	*api.Host
+	trials *Service
+}
+
+// editedDraft returns the draft that would save an edited recipe.
+func editedDraft(f api.FormFiles, m *assayv1.EditedRecipe) (inspection.DraftRequest, error) {
+	if m.GetYaml() == "" {
+		return inspection.DraftRequest{}, fmt.Errorf("%w: edited.yaml is empty: give the recipe's text",
+			inspection.ErrInvalid)
+	}
+	return draft.FromForm(&assayv1.SaveDraftRequest{
+		Recipes: []*assayv1.ApplyRecipeRequest{{Yaml: m.GetYaml(), Templates: m.GetTemplates()}},
+		Models:  m.GetModels(),
+	}, f)
+}
+
+func (s handlers) check(
+	r *http.Request,
+	m *assayv1.CheckRecipeRequest,
+	files api.FormFiles,
+) (*assayv1.CheckRecipeResponse, error) {
+	edited, err := editedDraft(files, m.GetEdited())
+	if err != nil {
+		return nil, err
+	}
+	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.CheckRecipeResponse, error) {
+		faults, missing, err := s.trials.Check(ctx, edited)
+		resp := &assayv1.CheckRecipeResponse{MissingModels: missing}
+		for _, f := range faults {
+			resp.Problems = append(resp.Problems, &assayv1.RecipeProblem{
+				Line:    int32(f.Line),
+				Column:  int32(f.Column),
+				Field:   f.Field,
+				Problem: f.Problem,
+				Remedy:  f.Remedy,
+			})
+		}
+		return resp, err
+	})
+}
+
+func (s handlers) try(
+	r *http.Request,
+	m *assayv1.TryImageRequest,
+	files api.FormFiles,
+) (_ *assayv1.TryImageResponse, err error) {
+	result := inspection.ResultID(m.GetResult())
+	frame := inspection.Frame{
+		Recipe:    m.GetRecipe(),
+		View:      m.GetView(),
+		Reference: m.GetReference(),
+		Serial:    m.GetSerial(),
+		Lot:       m.GetLot(),
+	}
+	var edited inspection.DraftRequest
+	switch {
+	case (m.GetRecipe() == "") == (m.GetEdited() == nil):
+		err = fmt.Errorf("%w: give either recipe or edited", inspection.ErrInvalid)
+	case m.GetRecipe() == "":
+		edited, err = editedDraft(files, m.GetEdited())
+	}
+	if err = errors.Join(err, validateFrameNames(frame)); err != nil {
+		return nil, err
+	}
+	switch {
+	case result != "" && len(files.Images) == 0:
+		err = api.ValidateID(result)
+	case result == "" && len(files.Images) == 1:
+		frame.Image, err = files.Images[0].Image()
+	default:
+		err = fmt.Errorf("%w: give either result, or one file in the field image", inspection.ErrInvalid)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
+		j, judgedBy, err := s.trials.Try(ctx, edited, frame, result)
+		if err != nil {
+			return nil, err
+		}
+		shown := api.FromRecipe(inspection.RecipeStatus{Recipe: judgedBy})
+		return &assayv1.TryImageResponse{
+			Judgement: proto.FromJudgement(j),
+			Regions:   shown.GetRegions(),
+			Budget:    shown.GetBudget(),
+		}, nil
+	})
+}
+
+func validateFrameNames(f inspection.Frame) error {
+	return errors.Join(
+		inspection.ValidName("recipe", f.Recipe),
+		inspection.ValidName("view", f.View),
+		inspection.ValidName("reference", f.Reference),
+		inspection.ValidName("serial", f.Serial),
+		inspection.ValidName("lot", f.Lot),
+	)
+}
+
+func (s handlers) teach(
+	r *http.Request,
+	m *assayv1.TeachToolRequest,
+	files api.FormFiles,
+) (*assayv1.TeachToolResponse, error) {
+	req := learn.NewProduct{
+		Grade: m.GetGrade(),
+		Files: files.Images,
+		By:    api.AuthorName(r.Context(), m.GetBy()),
+		Peer:  r.RemoteAddr,
+	}
+	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
+	edited, err := editedDraft(files, m.GetEdited())
+	if err = errors.Join(err, api.ValidateAuthor(req.By, ""), validateFrameNames(like)); err != nil {
+		return nil, err
+	}
+	for _, id := range m.GetResults() {
+		if err := api.ValidateID(inspection.ResultID(id)); err != nil {
+			return nil, err
+		}
+		req.Results = append(req.Results, inspection.ResultID(id))
+	}
+	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TeachToolResponse, error) {
+		taught, err := s.trials.Teach(ctx, edited, m.GetTool(), req, like)
+		all := learn.FromTaughtProduct(taught)
+		for _, crop := range all.GetImages() {
+			crop.Heatmap = nil
+			crop.HeatmapWidth = 0
+		}
+		return &assayv1.TeachToolResponse{Model: all.GetModel(), Crops: all.GetImages()}, err
+	})
+}
+
+func (s handlers) handleTemplate(w http.ResponseWriter, r *http.Request) {
+	digest := r.PathValue("sha256")
+	if sum, err := hex.DecodeString(digest); err != nil || len(sum) != sha256.Size {
+		s.Errors.WriteHTTP(w, r, fmt.Errorf("%w: %.80q is no SHA-256: give 64 hexadecimal digits",
+			inspection.ErrInvalid, digest))
+		return
+	}
+	data, readErr := s.trials.deps.Catalog.TemplateData(r.Context(), digest)
+	im, err := inspection.ImageFile{Read: func() ([]byte, error) { return data, readErr }}.Image()
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, fmt.Errorf("template %s: %w", digest, err))
+		return
+	}
+	api.SetImageHeaders(w.Header(), digest, inspection.ImageInfo{Format: im.Format, SHA256: digest})
+	_, _ = w.Write(im.Data.Bytes())
+}

@@ -1,0 +1,64 @@
+package server_test
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/quality/thresholds"
+	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/models"
+)
+
+// allFeatures returns the features of a node on a store. They lack what only a well-formed change would reach.
+func allFeatures(t *testing.T, st *store.Store) []api.Feature {
+	t.Helper()
+	log := slog.New(slog.DiscardHandler)
+	noModels, err := models.Open(models.Dir(t.TempDir()))
+	noError(t, err)
+	sets := testset.New(testSets(st), fakeImages{})
+	replays := replay.New(replay.Deps{Store: replay.SQLStore{Store: st}, TestSets: sets, Log: log})
+	echo := echoRecipe{&fakeCatalog{ready: true}}
+	return []api.Feature{
+		sets.Feature(log),
+		replays.Feature(),
+		learn.New(learn.Deps{Models: noModels}).Feature(),
+		trial.New(trial.Deps{}).Feature(),
+		draft.Feature(st, nil, nil),
+		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
+		alarmFeature(t, st),
+		deliveryFeature(t, st),
+	}
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCallWithoutARightDoesNotStart(t *testing.T) {
+	service := &grpc.ServiceDesc{ServiceName: "assay.v1.New", Methods: []grpc.MethodDesc{{MethodName: "Call"}}}
+	for call, mount := range map[string]func(*api.Host){
+		"/assay.v1.New/Call": func(h *api.Host) { h.GRPC.RegisterService(service, nil) },
+		"GET /v1/new":        func(h *api.Host) { h.HTTP.Handle("GET /v1/new", http.NotFoundHandler()) },
+	} {
+		_, err := server.New(loopbackConfig(), minimalDeps(), api.Feature{Mount: mount})
+		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "no access rule for "+call) {
+			t.Errorf("got %v, want ErrInvalid that names %s", err, call)
+		}
+	}
+}
