@@ -64,7 +64,6 @@ func (n *Node) openFeatures(images testset.Images) {
 	})
 	n.catalog.SetGate(release.New(sets, replays))
 	n.catalog.SetLearner(learner)
-	n.containments = containment.New(n.store, replays, n.log)
 
 	n.features = []api.Feature{
 		sets.Feature(n.log),
@@ -75,6 +74,7 @@ func (n *Node) openFeatures(images testset.Images) {
 		thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog}).Feature(),
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.outbox.Feature(),
+		containment.New(n.store, replays, n.log).Feature(),
 	}
 }
 

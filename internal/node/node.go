@@ -29,7 +29,6 @@ import (
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/plant/settings"
-	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/alarm"
@@ -54,33 +53,32 @@ type Node struct {
 	log     *slog.Logger
 	reg     *prometheus.Registry
 
-	store        *store.Store
-	journal      *store.Journal // nil: there is no shared database
-	audit        *audit.Log
-	images       *images.Store
-	plant        *revisions.Log // the plant's configuration
-	settings     *settings.Service
-	runtime      *ort.Runtime
-	engine       *inference.Engine
-	pipeline     *pipeline.Coordinator
-	models       *registry.Registry
-	versions     *catalog.Versions
-	catalog      *catalog.Catalog
-	served       *catalog.ServedModels
-	alarms       *alarm.Monitor
-	server       *server.Server
-	members      *cluster.Membership // nil: standalone
-	router       *routing.Router     // nil: standalone
-	outbox       *delivery.Outbox
-	containments *containment.Service
-	features     []api.Feature
-	jobs         *jobOrders
-	cameras      *cameras.Registry
-	peers        *cluster.Peers // nil: standalone
-	access       *access.Registry
-	firstAdmin   *access.FirstAdmin
-	shared       *sharedRecordCache // nil: there is no shared database
-	certs        *certs.Manager     // nil: only local clients can connect
+	store      *store.Store
+	journal    *store.Journal // nil: there is no shared database
+	audit      *audit.Log
+	images     *images.Store
+	plant      *revisions.Log // the plant's configuration
+	settings   *settings.Service
+	runtime    *ort.Runtime
+	engine     *inference.Engine
+	pipeline   *pipeline.Coordinator
+	models     *registry.Registry
+	versions   *catalog.Versions
+	catalog    *catalog.Catalog
+	served     *catalog.ServedModels
+	alarms     *alarm.Monitor
+	server     *server.Server
+	members    *cluster.Membership // nil: standalone
+	router     *routing.Router     // nil: standalone
+	outbox     *delivery.Outbox
+	features   []api.Feature
+	jobs       *jobOrders
+	cameras    *cameras.Registry
+	peers      *cluster.Peers // nil: standalone
+	access     *access.Registry
+	firstAdmin *access.FirstAdmin
+	shared     *sharedRecordCache // nil: there is no shared database
+	certs      *certs.Manager     // nil: only local clients can connect
 
 	testSetKeeper testset.Keeper
 	liveFrames    replay.Tap
@@ -329,7 +327,6 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Queue = n.store
 	deps.Exporter = export.New(n.store, deps.Images)
 	n.openFeatures(deps.Images)
-	deps.Containments = n.containments
 	srv, err := server.New(sc, deps, n.features...) //nolint:contextcheck // its goroutines end with Close
 	if err != nil {
 		return err
@@ -392,7 +389,6 @@ func (n *Node) Run(ctx context.Context) error {
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)
 	n.startSharedRecordSync(ctx, &work)
-	work.Go(func() { n.containments.Run(ctx) })
 	for _, f := range n.features {
 		if f.Run != nil {
 			work.Go(func() { f.Run(ctx) })

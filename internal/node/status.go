@@ -82,7 +82,6 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = slices.Concat(s.Warnings, n.unvalidatedModelWarnings(ctx), n.goldenSetWarnings())
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
-	s.Warnings = append(s.Warnings, n.containmentWarnings(ctx)...)
 	stopped, due := n.challengeStatus()
 	s.Warnings = append(s.Warnings, stopped...)
 	s.Notes = append(s.Notes, due...)
@@ -95,14 +94,6 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	}
 	s.Ready = len(s.Reasons) == 0
 	return s
-}
-
-func (n *Node) containmentWarnings(ctx context.Context) []string {
-	warnings, err := n.containments.Warnings(ctx)
-	if err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal warns of that
-		return []string{err.Error()}
-	}
-	return warnings
 }
 
 // deviceWarnings names the devices that run no model now. The node stays ready, because the CPU takes over.

@@ -102,7 +102,6 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Served = realcatalog.NewServedModels(nil, nil, nil, log)
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
-		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
 		deps.Queue = struct{ api.Queue }{}
 		deps.Directory = lineStations{}

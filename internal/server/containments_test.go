@@ -1,54 +1,18 @@
 package server_test
 
 import (
-	"context"
+	"errors"
+	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
-
-// lineContainments has one containment for each line, with the line's name as its id, and "" for all lines.
-type lineContainments struct{ api.Containments }
-
-func (lineContainments) Get(_ context.Context, id string) (inspection.Containment, error) {
-	return inspection.Containment{ID: id, Scope: inspection.ContainmentScope{Line: id}}, nil
-}
-
-func (lineContainments) PlanHold(
-	_ context.Context,
-	scope inspection.ContainmentScope,
-	_ string,
-) (inspection.Containment, error) {
-	return inspection.Containment{Scope: scope}, nil
-}
-
-func (c lineContainments) Apply(ctx context.Context, id string, _ bool, _, _ string) (inspection.Containment, error) {
-	return c.Get(ctx, id)
-}
-
-func (c lineContainments) Undo(ctx context.Context, id, _, _ string) (inspection.Containment, error) {
-	return c.Get(ctx, id)
-}
-
-func (lineContainments) List(context.Context, []string, int64, int) ([]inspection.Containment, error) {
-	return nil, nil
-}
-
-func (lineContainments) Items(
-	context.Context,
-	string,
-	inspection.ContainmentKind,
-	int64,
-	int,
-) ([]inspection.ContainmentItem, error) {
-	return nil, nil
-}
 
 func TestContainmentsAreConfinedToTheCallersLines(t *testing.T) {
 	secure := startSecureServer(t)
@@ -56,7 +20,14 @@ func TestContainmentsAreConfinedToTheCallersLines(t *testing.T) {
 	ctx := withKey(testContext(t), key)
 	client := assayv1.NewContainmentServiceClient(secure.tlsConn)
 
-	for id, want := range map[string]codes.Code{"L1": codes.OK, "L2": codes.NotFound, "": codes.NotFound} {
+	st := containment.NewSQLStore(secure.store)
+	for id, want := range map[string]codes.Code{"L1": codes.OK, "L2": codes.NotFound, "all": codes.NotFound} {
+		c := containment.Containment{ID: id, Created: containment.Step{By: "eva", At: time.Now()}}
+		c.Scope.Line = strings.TrimPrefix(id, "all")
+		noError(t, st.CreateContainment(ctx, c))
+		page, err := st.NextInScope(ctx, id)
+		noError(t, errors.Join(err, st.ListInScope(ctx, page, nil)))
+
 		_, get := client.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: id})
 		_, items := client.ListContainmentItems(ctx, &assayv1.ListContainmentItemsRequest{Id: id})
 		_, apply := client.ApplyContainment(ctx, &assayv1.ApplyContainmentRequest{Id: id, Reason: "why"})

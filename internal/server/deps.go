@@ -105,8 +105,7 @@ type Deps struct {
 	Statistics Statistics            // may be nil
 	Calendar   func() stats.Calendar // nil: UTC, with one shift a day
 
-	Containments api.Containments // nil: they are not served
-	Challenges   api.Challenges   // nil: they are not served
+	Challenges api.Challenges // nil: they are not served
 
 	// Health.
 	Status     api.Status

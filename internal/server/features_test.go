@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -40,6 +41,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
+		containment.New(st, replays, log).Feature(),
 	}
 }
 

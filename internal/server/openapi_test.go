@@ -47,7 +47,6 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}
 		deps.Queue = struct{ api.Queue }{}
-		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
 		deps.Directory = lineStations{}
 		deps.Exporter = struct{ api.Exporter }{}

@@ -160,9 +160,6 @@ func (w *wiring) recordServices() []service {
 	if w.deps.Challenges != nil {
 		all = append(all, &api.ChallengeService{Challenges: w.deps.Challenges})
 	}
-	if w.deps.Containments != nil {
-		all = append(all, &api.ContainmentService{Containments: w.deps.Containments})
-	}
 	if w.deps.Exporter != nil {
 		all = append(all, &api.ExportService{Env: w.Env, Exporter: w.deps.Exporter})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -54,32 +55,32 @@ func TestIntegrationContainmentOutlastsAnAbsentNode(t *testing.T) {
 	a.measure("A", "LATE", good)
 	a.kill()
 
-	longAgo := inspection.ContainmentStep{
+	longAgo := containment.Step{
 		By:     "eva",
 		Reason: "cracks",
-		At:     time.Now().Add(-2 * inspection.LateFrameWindow),
+		At:     time.Now().Add(-2 * containment.LateFrameWindow),
 	}
-	c := inspection.Containment{ID: "c-1", HoldsUnjudged: true, Created: longAgo}
+	c := containment.Containment{ID: "c-1", HoldsUnjudged: true, Created: longAgo}
 	c.Scope.From = longAgo.At
 	c.Scope.To = time.Now()
-	noError(t, b.store.CreateContainment(ctx, c))
+	noError(t, containments(b.store).CreateContainment(ctx, c))
 	search := func() {
-		page, err := b.store.NextInScope(ctx, c.ID)
-		noError(t, errors.Join(err, b.store.ListInScope(ctx, page, nil)))
+		page, err := containments(b.store).NextInScope(ctx, c.ID)
+		noError(t, errors.Join(err, containments(b.store).ListInScope(ctx, page, nil)))
 	}
 	wantOpen := func(when string) {
-		if got, err := b.store.WorkOnContainment(ctx, c.ID); got || err != nil {
+		if got, err := containments(b.store).WorkOnContainment(ctx, c.ID); got || err != nil {
 			t.Fatalf("%s: retired is %v, %v", when, got, err)
 		}
 	}
 	search()
-	noError(t, b.store.ApplyContainment(ctx, c.ID, true, longAgo))
+	noError(t, containments(b.store).ApplyContainment(ctx, c.ID, true, longAgo))
 	wantOpen("while a is away")
 	a.start()
 	wantOpen("before a's frames are searched")
 	search()
 	b.eventually("the containment retires", func() error {
-		if retired, err := b.store.WorkOnContainment(ctx, c.ID); !retired {
+		if retired, err := containments(b.store).WorkOnContainment(ctx, c.ID); !retired {
 			return errors.Join(err, inspection.ErrNotReady)
 		}
 		return nil

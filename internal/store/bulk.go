@@ -10,8 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// bulkBatch is how many results of a bulk decision change in one transaction, for which frames wait.
-const bulkBatch = 8
+// BulkBatch is how many results of a bulk decision change in one transaction, for which frames wait.
+const BulkBatch = 8
 
 // DisposeBulk records d on each target, as part of the bulk decision d.Bulk. d.ID and d.Revision are not used. It skips
 // a result that is unknown or has another revision, and never softens a finding that the part is defective.
@@ -104,7 +104,7 @@ func (s *Store) inBatches(
 	targets []inspection.BulkTarget,
 	admit func(*resultRow, inspection.BulkTarget) bool,
 ) (out inspection.BulkOutcome, err error) {
-	for batch := range slices.Chunk(targets, bulkBatch) {
+	for batch := range slices.Chunk(targets, BulkBatch) {
 		var skipped []inspection.ResultID
 		err := s.w.transact(ctx, func(t *Tx) error {
 			skipped = nil

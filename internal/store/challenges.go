@@ -216,11 +216,11 @@ func (s *Store) RefreshChallenges(ctx context.Context) error {
 // ChallengesAhead reports whether the copy may know more than the database did when it was read. It does no I/O.
 func (s *Store) ChallengesAhead() bool { return s.w.challenges.Load().ahead }
 
-// followOwnChange lets this node's next frames see a command that has changed the challenges.
-func (s *Store) followOwnChange(ctx context.Context) {
-	s.changes.Notify() // it may have cleared an alarm
-	if s.cfg.shared() {
-		_ = s.RefreshChallenges(ctx) // the next pulse repeats it
+// FollowOwnChange lets this node's next frames see a command that has changed challenges or containments.
+func (db DB) FollowOwnChange(ctx context.Context) {
+	db.Notify() // it may have cleared an alarm
+	if db.Shared {
+		_ = db.store.RefreshChallenges(ctx) // the next pulse repeats it
 	}
 }
 
@@ -412,7 +412,7 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 	if err != nil {
 		return fmt.Errorf("store: resume station %s/%s: %w", w.Line, w.Station, err)
 	}
-	s.followOwnChange(ctx)
+	s.DB().FollowOwnChange(ctx)
 	return nil
 }
 

@@ -54,7 +54,7 @@ func (j *Journal) commitMove(ctx context.Context, conn uint64, move func(*Tx) er
 		if err := j.writer.transactFirst(ctx, nil, move); err != nil {
 			j.store.log.Warn("a camera's move is not recorded yet, so its station waits", "error", err)
 		} else {
-			j.store.followOwnChange(ctx)
+			j.store.DB().FollowOwnChange(ctx)
 			defer signal(j.heartbeat)
 		}
 		j.moving.Delete(conn)

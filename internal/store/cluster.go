@@ -256,3 +256,25 @@ func (s *Store) KnownNodes(ctx context.Context) ([]string, error) {
 	query := "SELECT node FROM " + s.dialect().LiveRows("journals", "id") + " WHERE forgotten = ''"
 	return ReadAll(ctx, s.nodePool, SelectValues[string](query))
 }
+
+// AwayNodes returns the nodes that do not reach the shared database now, each with the time when it last did. Forgotten
+// nodes are left out.
+func (s *Store) AwayNodes(ctx context.Context) (map[string]time.Time, error) {
+	away := map[string]time.Time{}
+	if !s.cfg.shared() {
+		return away, nil
+	}
+	var nodes clusterState
+	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
+		return nodes.reads(s.w.timeline, "WHERE false").run(ctx, q)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: list the nodes that are away: %w", err)
+	}
+	for _, j := range nodes.journals {
+		if !nodes.hasLease(j) && !nodes.isReplaced(j) {
+			away[j.node] = s.cfg.Now().Add(j.renewed.Sub(nodes.now))
+		}
+	}
+	return away, nil
+}

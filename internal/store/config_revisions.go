@@ -131,7 +131,7 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 	if err != nil {
 		return nil, err
 	}
-	s.followOwnChange(ctx)
+	s.DB().FollowOwnChange(ctx)
 	return active, nil
 }
 

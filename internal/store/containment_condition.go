@@ -3,12 +3,39 @@ package store
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
 // An applied containment refuses a part until each of its frames in the scope is judged clean, has its hold, or was
 // left out as unjudged. So no answer depends on how far the background work has come. See ADR 0077.
+
+// The states of a row of containment_items.
+const (
+	ItemPending = "pending"
+	ItemClean   = "clean" // it was pending, and needs no hold
+	ItemListed  = "listed"
+	ItemHeld    = "held"
+	ItemEnded   = "ended" // its hold was withdrawn, or its part was deleted or has turned out to be a master
+)
+
+// ContainmentSearch is what the interlock reads of a containment. Package containment has the rest.
+type ContainmentSearch struct {
+	ID      string
+	Scope   inspection.ContainmentScope
+	Replays []string
+	Cursor  uint64 // the changes of results up to this revision were searched for its frames
+}
+
+func (c *ContainmentSearch) columns() []Column {
+	return []Column{
+		{"id", &c.ID},
+		{"scope", JSONColumn{&c.Scope}},
+		{"replays", JSONColumn{&c.Replays}},
+		{"cursor", &c.Cursor},
+	}
+}
 
 // isOpenContainment is the condition of the index containments_open.
 const isOpenContainment = "state = 'applied' AND active = 1"
@@ -91,19 +118,19 @@ func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case it.state == itemListed:
+	case it.state == ItemListed:
 		return fmt.Sprintf("containment %s is about to hold the part: decide it on the review page",
 			it.containment), nil
 	case it.node != "":
 		return fmt.Sprintf(unjudged, it.containment, " (its image is on node "+it.node+")"), nil
-	case it.state == itemPending:
+	case it.state == ItemPending:
 		return fmt.Sprintf(unjudged, it.containment, ""), nil
 	}
 
-	open, err := selectContainments(isOpenContainment).All(ctx, q)
+	open, err := SelectRows((*ContainmentSearch).columns, "containments WHERE "+isOpenContainment).All(ctx, q)
 	for _, c := range open {
-		sel := unlistedInScope(d, &c)
-		sel.addTerm("r.revision > %s", int64(c.cursor))
+		sel := unlistedInScope(d, c)
+		sel.addTerm("r.revision > %s", int64(c.Cursor))
 		for _, replay := range c.Replays { // a clean frame stays so when it changes
 			sel.addTerm("(SELECT count(*) FROM "+d.Indexed("replay_images m", "replay_images_result")+
 				" WHERE m.replay = %s AND m.result = r.id AND m.state IN ('same', 'changed')) = 0", replay)
@@ -129,4 +156,63 @@ func (s *Store) containmentVeto(ctx context.Context, q Querier, p *partRow) (v i
 		v.Detail = "this image is good, but " + why
 	}
 	return v, err
+}
+
+// HasOpenContainment reports whether an applied containment may refuse parts that have no hold. It does no I/O, and
+// learns of other nodes' decisions by RefreshChallenges.
+func (s *Store) HasOpenContainment() bool { return s.w.challenges.Load().openContainments > 0 }
+
+// takenByWallClock is SQL for when the first image of the run p was taken. Its until and deadline are one moment by the
+// wall clock and on the timeline. A camera's own clock must not decide: if it were hours behind, hours of later
+// production would be held.
+func takenByWallClock(d Dialect) string {
+	return d.JSONInteger("p.run_order", "start") + " + p.until - p.deadline"
+}
+
+// unlistedInScope returns the terms for a frame r in the scope of a containment that has no item for it.
+func unlistedInScope(d Dialect, c ContainmentSearch) *filterSQL {
+	const ofPart = "(SELECT count(*) FROM parts p WHERE p.n = r.part AND %s) > 0"
+	scope := c.Scope
+	sel := filterSQL{terms: []string{"r.simulated = 0", "r.master = 0", "r.stub = 0", "r.duplicate = 0", "r.part <> 0"}}
+	sel.restrictToLines("r.line", scope.Lines)
+	sel.restrictToLines("r.line", filterValues(scope.Line))
+	sel.restrictToLines("r.station", filterValues(scope.Station))
+	sel.restrictToLines("r.recipe", scope.Recipes)
+	if scope.Lot != "" {
+		sel.addTerm("(r.lot = %[1]s OR r.lot = '' AND "+fmt.Sprintf(ofPart, "p.lot = %[1]s")+")", scope.Lot)
+	}
+	taken := takenByWallClock(d)
+	from := sel.addArg(max(scope.From.UnixMicro(), 0))
+	until := sel.addArg(scope.To.UnixMicro())
+	spooled := fmt.Sprintf(ofPart, taken+" >= "+from+" AND "+taken+" < "+until)
+	sel.terms = append(sel.terms, "r.received >= "+from, "(r.received < "+until+" OR "+spooled+")")
+	sel.addTerm("(SELECT count(*) FROM containment_items i WHERE i.containment = %s AND i.result = r.n) = 0", c.ID)
+	return &sel
+}
+
+// Unlisted reads at most limit frames in the scope that have no item, and whose last change is in (after, to], in that
+// order. parts has the number of each one's part.
+func (c ContainmentSearch) Unlisted(
+	ctx context.Context, q Querier, after, to uint64, limit int,
+) (frames []inspection.Result, parts map[inspection.ResultID]int64, _ error) {
+	d := q.Dialect()
+	sel := unlistedInScope(d, c)
+	window := " BETWEEN " + sel.addArg(int64(after+1)) + " AND " + sel.addArg(int64(to))
+	scan := func(revision, table, which string) string {
+		columns := selectListWith(new(resultRow).columns(), "r.revision", revision+" AS revision")
+		return "SELECT " + columns + " FROM " + table + " WHERE " + revision + window + " AND " + which +
+			" AND " + rowByRow(sel.terms...)
+	}
+	scans := []string{
+		scan("r.n", d.Unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", d.Indexed("results r", "results_changed"), "r.revision <> r.n"),
+	}
+	text := d.MergeScans(scans, "revision", strconv.Itoa(limit))
+	rows, err := readWithEvidence(ctx, q, NewQuery(scanResult, text, sel.args...))
+	parts = map[inspection.ResultID]int64{}
+	for _, r := range rows {
+		frames = append(frames, r.Result)
+		parts[r.ID] = r.part
+	}
+	return frames, parts, err
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -66,11 +67,8 @@ func (t *Tx) WallClock() time.Time { return t.w.wall() }
 // AwaitedNode names a node whose journal may have what the shared database lacked at its start, or returns "".
 // ErrNotReady just after the database has lost commits, because it may even have lost a node's row.
 func (db DB) AwaitedNode(ctx context.Context, q Querier) (string, error) {
-	if !db.Shared {
-		return "", nil
-	}
-	var nodes clusterState
-	if err := nodes.reads(db.store.w.timeline, "WHERE false").run(ctx, q); err != nil {
+	nodes, err := db.readNodes(ctx, q)
+	if err != nil || !db.Shared {
 		return "", err
 	}
 	for _, j := range nodes.journals {
@@ -110,4 +108,33 @@ func LatestResults(ctx context.Context, q Querier, filter inspection.Query, colu
 		return Statement{}, err
 	}
 	return sel.pageStatement(nil, false, n), nil
+}
+
+// KeepReplay exempts a replay that the transaction cites from deletion. The error wraps ErrNotFound.
+func (t *Tx) KeepReplay(id string) error {
+	n, err := t.ExecCounting("UPDATE replays SET kept = 1 WHERE id = $1 AND kept >= 0", id)
+	if err == nil && n == 0 {
+		return inspection.NoReplay(id)
+	}
+	return err
+}
+
+// DiskFull reports whether this node's disk takes no writes, so that its journal could not keep a receipt.
+func (db DB) DiskFull() bool { return db.store.w.diskFull.Load() }
+
+// AwaitsJournal reports whether a node has not reached the shared database since a time, so that its journal may hold
+// earlier frames. now is the present on the same clock.
+func (db DB) AwaitsJournal(ctx context.Context, q Querier, since, now time.Time) (bool, error) {
+	nodes, err := db.readNodes(ctx, q)
+	return slices.ContainsFunc(nodes.journals, func(j journalRow) bool {
+		return !nodes.isReplaced(j) && now.Add(j.renewed.Sub(nodes.now)).Before(since)
+	}), err
+}
+
+// readNodes reads the nodes of a shared database. SQLite has none.
+func (db DB) readNodes(ctx context.Context, q Querier) (nodes clusterState, err error) {
+	if db.Shared {
+		err = nodes.reads(db.store.w.timeline, "WHERE false").run(ctx, q)
+	}
+	return nodes, err
 }

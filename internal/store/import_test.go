@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/alarm"
@@ -75,10 +76,11 @@ func fillEveryTable(t *testing.T) string {
 	succeeds(s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot"}))
 	succeeds(s.SaveSharedRecords(ctx, inspection.SharedRecord{Kind: "key", Name: "empty", Count: 1, Body: []byte{}}))
 	scope := inspection.ContainmentScope{Lot: "lot-1", To: time.Now()}
-	noError(t, s.CreateContainment(ctx, inspection.Containment{ID: "c", Scope: scope}))
-	page, err := s.NextInScope(ctx, "c")
+	noError(t, containments(s).CreateContainment(ctx, containment.Containment{ID: "c", Scope: scope}))
+	page, err := containments(s).NextInScope(ctx, "c")
 	noError(t, err)
-	noError(t, s.ListInScope(ctx, page, []store.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}))
+	listed := []containment.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}
+	noError(t, containments(s).ListInScope(ctx, page, listed))
 	replays := replay.SQLStore{Store: s}
 	consumers := delivery.SQLStore{Store: s}
 	testSets := testset.SQLStore{Store: s, Keeper: &testset.Keeper{}}

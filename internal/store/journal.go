@@ -153,7 +153,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
 	}
 	s.w.journal.Store(j)
-	s.followOwnChange(ctx) // the journal may have held a failed check
+	s.DB().FollowOwnChange(ctx) // the journal may have held a failed check
 	j.registerMetrics(reg)
 	return j, nil
 }

@@ -159,7 +159,7 @@ func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
 		return nil
 	}
 	s.w.modes.add(staleStamp, c)
-	s.followOwnChange(ctx)
+	s.DB().FollowOwnChange(ctx)
 	if !s.cfg.shared() {
 		return nil
 	}

@@ -123,7 +123,7 @@ func (s *Store) readSuspect(q Querier, p *partRow) (_ batchedRead, done func(con
 			if err != nil {
 				return err
 			}
-			p.Suspect = p.Suspect || !slices.Contains(states, itemHeld) || slices.Contains(states, itemListed)
+			p.Suspect = p.Suspect || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed)
 		}
 		return nil
 	}
@@ -158,15 +158,11 @@ func (s *Store) isSuspect(p *partRow) bool {
 	})
 }
 
-// assignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are
+// AssignSuspects gives an applied containment the open ranges of which it holds every part. Those of an undone one are
 // open again.
-func (t *Tx) assignSuspects(containment string) error {
-	c, err := readContainment(t.ctx, t, containment)
-	if err != nil {
-		return err
-	}
+func (t *Tx) AssignSuspects(c ContainmentSearch, undone bool) error {
 	t.checks.changed = true
-	if c.State == inspection.ContainmentUndone {
+	if undone {
 		return t.Update("suspect_ranges", []Column{{"containment", ""}}, Column{"containment", c.ID})
 	}
 	scope := c.Scope
@@ -214,7 +210,7 @@ func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) er
 	if err != nil {
 		return fmt.Errorf("store: free the suspect parts of %s/%s: %w", w.Line, w.Station, err)
 	}
-	s.followOwnChange(ctx)
+	s.DB().FollowOwnChange(ctx)
 	return nil
 }
 

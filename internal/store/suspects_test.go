@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -35,17 +35,17 @@ func (c *checkedStation) wantSuspects(ranges int) []inspection.SuspectRange {
 func (c *checkedStation) contain(id string, scope inspection.ContainmentScope) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	step := inspection.ContainmentStep{By: "ana", Reason: "lamp", At: time.Now()}
-	plan := inspection.Containment{ID: id, Scope: scope, HoldsUnjudged: true, Created: step}
-	noError(c.t, c.s.CreateContainment(ctx, plan))
-	page, err := c.s.NextInScope(ctx, id)
+	step := containment.Step{By: "ana", Reason: "lamp", At: time.Now()}
+	plan := containment.Containment{ID: id, Scope: scope, HoldsUnjudged: true, Created: step}
+	noError(c.t, containments(c.s).CreateContainment(ctx, plan))
+	page, err := containments(c.s).NextInScope(ctx, id)
 	noError(c.t, err)
-	var listed []store.Listing
+	var listed []containment.Listing
 	for i := range page.Results {
-		listed = append(listed, store.Listing{Result: &page.Results[i]})
+		listed = append(listed, containment.Listing{Result: &page.Results[i]})
 	}
-	noError(c.t, c.s.ListInScope(ctx, page, listed))
-	noError(c.t, c.s.ApplyContainment(ctx, id, true, step))
+	noError(c.t, containments(c.s).ListInScope(ctx, page, listed))
+	noError(c.t, containments(c.s).ApplyContainment(ctx, id, true, step))
 }
 
 var suspectTests = map[string]func(*checkedStation){
@@ -139,13 +139,14 @@ func aHoldTakesOverWithoutAGap(c *checkedStation) {
 		partial.To = r.To
 		c.contain(id, partial)
 		c.wantSuspects(1)
-		noError(t, c.s.UndoContainment(t.Context(), id, inspection.ContainmentStep{By: "ana", Reason: "too narrow"}))
+		step := containment.Step{By: "ana", Reason: "too narrow"}
+		noError(t, containments(c.s).UndoContainment(t.Context(), id, step))
 	}
 
 	c.contain("all", inspection.ContainmentScope{Line: r.Line, Station: r.Station, From: r.From, To: r.To})
 	c.wantSuspects(0)
 	c.wantRefusal("part", inspection.RefusalSuspect)
-	_, err := c.s.WorkOnContainment(t.Context(), "all")
+	_, err := containments(c.s).WorkOnContainment(t.Context(), "all")
 	noError(t, err)
 	c.wantRefusal("part", inspection.RefusalVerdict)
 	c.inspect("spooled", inspection.Pass, takenAt(r.Taken.Until-1))
@@ -158,7 +159,7 @@ func aHoldTakesOverWithoutAGap(c *checkedStation) {
 	noError(t, err)
 	c.wantRefusal("part", "")
 
-	noError(t, c.s.UndoContainment(t.Context(), "all", inspection.ContainmentStep{By: "ana", Reason: "a mistake"}))
+	noError(t, containments(c.s).UndoContainment(t.Context(), "all", containment.Step{By: "ana", Reason: "a mistake"}))
 	c.wantSuspects(1)
 	c.wantRefusal("part", inspection.RefusalSuspect)
 }
@@ -192,3 +193,5 @@ func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {
 	restore()
 	await(0)
 }
+
+var containments = containment.NewSQLStore

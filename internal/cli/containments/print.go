@@ -7,7 +7,6 @@ import (
 	"math"
 	"strings"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -22,11 +21,14 @@ const (
 // maxPage is the largest page that a node sends.
 const maxPage = 1000
 
-func stateOf(c *assayv1.Containment) inspection.ContainmentState {
-	return inspection.ContainmentState(proto.EnumName(c.GetState()))
-}
+func stateOf(c *assayv1.Containment) string { return proto.EnumName(c.GetState()) }
 
-func isBusy(c *assayv1.Containment) bool { return stateOf(c).Busy() }
+// isBusy reports whether the state ends by itself.
+func isBusy(c *assayv1.Containment) bool {
+	return c.GetState() == assayv1.ContainmentState_CONTAINMENT_STATE_PLANNING ||
+		c.GetState() == assayv1.ContainmentState_CONTAINMENT_STATE_APPLYING ||
+		c.GetState() == assayv1.ContainmentState_CONTAINMENT_STATE_UNDOING
+}
 
 func list(ctx context.Context, a *cli.App, service client) error {
 	var all []*assayv1.Containment
@@ -94,7 +96,7 @@ func show(ctx context.Context, a *cli.App, service client, c *assayv1.Containmen
 	fmt.Fprintf(a.Out, "Containment %s is %s: %s\n", c.GetId(), stateOf(c), describeScope(c.GetScope()))
 	printStep(a, "Applied", c.GetApplied())
 	printStep(a, "Undone", c.GetUndone())
-	if stateOf(c) == inspection.ContainmentFailed {
+	if c.GetState() == assayv1.ContainmentState_CONTAINMENT_STATE_FAILED {
 		return nil
 	}
 	unjudged := "To hold without looking"
@@ -214,14 +216,14 @@ func printNextSteps(a *cli.App, c *assayv1.Containment) {
 	apply := "  assay containments apply " + c.GetId() + " --reason TEXT"
 	leftOut := c.GetUnjudged().GetFrames() > c.GetUnjudged().GetHeldFrames() && !c.GetHoldsUnjudged()
 	fmt.Fprintln(a.Out)
-	switch stateOf(c) {
-	case inspection.ContainmentPlanned:
+	switch c.GetState() {
+	case assayv1.ContainmentState_CONTAINMENT_STATE_PLANNED:
 		fmt.Fprintf(a.Out, "This is a dry run: nothing is held. To hold these parts:\n%s\n", apply)
 		if leftOut {
 			fmt.Fprintln(a.Out,
 				"That leaves out the parts that were not judged again. Add --unjudged to hold them too.")
 		}
-	case inspection.ContainmentApplied:
+	case assayv1.ContainmentState_CONTAINMENT_STATE_APPLIED:
 		fmt.Fprintln(a.Out, "The interlock refuses each held part until an operator decides it on the review page.")
 		if leftOut {
 			fmt.Fprintf(a.Out, "The parts that were not judged again are NOT held. To hold them:\n%s --unjudged\n",

@@ -17,6 +17,8 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store/storetest"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/proto/prototest"
 )
 
 const (
@@ -70,9 +72,9 @@ func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
 
 	c := p.dryRun()
 	affected := []string{"ESCAPED", "CHECKED", "SECOND", "BULK", "REJECTED", "OLDER", ""}
-	p.wantListed(c.ID, inspection.Affected, affected...)
-	p.wantListed(c.ID, inspection.Unjudged, "SHED", "BLURRED")
-	if want := (inspection.ContainmentCount{Frames: 7, Parts: 7, NoSerial: 1}); c.Affected != want {
+	p.wantListed(c.ID, Affected, affected...)
+	p.wantListed(c.ID, Unjudged, "SHED", "BLURRED")
+	if want := (Count{Frames: 7, Parts: 7, NoSerial: 1}); c.Affected != want {
 		t.Errorf("got %+v, want %+v", c.Affected, want)
 	}
 	p.wantQueue("STOPPED")
@@ -95,7 +97,7 @@ func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
 	p.apply(c.ID, true)
 	p.wantVerdicts(review, "ESCAPED", "SHED", "BLURRED")
 
-	if c = p.undo(c.ID); c.State != inspection.ContainmentUndone || c.Affected.Held+c.Unjudged.Held > 0 {
+	if c = p.undo(c.ID); c.State != Undone || c.Affected.Held+c.Unjudged.Held > 0 {
 		t.Errorf("after undoing: %+v", c)
 	}
 	p.wantVerdicts(pass, "ESCAPED", "CHECKED", "SECOND", "BULK", "OLDER", "SHED", "BLURRED")
@@ -198,7 +200,7 @@ func lateFramesAreListedAndHeld(t *testing.T, p *plant) {
 	p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
 	p.wantRefused("S1", "JOURNAL", "SPOOL")
 	p.settle(c.ID)
-	p.wantListed(c.ID, inspection.Unjudged, "JOURNAL", "SPOOL")
+	p.wantListed(c.ID, Unjudged, "JOURNAL", "SPOOL")
 	p.wantVerdicts(review, "JOURNAL", "SPOOL")
 
 	p.apply(c.ID, true)
@@ -258,12 +260,12 @@ func lateFramesAreRefusedUntilJudged(t *testing.T, p *plant) {
 	}
 	p.decide(clean, good)
 	p.wantVerdicts(pass, "CLEAN")
-	p.wantListed(c.ID, inspection.Affected, "BAD")
+	p.wantListed(c.ID, Affected, "BAD")
 
 	p.broken = true
 	p.measure("NO-MODEL", defects(), defects(), late)
 	p.settle(c.ID)
-	p.wantListed(c.ID, inspection.Unjudged, "SHED", "NO-MODEL")
+	p.wantListed(c.ID, Unjudged, "SHED", "NO-MODEL")
 	p.wantQueue("BAD", "SHED", "NO-MODEL")
 }
 
@@ -283,7 +285,7 @@ func aLostFrameThatArrivesIsLate(t *testing.T, p *plant) {
 	p.wantRefused("S1", "BAD")
 	p.images[0].Draft = defects(0)
 	p.settle(c.ID)
-	p.wantListed(c.ID, inspection.Affected, "BAD")
+	p.wantListed(c.ID, Affected, "BAD")
 }
 
 func anAbsentNodeDelaysOnlyItsOwnParts(t *testing.T, p *plant) {
@@ -301,10 +303,10 @@ func anAbsentNodeDelaysOnlyItsOwnParts(t *testing.T, p *plant) {
 
 	c := p.apply(p.dryRun().ID, false)
 	p.wantQueue("FOUND")
-	p.wantListed(c.ID, inspection.Pending, "BAD", "CLEAN")
+	p.wantListed(c.ID, Pending, "BAD", "CLEAN")
 	p.wantRefused("S1", "BAD", "CLEAN")
 	warnings, err := p.Warnings(t.Context())
-	if p.must(err); !strings.Contains(fmt.Sprint(warnings), "(2) from node "+node) || c.State.Busy() {
+	if p.must(err); !strings.Contains(fmt.Sprint(warnings), "(2) from node "+node) || isBusy(c.State) {
 		t.Errorf("it is %s with the warnings %q, want it applied and the node named", c.State, warnings)
 	}
 
@@ -336,7 +338,7 @@ func aLotCoversAllViewsOfItsParts(t *testing.T, p *plant) {
 	p.must(err)
 	p.settle(c.ID)
 	c = p.apply(c.ID, true)
-	if want := (inspection.ContainmentCount{Frames: 2, Parts: 1, Held: 2}); c.Unjudged != want {
+	if want := (Count{Frames: 2, Parts: 1, Held: 2}); c.Unjudged != want {
 		t.Errorf("got %+v, want %+v", c.Unjudged, want)
 	}
 	p.wantVerdicts(review, "A")
@@ -356,11 +358,11 @@ func nodesShareTheWorkAndRepeatNothing(t *testing.T, p *plant) {
 	})
 	c, err := p.PlanHold(ctx, inspection.ContainmentScope{Line: "L1", Station: "S1", From: p.start}, "eva")
 	p.must(err)
-	finish := func(want inspection.ContainmentState, dispositions int) {
+	finish := func(want State, dispositions int) {
 		t.Helper()
 		_, _, err := p.round(ctx)
 		p.must(err)
-		if c, _ = p.Get(ctx, c.ID); !c.State.Busy() {
+		if c, _ = p.Get(ctx, c.ID); !isBusy(c.State) {
 			t.Errorf("after one step it is %s", c.State)
 		}
 		var nodes sync.WaitGroup
@@ -383,14 +385,14 @@ func nodesShareTheWorkAndRepeatNothing(t *testing.T, p *plant) {
 			}
 		}
 	}
-	finish(inspection.ContainmentPlanned, 0)
+	finish(Planned, 0)
 	_, err = p.Apply(ctx, c.ID, false, "eva", "the lens was dirty")
 	p.must(err)
-	finish(inspection.ContainmentApplied, 1)
+	finish(Applied, 1)
 	p.wantVerdicts(review, "SN0", "SN109")
 	_, err = p.Undo(ctx, c.ID, "eva", "it was clean")
 	p.must(err)
-	finish(inspection.ContainmentUndone, 2)
+	finish(Undone, 2)
 	p.wantVerdicts(pass, "SN0", "SN109")
 	if active, err := p.store.ActiveContainments(ctx); err != nil || len(active) > 0 {
 		t.Errorf("still active: %+v, %v", active, err)
@@ -418,8 +420,8 @@ func dryRunsThatCannotBeApplied(t *testing.T, p *plant) {
 		t.Errorf("after a cancelled replay: got %v", err)
 	}
 
-	old := inspection.Containment{ID: "c-old", Scope: c.Scope}
-	old.Created = inspection.ContainmentStep{By: "eva", At: time.Now().Add(-inspection.DryRunLifetime - time.Hour)}
+	old := Containment{ID: "c-old", Scope: c.Scope}
+	old.Created = Step{By: "eva", At: time.Now().Add(-DryRunLifetime - time.Hour)}
 	p.must(p.store.CreateContainment(ctx, old))
 	p.settle(c.ID)
 	for lines, want := range map[string][]string{"": {c.ID}, "L1": nil} {
@@ -427,7 +429,7 @@ func dryRunsThatCannotBeApplied(t *testing.T, p *plant) {
 		if lines != "" {
 			own = []string{lines}
 		}
-		list, err := p.List(ctx, own, 0, 10)
+		list, err := p.store.Containments(ctx, own, 0, 10)
 		p.must(err)
 		for _, c := range list {
 			got = append(got, c.ID)
@@ -455,5 +457,15 @@ func TestSearchCrossesARestore(t *testing.T) {
 		_, _, err := p.round(t.Context())
 		p.must(err)
 	}
-	p.wantListed(c.ID, inspection.Unjudged, "BEFORE", "AFTER")
+	p.wantListed(c.ID, Unjudged, "BEFORE", "AFTER")
 }
+
+func TestStatesMatchTheirEnum(t *testing.T) {
+	prototest.CheckEnum(t, func(s State) assayv1.ContainmentState {
+		return fromContainment(Containment{State: s}).GetState()
+	}, Planning, Planned, Failed,
+		Applying, Applied, Undoing,
+		Undone)
+}
+
+func isBusy(s State) bool { return s == Planning || s == Applying || s == Undoing }

@@ -101,7 +101,7 @@ func TestIntegrationDryRunTakesNoWriteLock(t *testing.T) {
 		_, err = conn.ExecContext(t.Context(), statement)
 		p.must(err)
 	}
-	if c = p.settle(c.ID); c.State != inspection.ContainmentPlanned || c.Affected.Parts != 1 {
+	if c = p.settle(c.ID); c.State != Planned || c.Affected.Parts != 1 {
 		t.Errorf("got %+v, want a complete dry run", c)
 	}
 	_, err = conn.ExecContext(t.Context(), "ROLLBACK")
@@ -171,7 +171,7 @@ func (p *plant) replay(state replay.State, q inspection.Query) string {
 }
 
 // dryRun makes a containment of all frames so far.
-func (p *plant) dryRun() inspection.Containment {
+func (p *plant) dryRun() Containment {
 	p.t.Helper()
 	c, err := p.Plan(p.t.Context(), []string{p.replay(replay.Done, inspection.Query{From: p.start})}, nil,
 		"eva")
@@ -180,7 +180,7 @@ func (p *plant) dryRun() inspection.Containment {
 }
 
 // settle works until nothing is left to do, and returns a containment.
-func (p *plant) settle(id string) inspection.Containment {
+func (p *plant) settle(id string) Containment {
 	p.t.Helper()
 	for more := true; more; {
 		var err error
@@ -192,14 +192,14 @@ func (p *plant) settle(id string) inspection.Containment {
 	return c
 }
 
-func (p *plant) apply(id string, unjudged bool) inspection.Containment {
+func (p *plant) apply(id string, unjudged bool) Containment {
 	p.t.Helper()
 	_, err := p.Apply(p.t.Context(), id, unjudged, "eva", "cracks escaped")
 	p.must(err)
 	return p.settle(id)
 }
 
-func (p *plant) undo(id string) inspection.Containment {
+func (p *plant) undo(id string) Containment {
 	p.t.Helper()
 	_, err := p.Undo(p.t.Context(), id, "eva", "wrong lot")
 	p.must(err)
@@ -255,9 +255,9 @@ func (p *plant) wantQueue(want ...string) {
 }
 
 // wantListed checks the serials that a containment lists with a kind, the oldest first.
-func (p *plant) wantListed(id string, kind inspection.ContainmentKind, want ...string) {
+func (p *plant) wantListed(id string, kind Kind, want ...string) {
 	p.t.Helper()
-	items, err := p.Items(p.t.Context(), id, kind, 0, 1000)
+	items, err := p.store.ContainmentItems(p.t.Context(), id, kind, 0, 1000)
 	p.must(err)
 	var got []string
 	for _, it := range items {

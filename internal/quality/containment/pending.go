@@ -10,12 +10,11 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/replay"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 // pending lists a frame that is still to be judged.
-func pending(r *inspection.Result) store.Listing {
-	l := store.Listing{Result: r, Pending: true, Why: "it is about to be judged"}
+func pending(r *inspection.Result) Listing {
+	l := Listing{Result: r, Pending: true, Why: "it is about to be judged"}
 	if r.Image.Node != "" {
 		l.Why = "it waits for its image on node " + r.Image.Node
 	}
@@ -23,8 +22,8 @@ func pending(r *inspection.Result) store.Listing {
 }
 
 // judgePending takes one step with the pending frames of each node, and reports whether it has changed anything.
-func (s *Service) judgePending(ctx context.Context, c inspection.Containment) (worked bool, _ error) {
-	live := c.State == inspection.ContainmentPlanned || c.State == inspection.ContainmentApplied
+func (s *Service) judgePending(ctx context.Context, c Containment) (worked bool, _ error) {
+	live := c.State == Planned || c.State == Applied
 	if !live || len(c.Replays) == 0 {
 		return false, nil
 	}
@@ -36,7 +35,7 @@ func (s *Service) judgePending(ctx context.Context, c inspection.Containment) (w
 	if err != nil {
 		return false, err
 	}
-	overdue := time.Since(c.Created.At) > inspection.LateFrameWindow
+	overdue := time.Since(c.Created.At) > LateFrameWindow
 	busy := map[string]bool{} // one replay at a time for each node, because each loads the recipe
 	for _, g := range groups {
 		_, isAway := away[g.Node]
@@ -50,7 +49,7 @@ func (s *Service) judgePending(ctx context.Context, c inspection.Containment) (w
 			continue
 		default: // the id is stored first, so that all nodes start the same replay
 			id := replay.NewID()
-			err = s.relist(ctx, g, func(r *inspection.Result) store.Listing {
+			err = s.relist(ctx, g, func(r *inspection.Result) Listing {
 				l := pending(r)
 				l.Replay = id
 				return l
@@ -66,7 +65,7 @@ func (s *Service) judgePending(ctx context.Context, c inspection.Containment) (w
 }
 
 // followReplay starts the replay of a group, or lists its outcomes. It returns false while that runs.
-func (s *Service) followReplay(ctx context.Context, c inspection.Containment, g store.PendingGroup) (bool, error) {
+func (s *Service) followReplay(ctx context.Context, c Containment, g PendingGroup) (bool, error) {
 	r, err := s.store.Replay(ctx, g.Replay)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
@@ -84,14 +83,14 @@ func (s *Service) followReplay(ctx context.Context, c inspection.Containment, g 
 	if err != nil {
 		return false, err
 	}
-	listed := make([]store.Listing, len(results))
+	listed := make([]Listing, len(results))
 	for i := range results {
 		listed[i] = classify(&results[i], outcomes[results[i].ID])
 	}
 	return true, s.store.Relist(ctx, g, listed)
 }
 
-func (s *Service) startReplay(ctx context.Context, c inspection.Containment, g store.PendingGroup) error {
+func (s *Service) startReplay(ctx context.Context, c Containment, g PendingGroup) error {
 	first, err := s.store.Replay(ctx, c.Replays[slices.Index(c.Scope.Recipes, g.Recipe)])
 	if err != nil {
 		return err
@@ -104,16 +103,16 @@ func (s *Service) startReplay(ctx context.Context, c inspection.Containment, g s
 }
 
 // giveUp lists the first frames of a group as unjudged.
-func (s *Service) giveUp(ctx context.Context, g store.PendingGroup, why string) error {
-	return s.relist(ctx, g, func(r *inspection.Result) store.Listing { return store.Listing{Result: r, Why: why} })
+func (s *Service) giveUp(ctx context.Context, g PendingGroup, why string) error {
+	return s.relist(ctx, g, func(r *inspection.Result) Listing { return Listing{Result: r, Why: why} })
 }
 
-func (s *Service) relist(ctx context.Context, g store.PendingGroup, as func(*inspection.Result) store.Listing) error {
+func (s *Service) relist(ctx context.Context, g PendingGroup, as func(*inspection.Result) Listing) error {
 	results, err := s.store.PendingResults(ctx, g)
 	if err != nil {
 		return err
 	}
-	listed := make([]store.Listing, len(results))
+	listed := make([]Listing, len(results))
 	for i := range results {
 		listed[i] = as(&results[i])
 	}
@@ -134,7 +133,7 @@ func (s *Service) Warnings(ctx context.Context) (warnings []string, _ error) {
 		return nil, err
 	}
 	for _, c := range all {
-		if c.State != inspection.ContainmentApplied {
+		if c.State != Applied {
 			continue
 		}
 		groups, err := s.store.PendingGroups(ctx, c.ID)
@@ -146,7 +145,7 @@ func (s *Service) Warnings(ctx context.Context) (warnings []string, _ error) {
 	return warnings, nil
 }
 
-func describeMissing(c inspection.Containment, groups []store.PendingGroup, away map[string]time.Time) (all []string) {
+func describeMissing(c Containment, groups []PendingGroup, away map[string]time.Time) (all []string) {
 	frames := map[string]int{} // by away node; "" has the others
 	for _, g := range groups {
 		if _, isAway := away[g.Node]; !isAway {

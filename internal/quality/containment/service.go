@@ -26,7 +26,7 @@ type Replays interface {
 
 // Service plans, applies and undoes containments. Its methods only record the decision: Run does the work.
 type Service struct {
-	store     replay.SQLStore // it reads the outcomes of replays
+	store     SQLStore
 	replays   Replays
 	awayNodes func(context.Context) (map[string]time.Time, error)
 	log       *slog.Logger
@@ -36,7 +36,7 @@ type Service struct {
 // New returns a service on a store.
 func New(s *store.Store, replays Replays, log *slog.Logger) *Service {
 	return &Service{
-		store:     replay.SQLStore{Store: s},
+		store:     NewSQLStore(s),
 		replays:   replays,
 		awayNodes: s.AwayNodes,
 		log:       log,
@@ -50,19 +50,19 @@ func (s *Service) PlanHold(
 	ctx context.Context,
 	scope inspection.ContainmentScope,
 	by string,
-) (inspection.Containment, error) {
+) (Containment, error) {
 	if now := time.Now().UTC(); scope.To.IsZero() || scope.To.After(now) {
 		scope.To = now
 	}
-	return s.create(ctx, inspection.Containment{Scope: scope, HoldsUnjudged: true}, by)
+	return s.create(ctx, Containment{Scope: scope, HoldsUnjudged: true}, by)
 }
 
 // Plan begins the dry run of a containment from replays of one time range or lot, each of another recipe. They may
 // still be running. lines are those that the caller may see; none means all.
 //
 // ErrNotFound for an unknown replay, ErrInvalid for one of something else, ErrRefused for one that is too old.
-func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) (inspection.Containment, error) {
-	c := inspection.Containment{Replays: replays}
+func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) (Containment, error) {
+	c := Containment{Replays: replays}
 	for i, id := range replays {
 		r, err := s.store.Replay(ctx, id)
 		if err != nil {
@@ -114,31 +114,31 @@ func scopeOf(r replay.Replay, lines []string) (scope inspection.ContainmentScope
 	case narrower:
 		err = fmt.Errorf("%w: the filter of replay %s may leave out affected parts: "+
 			"select only by time, lot, line and station", inspection.ErrInvalid, r.ID)
-	case r.State != replay.Running && time.Since(r.Ended) > inspection.DryRunLifetime:
+	case r.State != replay.Running && time.Since(r.Ended) > DryRunLifetime:
 		err = fmt.Errorf("%w: replay %s is more than a day old: make a new one", inspection.ErrRefused, r.ID)
 	}
 	return scope, err
 }
 
-func (s *Service) create(ctx context.Context, c inspection.Containment, by string) (inspection.Containment, error) {
+func (s *Service) create(ctx context.Context, c Containment, by string) (Containment, error) {
 	if err := c.Scope.Validate(); err != nil {
 		return c, err
 	}
 	var id [4]byte
 	_, _ = rand.Read(id[:]) // it never fails
 	c.ID = "c-" + hex.EncodeToString(id[:])
-	c.Created = inspection.ContainmentStep{By: by, At: time.Now().UTC()}
+	c.Created = Step{By: by, At: time.Now().UTC()}
 	return s.afterDecision(ctx, c.ID, s.store.CreateContainment(ctx, c))
 }
 
 // Apply holds the affected parts of a dry run, and with unjudged also those without a verdict. For the errors see
-// store.Store.ApplyContainment.
+// SQLStore.ApplyContainment.
 func (s *Service) Apply(
 	ctx context.Context,
 	id string,
 	unjudged bool,
 	by, reason string,
-) (inspection.Containment, error) {
+) (Containment, error) {
 	step, err := newStep(by, reason)
 	if err == nil {
 		err = s.store.ApplyContainment(ctx, id, unjudged, step)
@@ -146,8 +146,8 @@ func (s *Service) Apply(
 	return s.afterDecision(ctx, id, err)
 }
 
-// Undo withdraws the holds of a containment, and nothing else. For the errors see store.Store.UndoContainment.
-func (s *Service) Undo(ctx context.Context, id, by, reason string) (inspection.Containment, error) {
+// Undo withdraws the holds of a containment, and nothing else. For the errors see SQLStore.UndoContainment.
+func (s *Service) Undo(ctx context.Context, id, by, reason string) (Containment, error) {
 	step, err := newStep(by, reason)
 	if err == nil {
 		err = s.store.UndoContainment(ctx, id, step)
@@ -156,8 +156,8 @@ func (s *Service) Undo(ctx context.Context, id, by, reason string) (inspection.C
 }
 
 // newStep checks now what each frame's disposition would otherwise be refused for later.
-func newStep(by, reason string) (inspection.ContainmentStep, error) {
-	step := inspection.ContainmentStep{By: by, Reason: strings.TrimSpace(reason), At: time.Now().UTC()}
+func newStep(by, reason string) (Step, error) {
+	step := Step{By: by, Reason: strings.TrimSpace(reason), At: time.Now().UTC()}
 	if step.Reason == "" {
 		return step, fmt.Errorf("%w: the reason is empty: say why, for the operators and the audit log",
 			inspection.ErrInvalid)
@@ -166,9 +166,9 @@ func newStep(by, reason string) (inspection.ContainmentStep, error) {
 	return step, d.Validate()
 }
 
-func (s *Service) afterDecision(ctx context.Context, id string, err error) (inspection.Containment, error) {
+func (s *Service) afterDecision(ctx context.Context, id string, err error) (Containment, error) {
 	if err != nil {
-		return inspection.Containment{}, err
+		return Containment{}, err
 	}
 	select {
 	case s.wake <- struct{}{}:
@@ -178,22 +178,6 @@ func (s *Service) afterDecision(ctx context.Context, id string, err error) (insp
 }
 
 // Get returns a containment, or ErrNotFound.
-func (s *Service) Get(ctx context.Context, id string) (inspection.Containment, error) {
+func (s *Service) Get(ctx context.Context, id string) (Containment, error) {
 	return s.store.Containment(ctx, id)
-}
-
-// List is store.Store.Containments.
-func (s *Service) List(ctx context.Context, lines []string, before int64, limit int) ([]inspection.Containment, error) {
-	return s.store.Containments(ctx, lines, before, limit)
-}
-
-// Items is store.Store.ContainmentItems.
-func (s *Service) Items(
-	ctx context.Context,
-	id string,
-	kind inspection.ContainmentKind,
-	before int64,
-	limit int,
-) ([]inspection.ContainmentItem, error) {
-	return s.store.ContainmentItems(ctx, id, kind, before, limit)
 }

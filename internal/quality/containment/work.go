@@ -33,7 +33,7 @@ func (s *Service) Run(ctx context.Context) {
 			if !active && !failing {
 				idleAt = version
 			}
-			// The database gets as long for the line as it has worked for the containments.
+			// Limit this work to a 50 % duty cycle, so that frames can commit.
 			if more && syncutil.Sleep(ctx, time.Since(start)) {
 				continue
 			}
@@ -64,9 +64,9 @@ func (s *Service) round(ctx context.Context) (active, more bool, err error) {
 }
 
 // search lists the next frames of a containment, and reports whether there are more.
-func (s *Service) search(ctx context.Context, c inspection.Containment) (more bool, err error) {
-	planning := c.State == inspection.ContainmentPlanning
-	if c.State == inspection.ContainmentFailed || c.State == inspection.ContainmentUndone {
+func (s *Service) search(ctx context.Context, c Containment) (more bool, err error) {
+	planning := c.State == Planning
+	if c.State == Failed || c.State == Undone {
 		return false, nil
 	}
 	if planning {
@@ -82,13 +82,13 @@ func (s *Service) search(ctx context.Context, c inspection.Containment) (more bo
 	if err != nil {
 		return false, err
 	}
-	var listed []store.Listing
+	var listed []Listing
 	for i := range page.Results {
 		r := &page.Results[i]
 		outcome, replayed := outcomes[r.ID]
 		switch {
 		case len(c.Replays) == 0:
-			listed = append(listed, store.Listing{Result: r, Why: "not inspected again"})
+			listed = append(listed, Listing{Result: r, Why: "not inspected again"})
 		case !replayed: // it arrived late, or names no lot
 			listed = append(listed, pending(r))
 		case page.Planning: // later, a frame of the replay comes again only because it has changed
@@ -104,7 +104,7 @@ func (s *Service) search(ctx context.Context, c inspection.Containment) (more bo
 }
 
 // replaysDone reports whether all replays of a containment are done. If one never will be, the containment fails.
-func (s *Service) replaysDone(ctx context.Context, c inspection.Containment) (bool, error) {
+func (s *Service) replaysDone(ctx context.Context, c Containment) (bool, error) {
 	for _, id := range c.Replays {
 		r, err := s.store.Replay(ctx, id)
 		if err == nil {
@@ -148,11 +148,11 @@ func (s *Service) outcomes(
 }
 
 // classify turns the outcome of a frame's replay into its listing.
-func classify(r *inspection.Result, outcome replay.ReplayImage) store.Listing {
+func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 	if outcome.Away {
 		return pending(r)
 	}
-	l := store.Listing{Result: r}
+	l := Listing{Result: r}
 	if outcome.Draft == nil {
 		l.Why = cmp.Or(outcome.Problem, "the replay gave no verdict")
 		return l

@@ -1,4 +1,4 @@
-package store
+package containment
 
 import (
 	"context"
@@ -11,28 +11,40 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/store"
 )
+
+// SQLStore adds containments to the node's store, and reads the outcomes of their replays.
+type SQLStore struct{ replay.SQLStore }
+
+// NewSQLStore returns the containments of a store.
+func NewSQLStore(s *store.Store) SQLStore { return SQLStore{replay.SQLStore{Store: s}} }
 
 // containmentRow is a row of containments. Its State is never applying or undoing: complete derives those.
 type containmentRow struct {
-	inspection.Containment
+	Containment
 	cursor uint64 // the changes of results up to this revision were searched for its frames
 }
 
-func (c *containmentRow) columns() []Column {
-	return []Column{
+func (c *containmentRow) columns() []store.Column {
+	return []store.Column{
 		{"id", &c.ID},
 		{"n", &c.Number},
-		{"scope", JSONColumn{&c.Scope}},
-		{"replays", JSONColumn{&c.Replays}},
+		{"scope", store.JSONColumn{&c.Scope}},
+		{"replays", store.JSONColumn{&c.Replays}},
 		{"state", &c.State},
 		{"detail", &c.Detail},
 		{"holds_unjudged", &c.HoldsUnjudged},
-		{"created", JSONColumn{&c.Created}},
-		{"applied", JSONColumn{&c.Applied}},
-		{"undone", JSONColumn{&c.Undone}},
+		{"created", store.JSONColumn{&c.Created}},
+		{"applied", store.JSONColumn{&c.Applied}},
+		{"undone", store.JSONColumn{&c.Undone}},
 		{"cursor", &c.cursor},
 	}
+}
+
+func (c *containmentRow) search() store.ContainmentSearch {
+	return store.ContainmentSearch{ID: c.ID, Scope: c.Scope, Replays: c.Replays, Cursor: c.cursor}
 }
 
 // containmentJSON encodes a value that holds no number which JSON lacks.
@@ -41,11 +53,11 @@ func containmentJSON(v any) string {
 	return string(text)
 }
 
-func selectContainments(where string, args ...any) Query[containmentRow] {
-	return SelectRows((*containmentRow).columns, "containments WHERE "+where, args...)
+func selectContainments(where string, args ...any) store.Query[containmentRow] {
+	return store.SelectRows((*containmentRow).columns, "containments WHERE "+where, args...)
 }
 
-func readContainment(ctx context.Context, q Querier, id string) (containmentRow, error) {
+func readContainment(ctx context.Context, q store.Querier, id string) (containmentRow, error) {
 	c, err := selectContainments("id = $1", id).First(ctx, q)
 	if err == nil && c.ID == "" {
 		err = fmt.Errorf("%w: see 'assay containments'", inspection.ErrNotFound)
@@ -54,11 +66,11 @@ func readContainment(ctx context.Context, q Querier, id string) (containmentRow,
 }
 
 // lockContainment reads a containment, and keeps other nodes from changing it or its list.
-func (t *Tx) lockContainment(id string) (containmentRow, error) {
+func lockContainment(t *store.Tx, id string) (containmentRow, error) {
 	if _, err := t.Exec("UPDATE containments SET cursor = cursor WHERE id = $1", id); err != nil {
 		return containmentRow{}, err
 	}
-	return readContainment(t.ctx, t, id)
+	return readContainment(t.Context(), t, id)
 }
 
 // dueTerm is the condition for the items that an applied containment has still to hold.
@@ -70,14 +82,14 @@ func (c *containmentRow) dueTerm() string {
 }
 
 // complete adds the counts, and the state that follows from them.
-func (c *containmentRow) complete(ctx context.Context, q Querier) error {
+func (c *containmentRow) complete(ctx context.Context, q store.Querier) error {
 	type counted struct {
-		inspection.ContainmentCount
-		kind inspection.ContainmentKind
+		Count
+		kind Kind
 		due  int
 	}
-	counts, err := SelectRows(func(n *counted) []Column {
-		return []Column{
+	counts, err := store.SelectRows(func(n *counted) []store.Column {
+		return []store.Column{
 			{"kind", &n.kind},
 			{"count(*)", &n.Frames},
 			{"count(DISTINCT part)", &n.Parts},
@@ -88,45 +100,45 @@ func (c *containmentRow) complete(ctx context.Context, q Querier) error {
 	}, "containment_items WHERE containment = $1 AND state <> 'clean' GROUP BY kind", c.ID).All(ctx, q)
 	for _, n := range counts {
 		switch n.kind {
-		case inspection.Affected:
-			c.Affected = n.ContainmentCount
-		case inspection.Unjudged:
-			c.Unjudged = n.ContainmentCount
-		case inspection.Pending:
-			c.Pending = n.ContainmentCount
+		case Affected:
+			c.Affected = n.Count
+		case Unjudged:
+			c.Unjudged = n.Count
+		case Pending:
+			c.Pending = n.Count
 		}
 		switch {
-		case c.State == inspection.ContainmentApplied && n.due > 0:
-			c.State = inspection.ContainmentApplying
-		case c.State == inspection.ContainmentUndone && n.Held > 0:
-			c.State = inspection.ContainmentUndoing
+		case c.State == Applied && n.due > 0:
+			c.State = Applying
+		case c.State == Undone && n.Held > 0:
+			c.State = Undoing
 		}
 	}
 	return err
 }
 
 // CreateContainment records the beginning of a dry run. It uses ID, Scope, Replays, HoldsUnjudged and Created of c.
-func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment) error {
-	err := s.w.transact(ctx, func(t *Tx) error {
-		last, err := SelectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").One(t.ctx, t)
+func (s SQLStore) CreateContainment(ctx context.Context, c Containment) error {
+	err := s.DB().Transact(ctx, func(t *store.Tx) error {
+		last, err := store.SelectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").One(t.Context(), t)
 		if err != nil {
 			return err
 		}
-		err = t.Insert("containments", []Column{
+		err = t.Insert("containments", []store.Column{
 			{"id", c.ID},
 			{"n", last + 1},
 			{"scope", containmentJSON(c.Scope)},
 			{"range_from", max(c.Scope.From.UnixMicro(), 0)},
 			{"range_to", c.Scope.To.UnixMicro()},
-			{"replays", JSONList(c.Replays)},
-			{"state", inspection.ContainmentPlanning},
+			{"replays", store.JSONList(c.Replays)},
+			{"state", Planning},
 			{"holds_unjudged", c.HoldsUnjudged},
 			{"created", containmentJSON(c.Created)},
 		})
 		if err != nil {
 			return err
 		}
-		return t.auditContainment("containment.plan", c, c.Created)
+		return auditContainment(t, "containment.plan", c, c.Created)
 	})
 	if err != nil {
 		return fmt.Errorf("store: create containment: %w", err)
@@ -134,7 +146,7 @@ func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment)
 	return nil
 }
 
-func (t *Tx) auditContainment(action string, c inspection.Containment, step inspection.ContainmentStep) error {
+func auditContainment(t *store.Tx, action string, c Containment, step Step) error {
 	detail := fmt.Sprintf("%d affected parts", c.Affected.Parts)
 	switch {
 	case c.State == "":
@@ -160,16 +172,16 @@ func (t *Tx) auditContainment(action string, c inspection.Containment, step insp
 }
 
 // Containment returns a containment with its counts, or ErrNotFound.
-func (s *Store) Containment(ctx context.Context, id string) (inspection.Containment, error) {
+func (s SQLStore) Containment(ctx context.Context, id string) (Containment, error) {
 	var c containmentRow
-	err := s.queryPool.Snapshot(ctx, func(q Querier) (err error) {
+	err := s.DB().Queries.Snapshot(ctx, func(q store.Querier) (err error) {
 		if c, err = readContainment(ctx, q, id); err != nil {
 			return err
 		}
 		return c.complete(ctx, q)
 	})
 	if err != nil {
-		return inspection.Containment{}, fmt.Errorf("store: containment %q: %w", id, err)
+		return Containment{}, fmt.Errorf("store: containment %q: %w", id, err)
 	}
 	away, err := s.AwayNodes(ctx)
 	c.Away = slices.Sorted(maps.Keys(away))
@@ -178,16 +190,16 @@ func (s *Store) Containment(ctx context.Context, id string) (inspection.Containm
 
 // Containments returns at most limit containments that lie within lines, the newest first and without Away. before is
 // the Number of the last one of the previous page, or 0.
-func (s *Store) Containments(
+func (s SQLStore) Containments(
 	ctx context.Context,
 	lines []string,
 	before int64,
 	limit int,
-) (page []inspection.Containment, err error) {
+) (page []Containment, err error) {
 	if before == 0 {
 		before = math.MaxInt64
 	}
-	err = s.queryPool.Snapshot(ctx, func(q Querier) error {
+	err = s.DB().Queries.Snapshot(ctx, func(q store.Querier) error {
 		all, err := selectContainments("n < $1 ORDER BY n DESC", before).All(ctx, q)
 		if err != nil {
 			return err
@@ -210,20 +222,20 @@ func (s *Store) Containments(
 
 // ContainmentItems returns at most limit frames of a containment, the last recorded first. An empty kind means all.
 // before is the Number of the last one of the previous page, or 0.
-func (s *Store) ContainmentItems(
+func (s SQLStore) ContainmentItems(
 	ctx context.Context,
 	id string,
-	kind inspection.ContainmentKind,
+	kind Kind,
 	before int64,
 	limit int,
-) ([]inspection.ContainmentItem, error) {
+) ([]Item, error) {
 	if before == 0 {
 		before = math.MaxInt64
 	}
 	const from = `containment_items WHERE containment = $1 AND result < $2 AND $3 IN ('', kind)
 		AND state <> 'clean' ORDER BY result DESC LIMIT $4`
-	items, err := ReadAll(ctx, s.queryPool, SelectRows(func(it *inspection.ContainmentItem) []Column {
-		return []Column{
+	items, err := store.ReadAll(ctx, s.DB().Queries, store.SelectRows(func(it *Item) []store.Column {
+		return []store.Column{
 			{"id", &it.Result},
 			{"result", &it.Number},
 			{"kind", &it.Kind},
@@ -233,7 +245,7 @@ func (s *Store) ContainmentItems(
 			{"serial", &it.Serial},
 			{"run_id", &it.RunID},
 			{"view", &it.View},
-			{"received", TimeColumn{&it.Received}},
+			{"received", store.TimeColumn{&it.Received}},
 			{"CASE WHEN state = 'held' THEN 1 ELSE 0 END", &it.Held},
 		}
 	}, from, id, before, kind, limit))
@@ -248,23 +260,23 @@ func (s *Store) ContainmentItems(
 // It may be called again to add the unjudged ones, and a repeat changes nothing.
 //
 // ErrNotFound; ErrRefused unless the dry run is complete, recent, and was not undone.
-func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, step inspection.ContainmentStep) error {
-	return s.decideContainment(ctx, id, "apply", step, func(c *containmentRow) ([]Column, error) {
+func (s SQLStore) ApplyContainment(ctx context.Context, id string, unjudged bool, step Step) error {
+	return s.decideContainment(ctx, id, "apply", step, func(c *containmentRow) ([]store.Column, error) {
 		switch {
-		case c.State == inspection.ContainmentApplied && (c.HoldsUnjudged || !unjudged):
+		case c.State == Applied && (c.HoldsUnjudged || !unjudged):
 			return nil, nil
-		case c.State == inspection.ContainmentApplied:
-		case c.State == inspection.ContainmentPlanning:
+		case c.State == Applied:
+		case c.State == Planning:
 			return nil, fmt.Errorf("%w: its dry run is not complete: wait for it with 'assay containments %s'",
 				inspection.ErrRefused, id)
-		case c.State != inspection.ContainmentPlanned:
+		case c.State != Planned:
 			return nil, fmt.Errorf("%w: it is %s: begin with a new dry run", inspection.ErrRefused, c.State)
 		case c.expired(step.At):
 			return nil, fmt.Errorf("%w: its dry run is more than a day old: make a new one", inspection.ErrRefused)
 		}
 		c.HoldsUnjudged = c.HoldsUnjudged || unjudged
-		return []Column{
-			{"state", inspection.ContainmentApplied},
+		return []store.Column{
+			{"state", Applied},
 			{"holds_unjudged", c.HoldsUnjudged},
 			{"applied", containmentJSON(step)},
 		}, nil
@@ -273,32 +285,32 @@ func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, 
 
 // UndoContainment decides that the holds of a containment are withdrawn, which WorkOnContainment then does. A repeat
 // changes nothing. ErrNotFound; ErrRefused if it was never applied.
-func (s *Store) UndoContainment(ctx context.Context, id string, step inspection.ContainmentStep) error {
-	return s.decideContainment(ctx, id, "undo", step, func(c *containmentRow) ([]Column, error) {
-		if c.State == inspection.ContainmentUndone {
+func (s SQLStore) UndoContainment(ctx context.Context, id string, step Step) error {
+	return s.decideContainment(ctx, id, "undo", step, func(c *containmentRow) ([]store.Column, error) {
+		if c.State == Undone {
 			return nil, nil
 		}
-		if c.State != inspection.ContainmentApplied {
+		if c.State != Applied {
 			return nil, fmt.Errorf("%w: it is a dry run, which holds nothing and expires by itself",
 				inspection.ErrRefused)
 		}
-		return []Column{{"state", inspection.ContainmentUndone}, {"undone", containmentJSON(step)}}, nil
+		return []store.Column{{"state", Undone}, {"undone", containmentJSON(step)}}, nil
 	})
 }
 
 // decideContainment writes the columns that decide returns, if any, and the audit entry.
-func (s *Store) decideContainment(
+func (s SQLStore) decideContainment(
 	ctx context.Context,
 	id, verb string,
-	step inspection.ContainmentStep,
-	decide func(*containmentRow) ([]Column, error),
+	step Step,
+	decide func(*containmentRow) ([]store.Column, error),
 ) error {
 	counted, err := s.Containment(ctx, id) // counting must not keep frames waiting
 	if err != nil {
 		return err
 	}
-	err = s.w.transact(ctx, func(t *Tx) error {
-		c, err := readContainment(t.ctx, t, id)
+	err = s.DB().Transact(ctx, func(t *store.Tx) error {
+		c, err := readContainment(t.Context(), t, id)
 		if err != nil {
 			return err
 		}
@@ -306,10 +318,11 @@ func (s *Store) decideContainment(
 		if len(set) == 0 {
 			return err
 		}
-		if err := t.Update("containments", append(set, Column{"active", true}), Column{"id", id}); err != nil {
+		set = append(set, store.Column{"active", true})
+		if err := t.Update("containments", set, store.Column{"id", id}); err != nil {
 			return err
 		}
-		if err := t.assignSuspects(id); err != nil {
+		if err := t.AssignSuspects(c.search(), verb == "undo"); err != nil {
 			return err
 		}
 		for _, replay := range c.Replays { // it shows why the parts were held
@@ -317,48 +330,35 @@ func (s *Store) decideContainment(
 				return err
 			}
 		}
-		t.checks.changed = true
+		t.ContainmentChanged()
 		counted.HoldsUnjudged = c.HoldsUnjudged
-		return t.auditContainment("containment."+verb, counted, step)
+		return auditContainment(t, "containment."+verb, counted, step)
 	})
 	if err != nil {
 		return fmt.Errorf("store: %s containment %s: %w", verb, id, err)
 	}
-	s.followOwnChange(ctx)
+	s.DB().FollowOwnChange(ctx)
 	return nil
 }
 
 // FailContainment ends a dry run that is under way.
-func (s *Store) FailContainment(ctx context.Context, id, why string) error {
-	return s.w.transact(ctx, func(t *Tx) error {
-		failed := []Column{{"state", inspection.ContainmentFailed}, {"detail", why}}
-		return t.Update("containments", failed, Column{"id", id}, Column{"state", inspection.ContainmentPlanning})
+func (s SQLStore) FailContainment(ctx context.Context, id, why string) error {
+	return s.DB().Transact(ctx, func(t *store.Tx) error {
+		failed := []store.Column{{"state", Failed}, {"detail", why}}
+		return t.Update("containments", failed, store.Column{"id", id}, store.Column{"state", Planning})
 	})
 }
 
 // ActiveContainments returns the containments that may need work, without their counts. None is applying or undoing:
 // those are applied and undone here.
-func (s *Store) ActiveContainments(ctx context.Context) ([]inspection.Containment, error) {
-	rows, err := ReadAll(ctx, s.nodePool, selectContainments("active = 1 ORDER BY n"))
+func (s SQLStore) ActiveContainments(ctx context.Context) ([]Containment, error) {
+	rows, err := store.ReadAll(ctx, s.DB().Node, selectContainments("active = 1 ORDER BY n"))
 	if err != nil {
 		return nil, fmt.Errorf("store: list the active containments: %w", err)
 	}
-	active := make([]inspection.Containment, len(rows))
+	active := make([]Containment, len(rows))
 	for i, c := range rows {
 		active[i] = c.Containment
 	}
 	return active, nil
-}
-
-// HasOpenContainment reports whether an applied containment may refuse parts that have no hold. It does no I/O, and
-// learns of other nodes' decisions by RefreshChallenges.
-func (s *Store) HasOpenContainment() bool { return s.w.challenges.Load().openContainments > 0 }
-
-// KeepReplay exempts a replay that the transaction cites from deletion. The error wraps ErrNotFound.
-func (t *Tx) KeepReplay(id string) error {
-	n, err := t.ExecCounting("UPDATE replays SET kept = 1 WHERE id = $1 AND kept >= 0", id)
-	if err == nil && n == 0 {
-		return inspection.NoReplay(id)
-	}
-	return err
 }

@@ -1,0 +1,162 @@
+package containment
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// expiredItemsBatch is how many frames of an expired dry run are deleted in one transaction.
+const expiredItemsBatch = 500
+
+// dueItem is a listed frame whose hold must be recorded or withdrawn.
+type dueItem struct {
+	result    int64
+	id        inspection.ResultID
+	judgement *inspection.Judgement
+}
+
+// expired reports whether the containment no longer looks for late frames.
+func (c *containmentRow) expired(now time.Time) bool {
+	if c.State == Planning {
+		return false
+	}
+	if c.Applied.By == "" {
+		return now.Sub(c.Created.At) > DryRunLifetime
+	}
+	return c.State == Undone || now.Sub(c.Created.At) > LateFrameWindow
+}
+
+// mayRetire reports whether the containment has expired, refuses no part that lacks its hold, and awaits no journal.
+func (c *containmentRow) mayRetire(ctx context.Context, q store.Querier, db store.DB, now time.Time) (bool, error) {
+	if expired := c.expired(now); !expired || c.State != Applied {
+		return expired, nil
+	}
+	text := "SELECT count(*) FROM containment_items WHERE containment = $1 AND (state = 'pending' OR " + c.dueTerm() + ")"
+	if unsettled, err := store.SelectValues[int](text, c.ID).One(ctx, q); err != nil || unsettled > 0 {
+		return false, err
+	}
+	if awaits, err := db.AwaitsJournal(ctx, q, c.Scope.To, now); err != nil || awaits {
+		return false, err
+	}
+	last, err := store.ReadRevision(ctx, q)
+	if err != nil || last > c.cursor+scopeWindow {
+		return false, err
+	}
+	unsearched, _, err := c.search().Unlisted(ctx, q, c.cursor, last, 1)
+	return len(unsearched) == 0 && err == nil, err
+}
+
+// readDue reads a containment and the next frames that it must change.
+func readDue(ctx context.Context, q store.Querier, id string) (c containmentRow, due []dueItem, err error) {
+	if c, err = readContainment(ctx, q, id); err != nil {
+		return c, nil, err
+	}
+	where := c.dueTerm()
+	switch {
+	case c.State == Undone:
+		where = "state = '" + store.ItemHeld + "'"
+	case c.State != Applied:
+		return c, nil, nil
+	}
+	// By kind, so that the affected frames come first.
+	from := q.Dialect().Indexed("containment_items", "containment_items_state") +
+		" WHERE containment = $1 AND " + where + " ORDER BY optional, kind, result LIMIT $2"
+	due, err = store.SelectRows(func(it *dueItem) []store.Column {
+		return []store.Column{{"result", &it.result}, {"id", &it.id}, {"judgement", store.JSONColumn{&it.judgement}}}
+	}, from, id, store.BulkBatch).All(ctx, q)
+	return c, due, err
+}
+
+// WorkOnContainment does the next small transaction of a containment, and reports whether there was one. It holds a few
+// frames, withdraws a few holds, or cleans up after expiry. A frame and its row in the list change together, so any
+// nodes may call it at any time.
+func (s SQLStore) WorkOnContainment(ctx context.Context, id string) (worked bool, err error) {
+	if s.DB().Shared && s.DB().DiskFull() { // a node whose journal takes the receipts does it
+		return false, nil
+	}
+	now := s.DB().Now()
+	// Usually nothing is due, so the write lock is not taken.
+	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
+		c, due, err := readDue(ctx, q, id)
+		if worked = len(due) > 0; !worked && err == nil {
+			worked, err = c.mayRetire(ctx, q, s.DB(), now)
+		}
+		return err
+	})
+	if err == nil && worked {
+		err = s.DB().Transact(ctx, func(t *store.Tx) error { return workOnContainment(t, s.DB(), id, now) })
+		s.DB().Notify()
+	}
+	if err != nil {
+		return false, fmt.Errorf("store: containment %s: %w", id, err)
+	}
+	return worked, nil
+}
+
+func workOnContainment(t *store.Tx, db store.DB, id string, now time.Time) error {
+	c, due, err := readDue(t.Context(), t, id)
+	if err != nil {
+		return err
+	}
+	if len(due) == 0 {
+		if ok, err := c.mayRetire(t.Context(), t, db, now); !ok {
+			return err
+		}
+		return retireContainment(t, &c)
+	}
+	for _, it := range due {
+		state, err := changeHold(t, &c, it, now)
+		if err != nil {
+			return fmt.Errorf("result %s: %w", it.id, err)
+		}
+		set := []store.Column{{"state", state}, {"judgement", nil}}
+		err = t.Update("containment_items", set, store.Column{"containment", id}, store.Column{"result", it.result})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retireContainment ends the work on a containment. One that was never applied is deleted.
+func retireContainment(t *store.Tx, c *containmentRow) error {
+	if c.Applied.By != "" {
+		t.ContainmentChanged()
+		return t.Update("containments", []store.Column{{"active", false}}, store.Column{"id", c.ID})
+	}
+	deleted, err := t.ExecCounting(`DELETE FROM containment_items WHERE containment = $1 AND result IN
+		(SELECT result FROM containment_items WHERE containment = $1 LIMIT $2)`, c.ID, expiredItemsBatch)
+	if err == nil && deleted < expiredItemsBatch {
+		_, err = t.Exec("DELETE FROM containments WHERE id = $1", c.ID)
+	}
+	return err
+}
+
+// changeHold records or withdraws the hold of one frame, and returns the new state of its item.
+func changeHold(t *store.Tx, c *containmentRow, it dueItem, now time.Time) (state string, err error) {
+	d := inspection.Disposition{
+		ID:       inspection.HoldID(c.ID),
+		Kind:     inspection.Contained,
+		Bulk:     c.ID,
+		Operator: c.Applied.By,
+		Comment:  c.Applied.Reason,
+		At:       now.UTC().Truncate(time.Microsecond),
+	}
+	if c.State == Undone {
+		d.Of = d.ID
+		d.ID += "-undo"
+		d.Kind = inspection.Withdrawn
+		d.Operator = c.Undone.By
+		d.Comment = c.Undone.Reason
+		_, err := t.RecordHold(it.id, d, nil)
+		return store.ItemEnded, err
+	}
+	if held, err := t.RecordHold(it.id, d, it.judgement); !held || err != nil {
+		return store.ItemEnded, err
+	}
+	return store.ItemHeld, nil
+}

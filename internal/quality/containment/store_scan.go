@@ -1,0 +1,188 @@
+package containment
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// A containment finds its frames by following the order of changes. So one rule covers the frames that were there at
+// the dry run, and those that a journal or a camera's spool delivers later.
+const (
+	// scopeWindow and scopePage bound the revisions that one read searches, and the frames that it returns.
+	scopeWindow = 20_000
+	scopePage   = 100
+	// scopeIdle is by how many revisions a cursor may lag while nothing is found. It saves a write each second.
+	scopeIdle = 500
+)
+
+// ScopePage is the next frames in the scope of a containment that it does not list yet.
+type ScopePage struct {
+	Results  []inspection.Result
+	More     bool // the record has further changes
+	Planning bool // the dry run is not complete
+
+	containment string
+	from, to    uint64 // revisions
+	parts       map[inspection.ResultID]int64
+}
+
+// Listing is the reason for listing a frame of a ScopePage.
+type Listing struct {
+	Result    *inspection.Result
+	Why       string
+	Judgement *inspection.Judgement // see inspection.Result.NewEvidence; nil: the frame is unjudged
+
+	Clean   bool   // it passes, or shows nothing new
+	Pending bool   // it is still to be judged
+	Replay  string // that will judge a pending frame; may be empty
+}
+
+// NextInScope reads the next page of a containment. The same page comes again until ListInScope has recorded it.
+func (s SQLStore) NextInScope(ctx context.Context, id string) (page ScopePage, err error) {
+	err = s.DB().Queries.Snapshot(ctx, func(q store.Querier) error {
+		c, err := readContainment(ctx, q, id)
+		if err != nil {
+			return err
+		}
+		last, err := store.ReadRevision(ctx, q)
+		if err != nil {
+			return err
+		}
+		after := c.cursor
+		if after == 0 {
+			if after, err = scopeStart(q.Dialect(), c.Scope, last).One(ctx, q); err != nil {
+				return err
+			}
+		}
+		if after, err = skipUnused(q.Dialect(), after, last).One(ctx, q); err != nil {
+			return err
+		}
+		page = ScopePage{
+			containment: id,
+			Planning:    c.State == Planning,
+			from:        c.cursor,
+			to:          min(after+scopeWindow, last),
+		}
+		page.Results, page.parts, err = c.search().Unlisted(ctx, q, after, page.to, scopePage)
+		if len(page.Results) == scopePage {
+			page.to = page.Results[scopePage-1].Revision
+		}
+		page.More = page.to < last
+		return err
+	})
+	if err != nil {
+		return ScopePage{}, fmt.Errorf("store: search the frames of containment %s: %w", id, err)
+	}
+	return page, nil
+}
+
+// scopeStart selects a revision before the first frame of a scope, or last if it has none. The "+ 0" keeps the planner
+// from walking the table from its beginning.
+func scopeStart(d store.Dialect, scope inspection.ContainmentScope, last uint64) store.Query[uint64] {
+	const first = "SELECT coalesce(min(n + 0) - 1, $1) FROM "
+	if scope.Lot == "" {
+		return store.SelectValues[uint64](first+d.Indexed("results", "results_verdict")+` WHERE simulated = 0
+			AND effective_verdict IN ('PASS', 'REVIEW', 'FAIL', 'UNDETERMINED') AND received >= $2`,
+			int64(last), scope.From.UnixMicro())
+	}
+	ofLot := func(table string) string {
+		return "SELECT n FROM " + d.Indexed(table, table+"_lot") + " WHERE lot = $2 AND lot <> ''"
+	}
+	text := first + "(" + ofLot("results") + " UNION ALL " + ofLot("parts") + ") l"
+	return store.SelectValues[uint64](text, int64(last), scope.Lot)
+}
+
+// skipUnused selects the revision before the next change of a result, or last if there is none. Revisions jump at a
+// restore, further than any search could step.
+func skipUnused(d store.Dialect, after, last uint64) store.Query[uint64] {
+	changed := d.Indexed("results", "results_changed") + " WHERE revision <> n AND revision > $1"
+	return store.SelectValues[uint64](`SELECT coalesce(min(revision) - 1, $2) FROM (
+		SELECT (SELECT n FROM results WHERE n > $1 ORDER BY n LIMIT 1) AS revision
+		UNION ALL SELECT (SELECT revision FROM `+changed+` ORDER BY revision LIMIT 1)) later`, int64(after), int64(last))
+}
+
+// ListInScope lists some frames of a page, and moves on to the next page. The last page completes the dry run. It does
+// nothing if another node has recorded the page first.
+func (s SQLStore) ListInScope(ctx context.Context, page ScopePage, listed []Listing) error {
+	if !page.Planning && len(page.Results) == 0 && page.to < page.from+scopeIdle {
+		return nil
+	}
+	transact := s.DB().Transact
+	if page.Planning { // a dry run changes no frame, so other nodes' frames need not wait for its many pages
+		transact = s.DB().TransactInTurn
+	}
+	err := transact(ctx, func(t *store.Tx) error {
+		c, err := lockContainment(t, page.containment)
+		if err != nil || c.cursor != page.from || page.Planning != (c.State == Planning) {
+			return err
+		}
+		for _, l := range listed {
+			if l.needsNoHold() {
+				continue
+			}
+			if err := t.InsertIfNew("containment_items", l.columns(&c, page)); err != nil {
+				return err
+			}
+		}
+		set := []store.Column{{"cursor", int64(page.to)}}
+		if page.Planning && !page.More {
+			set = append(set, store.Column{"state", Planned})
+		}
+		return t.Update("containments", set, store.Column{"id", c.ID})
+	})
+	if err != nil {
+		return fmt.Errorf("store: list the frames of containment %s: %w", page.containment, err)
+	}
+	return nil
+}
+
+func (l Listing) needsNoHold() bool {
+	return l.Clean || !l.Pending && l.Judgement == nil && store.NeverPasses(l.Result)
+}
+
+// outcomeColumns are those of an item that change when a pending frame is judged.
+func (l Listing) outcomeColumns(c *containmentRow) []store.Column {
+	kind := Unjudged
+	state := store.ItemListed
+	var judgement any
+	switch {
+	case l.needsNoHold():
+		state = store.ItemClean
+	case l.Pending:
+		kind = Pending
+		state = store.ItemPending
+	case l.Judgement != nil:
+		kind = Affected
+		judgement = containmentJSON(l.Judgement)
+	}
+	return []store.Column{
+		{"kind", kind},
+		{"state", state},
+		// An engineer can leave out only what is listed when they apply.
+		{"optional", kind == Unjudged && c.State != Applied},
+		{"replay", l.Replay},
+		{"why", l.Why},
+		{"judgement", judgement},
+	}
+}
+
+func (l Listing) columns(c *containmentRow, page ScopePage) []store.Column {
+	r := l.Result
+	return append(l.outcomeColumns(c), []store.Column{
+		{"containment", page.containment},
+		{"result", r.Number},
+		{"id", r.ID},
+		{"part", page.parts[r.ID]},
+		{"node", r.Image.Node},
+		{"recipe", r.Frame.Recipe},
+		{"line", r.Frame.Key.Line},
+		{"station", r.Frame.Key.Station},
+		{"serial", r.Frame.Serial},
+		{"run_id", r.Frame.RunID},
+		{"view", r.Frame.View},
+		{"received", r.Received.UnixMicro()},
+	}...)
+}
