@@ -94,40 +94,36 @@ func (p *plant) keepBusy(ctx context.Context, nodes int, length time.Duration) (
 // clusterScaling measures the frames/s of four nodes whose frames all enter at one, over four times those of one.
 func clusterScaling(ctx context.Context, s *suite) error {
 	const nodes = 4
-	plants, stop, err := s.startPlants(ctx, plantConfig{delays: slices.Repeat([]time.Duration{sampleDelay}, nodes)})
-	defer stop()
+	p, err := s.startPlant(ctx, plantConfig{delays: slices.Repeat([]time.Duration{sampleDelay}, nodes)})
+	defer p.stop()
 	if err != nil {
 		return err
 	}
-	runs := make([][]busyRun, len(plants)) // one node, all, one and so on
+	var runs []busyRun // one node, all, one and so on
 	for turn := range 2*min(s.Pairs, costPairs) + 1 {
-		for i, p := range plants {
-			r, err := p.keepBusy(ctx, [...]int{1, nodes}[turn%2], s.Unit)
-			if err != nil {
-				return err
-			}
-			runs[i] = append(runs[i], r)
+		r, err := p.keepBusy(ctx, [...]int{1, nodes}[turn%2], s.Unit)
+		if err != nil {
+			return err
 		}
+		runs = append(runs, r)
 	}
 	rate := func(r runResult) float64 { return r.rate }
-	for i, b := range s.builds() {
-		var pairs []pair
-		var alone, together []float64
-		for k := 1; k < len(runs[i]); k += 2 {
-			before := runs[i][k-1]
-			all := runs[i][k]
-			after := runs[i][k+1]
-			pairs = append(pairs, all.pairWith(before.runResult, after.runResult, rate))
-			alone = append(alone, ms(after.runTime))
-			together = append(together, ms(all.runTime))
-		}
-		j := summarize(pairs, func(figure, raw float64) float64 {
-			return figure / (nodes * raw)
-		})
-		row := b.row(idClusterScaling, "4 nodes, all frames enter at one / 4 x one node, all busy", Bar{Limit: 0.97}, j)
-		row.Raw = fmt.Sprintf("%.1f frames/s", j.raw.Median)
-		row.note("a run of the model takes %.1f ms instead of %.1f", spreadOf(together).Median, spreadOf(alone).Median)
-		s.add(row)
+	var pairs []pair
+	var alone, together []float64
+	for k := 1; k < len(runs); k += 2 {
+		before := runs[k-1]
+		all := runs[k]
+		after := runs[k+1]
+		pairs = append(pairs, all.pairWith(before.runResult, after.runResult, rate))
+		alone = append(alone, ms(after.runTime))
+		together = append(together, ms(all.runTime))
 	}
+	j := summarize(pairs, func(figure, raw float64) float64 {
+		return figure / (nodes * raw)
+	})
+	row := newRow(idClusterScaling, "4 nodes, all frames enter at one / 4 x one node, all busy", Bar{Limit: 0.97}, "", j)
+	row.Raw = fmt.Sprintf("%.1f frames/s", j.raw.Median)
+	row.note("a run of the model takes %.1f ms instead of %.1f", spreadOf(together).Median, spreadOf(alone).Median)
+	s.add(row)
 	return nil
 }

@@ -23,43 +23,28 @@ const (
 	// readerCommits is how many commits the open reader has outlasted.
 	readerCommits = 400_000
 	farRoundTrip  = 100 * time.Millisecond
-	// costPairs bounds the pairs of a figure that is measured for two builds.
+	// costPairs bounds the pairs of a figure whose runs are long.
 	costPairs = 3
 )
 
 // idleStatements counts the statements/s of 16 nodes without cameras.
 func idleStatements(ctx context.Context, s *suite) error {
-	rates := map[build]float64{}
-	for _, b := range s.builds() {
-		length := 15 * s.Unit // some work is done once a minute
-		if b.base {
-			length = 2 * s.Unit // what that misses makes the comparison stricter
-		}
-		rate, cpu, err := s.countIdle(ctx, b, length)
-		if err != nil {
-			return err
-		}
-		rates[b] = rate
-		row := b.row(idIdleStatements, "statements/s of 16 idle nodes", Bar{Limit: idleBar, AtMost: true},
-			summarize([]pair{{figure: rate, before: 1, after: 1}}, figureOnly))
-		row.Raw = "-"
-		row.note("over %v; PostgreSQL used %.1f %% of a core", length, 100*cpu)
-		s.add(row)
+	length := 15 * s.Unit // some work is done once a minute
+	rate, cpu, err := s.countIdle(ctx, length)
+	if err != nil {
+		return err
 	}
-	if builds := s.builds(); len(builds) > 1 {
-		base := rates[builds[1]]
-		row := newRow(idIdleStatements, "the same / those of the base", Bar{Limit: 0.2, AtMost: true}, "",
-			summarize([]pair{{figure: rates[builds[0]], before: base, after: base}}, ratio))
-		row.Raw = fmt.Sprintf("%.0f statements/s", base)
-		s.add(row)
-	}
+	row := newRow(idIdleStatements, "statements/s of 16 idle nodes", Bar{Limit: idleBar, AtMost: true}, "",
+		summarize([]pair{{figure: rate, before: 1, after: 1}}, figureOnly))
+	row.Raw = "-"
+	row.note("over %v; PostgreSQL used %.1f %% of a core", length, 100*cpu)
+	s.add(row)
 	return nil
 }
 
 // countIdle returns the statements/s of idle nodes, and the share of a core that PostgreSQL uses.
-func (s *suite) countIdle(ctx context.Context, b build, length time.Duration) (rate, cpu float64, err error) {
+func (s *suite) countIdle(ctx context.Context, length time.Duration) (rate, cpu float64, err error) {
 	p, err := s.startPlant(ctx, plantConfig{
-		program:  b.program,
 		delays:   slices.Repeat([]time.Duration{sampleDelay}, idleNodes),
 		postgres: []string{"shared_preload_libraries=pg_stat_statements", "max_connections=300"},
 	})
@@ -86,7 +71,7 @@ func (s *suite) countIdle(ctx context.Context, b build, length time.Duration) (r
 }
 
 // replayUpdates does to a table what so many commits of one part do: it updates the row that was written last. Real
-// commits would take the base an hour. So would these updates, unless the table's unique check is off meanwhile.
+// commits would take too long. So would these updates, unless the table's unique check is off meanwhile.
 const replayUpdates = `SET enable_seqscan = off;
 UPDATE pg_index SET indisunique = false WHERE indexrelid = '%[1]s_pkey'::regclass;
 DO $$ DECLARE at tid := (SELECT ctid FROM %[1]s ORDER BY xmin::text::bigint DESC LIMIT 1); BEGIN
@@ -148,53 +133,46 @@ func (p *plant) cpuOfAPart(ctx context.Context, length time.Duration) (float64, 
 
 // openReader measures PostgreSQL's CPU time for a part beside a reader that has been open for long, over that without.
 func openReader(ctx context.Context, s *suite) error {
-	plants, stop, err := s.startPlants(ctx, plantConfig{delays: []time.Duration{time.Microsecond}})
-	defer stop()
+	p, err := s.startPlant(ctx, plantConfig{delays: []time.Duration{time.Microsecond}})
+	defer p.stop()
 	if err != nil {
 		return err
 	}
-	inTurn := func() (cpu [][]float64, _ error) {
-		cpu = make([][]float64, len(plants))
+	sample := func() (cpu []float64, _ error) {
 		for range min(s.Pairs, costPairs) {
-			for i, p := range plants {
-				one, err := p.cpuOfAPart(ctx, s.Unit/2)
-				if err != nil {
-					return nil, err
-				}
-				cpu[i] = append(cpu[i], one)
+			one, err := p.cpuOfAPart(ctx, s.Unit/2)
+			if err != nil {
+				return nil, err
 			}
+			cpu = append(cpu, one)
 		}
 		return cpu, nil
 	}
-	without, err := inTurn()
+	without, err := sample()
 	if err != nil {
 		return err
 	}
-	for _, p := range plants {
-		end, err := p.database.OpenReader(ctx, plantDatabase)
-		if err != nil {
-			return err
-		}
-		defer end() //nolint:revive // the readers of all plants stay open together
-		if err := p.outlastCommits(ctx); err != nil {
-			return err
-		}
-	}
-	with, err := inTurn()
+	end, err := p.database.OpenReader(ctx, plantDatabase)
 	if err != nil {
 		return err
 	}
-	for i, b := range s.builds() {
-		usual := spreadOf(without[i]).Median
-		var pairs []pair
-		for _, cpu := range with[i] {
-			pairs = append(pairs, pair{figure: cpu, before: usual, after: usual})
-		}
-		row := b.row(idOpenReader, "PostgreSQL's CPU for a part, a reader open for 400,000 commits / no reader",
-			Bar{Limit: 2, AtMost: true}, summarize(pairs, ratio))
-		row.Raw = fmt.Sprintf("%.2f ms", usual)
-		s.add(row)
+	defer end()
+	if err := p.outlastCommits(ctx); err != nil {
+		return err
 	}
+	with, err := sample()
+	if err != nil {
+		return err
+	}
+	usual := spreadOf(without).Median
+	var pairs []pair
+	for _, cpu := range with {
+		pairs = append(pairs, pair{figure: cpu, before: usual, after: usual})
+	}
+	row := newRow(idOpenReader, "PostgreSQL's CPU for a part, a reader open for 400,000 commits / no reader",
+		Bar{Limit: 2, AtMost: true}, "", summarize(pairs, ratio))
+	row.Raw = fmt.Sprintf("%.2f ms", usual)
+	s.add(row)
 	return nil
 }
 
@@ -261,41 +239,36 @@ func (p *plant) runLine(ctx context.Context, node int, rate float64, length time
 func farNode(ctx context.Context, s *suite) error {
 	const near, far = 1, 2
 	delays := slices.Repeat([]time.Duration{sampleDelay / 4}, 3)
-	plants, stop, err := s.startPlants(ctx, plantConfig{delays: delays, lastIsFar: true})
-	defer stop()
+	p, err := s.startPlant(ctx, plantConfig{delays: delays, lastIsFar: true})
+	defer p.stop()
 	if err != nil {
 		return err
 	}
-	for _, p := range plants { // connects, and prepares the statements
-		if _, err := p.runTwoLines(ctx, far, s.Unit/2); err != nil {
+	// This run connects, and prepares the statements.
+	if _, err := p.runTwoLines(ctx, far, s.Unit/2); err != nil {
+		return err
+	}
+	var runs []twoLines // near, far, near and so on
+	for turn := range 2*min(s.Pairs, costPairs) + 1 {
+		r, err := p.runTwoLines(ctx, [...]int{near, far}[turn%2], s.Unit)
+		if err != nil {
 			return err
 		}
+		runs = append(runs, r)
 	}
-	runs := make([][]twoLines, len(plants)) // near, far, near and so on
-	for turn := range 2*min(s.Pairs, costPairs) + 1 {
-		for i, p := range plants {
-			r, err := p.runTwoLines(ctx, [...]int{near, far}[turn%2], s.Unit)
-			if err != nil {
-				return err
-			}
-			runs[i] = append(runs[i], r)
+	row := farNodeRow(runs)
+	node := p.nodes[far]
+	if direct, err := node.metric(ctx, "assay_store_far_writes_total"); err == nil {
+		row.note("the far node wrote %.0f times by itself", direct)
+		if direct > 0 {
+			s.logf("the end of the far node's log:\n%s", node.logTail())
 		}
 	}
-	for i, b := range s.builds() {
-		row := farNodeRow(b, runs[i])
-		node := plants[i].nodes[far]
-		if direct, err := node.metric(ctx, "assay_store_far_writes_total"); err == nil { // the base has none
-			row.note("the far node wrote %.0f times by itself", direct)
-			if direct > 0 {
-				s.logf("the end of the far node's log:\n%s", node.logTail())
-			}
-		}
-		s.add(row)
-	}
+	s.add(row)
 	return nil
 }
 
-func farNodeRow(b build, runs []twoLines) Row {
+func farNodeRow(runs []twoLines) Row {
 	var pairs []pair
 	var nearP99, farP99, farP50 []float64
 	for k := 1; k < len(runs); k += 2 {
@@ -308,8 +281,8 @@ func farNodeRow(b build, runs []twoLines) Row {
 		farP50 = append(farP50, with.otherP50)
 	}
 	j := summarize(pairs, ratio)
-	row := b.row(idFarNode, "a line's p90 answer time, another line's node 100 ms from the database / near it",
-		Bar{Limit: 1.2, AtMost: true}, j)
+	row := newRow(idFarNode, "a line's p90 answer time, another line's node 100 ms from the database / near it",
+		Bar{Limit: 1.2, AtMost: true}, "", j)
 	row.Raw = fmt.Sprintf("%.1f ms", j.raw.Median)
 	row.note("p99 %.1f ms instead of %.1f; p50 of the far line %.0f ms",
 		spreadOf(farP99).Median, spreadOf(nearP99).Median, spreadOf(farP50).Median)

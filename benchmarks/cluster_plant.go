@@ -18,31 +18,8 @@ import (
 
 const plantDatabase = "postgres"
 
-// build is an assayd with failpoints.
-type build struct {
-	program string
-	base    bool // of an earlier commit, for comparison
-}
-
-// builds returns the program that is measured, and then the base if there is one.
-func (s *suite) builds() []build {
-	if s.BaseProgram == "" {
-		return []build{{program: s.FailpointProgram}}
-	}
-	return []build{{program: s.FailpointProgram}, {program: s.BaseProgram, base: true}}
-}
-
-// row is newRow for a build. The base has no bar.
-func (b build) row(id, what string, bar Bar, j pairSummary) Row {
-	if b.base {
-		return newRow(id, "base: "+what, Bar{}, "", j)
-	}
-	return newRow(id, what, bar, "", j)
-}
-
 // plantConfig says how nodes and their database are started.
 type plantConfig struct {
-	program   string
 	delays    []time.Duration // of a sample, for each node
 	postgres  []string        // settings of the server
 	lastIsFar bool            // the last node is farRoundTrip from the database
@@ -76,31 +53,14 @@ func (s *suite) startCluster(
 	ctx context.Context,
 	delays ...time.Duration,
 ) (nodes []*nodeProcess, stop func(), err error) {
-	p, err := s.startPlant(ctx, plantConfig{program: s.FailpointProgram, delays: delays})
+	p, err := s.startPlant(ctx, plantConfig{delays: delays})
 	return p.nodes, p.stop, err
-}
-
-// startPlants starts a plant for each of builds. stop ends them, also after an error.
-func (s *suite) startPlants(ctx context.Context, c plantConfig) (plants []*plant, stop func(), err error) {
-	for _, b := range s.builds() {
-		c.program = b.program
-		var p *plant
-		p, err = s.startPlant(ctx, c)
-		if plants = append(plants, p); err != nil {
-			break
-		}
-	}
-	return plants, func() {
-		for _, p := range plants {
-			p.stop()
-		}
-	}, err
 }
 
 // startPlant returns when all nodes know each other. The plant must be stopped, also after an error.
 func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err error) {
 	p = &plant{lines: make([]*loadgen.Client, len(c.delays))}
-	if c.program == "" {
+	if s.FailpointProgram == "" {
 		return p, errNoFailpoints
 	}
 	dir, err := os.MkdirTemp(s.Dir, "")
@@ -115,7 +75,7 @@ func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err er
 			return p, err
 		}
 	}
-	if err := p.startNodes(ctx, c, dir, s.Models); err != nil {
+	if err := p.startNodes(ctx, c, dir, s.FailpointProgram, s.Models); err != nil {
 		return p, err
 	}
 	for _, n := range p.nodes {
@@ -132,7 +92,7 @@ func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err er
 	return p, nil
 }
 
-func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, models string) error {
+func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, program, models string) error {
 	recipes := filepath.Join(dir, "recipes")
 	if err := writeClusterRecipe(recipes); err != nil {
 		return err
@@ -153,7 +113,7 @@ func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, models strin
 			url = strings.Replace(url, p.database.Addr(), p.proxy.Addr(), 1)
 		}
 		node := nodeConfig{
-			program: c.program,
+			program: program,
 			dir:     filepath.Join(dir, fmt.Sprint(i)),
 			recipes: recipes,
 			models:  models,

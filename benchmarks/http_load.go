@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -19,7 +18,6 @@ import (
 type httpLoadClient struct {
 	client *http.Client
 	url    string
-	header http.Header
 	bodies [][]byte // by image
 	check  func(img int, answer []byte) (correct bool, err error)
 	window int // requests in flight at most, each on a connection that stays open
@@ -31,7 +29,7 @@ func (p *httpLoadClient) post(ctx context.Context, img int) (answered, correct b
 	if err != nil {
 		return false, false, err
 	}
-	maps.Copy(req.Header, p.header)
+	req.Header.Set("Content-Type", "image/jpeg")
 	resp, err := p.client.Do(req)
 	if err != nil {
 		return false, false, err

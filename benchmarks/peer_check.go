@@ -1,7 +1,6 @@
 package benchmarks
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -72,12 +71,10 @@ func iou(a, b inspection.Box) float64 {
 	return both / (a.W()*a.H() + b.W()*b.H() - both)
 }
 
-// parseCandidates reads a peer's answer. Its last JSON list has six numbers for each candidate, as peers/model.py
-// writes them. KServe's protocol puts other lists before it.
+// parseCandidates reads mosec's answer: a JSON list with six numbers for each candidate. See peers/model.py.
 func parseCandidates(answer []byte, labels []string) (found []inspection.Candidate, err error) {
 	var numbers []float64
-	list := answer[max(0, bytes.LastIndexByte(answer, '[')):]
-	if err := json.NewDecoder(bytes.NewReader(list)).Decode(&numbers); err != nil {
+	if err := json.Unmarshal(answer, &numbers); err != nil {
 		return nil, fmt.Errorf("an answer without a list of numbers: %.200s", answer)
 	}
 	for n := range slices.Chunk(numbers, 6) {

@@ -12,17 +12,12 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-func TestParseCandidatesReadsWhatEachPeerAnswers(t *testing.T) {
+func TestParseCandidatesReadsWhatMosecAnswers(t *testing.T) {
 	labels := []string{"a", "b"}
 	want := []inspection.Candidate{{Class: "b", Score: 0.5, Box: inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4}}}
-	for _, answer := range []string{
-		"[1, 0.5, 1, 2, 3, 4]",
-		`{"candidates":[1.0,0.5,1,2,3,4]}`,
-		`{"outputs":[{"name":"candidate","shape":[1,6],"data":[1,0.5,1,2,3,4]}]}`,
-	} {
-		if got, err := parseCandidates([]byte(answer), labels); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, %v; want %v", answer, got, err, want)
-		}
+	got, err := parseCandidates([]byte("[1.0, 0.5, 1, 2, 3, 4]"), labels)
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	for _, answer := range []string{"", `{"error":"no"}`, "[1,0.5]", "[2,0.5,1,2,3,4]"} {
 		if got, err := parseCandidates([]byte(answer), labels); err == nil {

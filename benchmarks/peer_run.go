@@ -16,15 +16,16 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// PeersConfig says what is compared with the servers that a user could pick instead.
+// PeersConfig says what is compared with mosec, the fastest of the servers that a user could pick instead.
 type PeersConfig struct {
 	Program    string // assayd
 	CLI        string // assay, with an assayd beside it
-	Unrecorded string // assayd built with -tags assay_failpoint, which can leave out the record; used with Peers
+	Unrecorded string // assayd built with -tags assay_failpoint, which can leave out the record; used with Deadlines
 	Before     string // another assayd, to say how much faster this one is; empty: none
 	Source     string // the repository's root
 	Data       string // $INSPECTION_DATA; empty: none
-	Installed  string // folder with an environment for each peer, as scripts/bench-peers.sh makes it
+	Python     string // of an environment that has mosec
+	Mosec      string // its version, for the results
 	Dir        string // for data; a local disk like that of a node
 	Out        string // folder of the results, which are written after each workload
 	Commit     string // what is measured
@@ -32,10 +33,9 @@ type PeersConfig struct {
 	Rounds     int
 	Unit       time.Duration // length of one turn
 	Only       []string      // names of workloads; empty: all
-	// Peers names peers that join mosec on the small JPEG. Any name adds the open loop and Unrecorded there.
-	Peers    []string
-	Quick    bool      // no trial: each peer's first setting
-	Progress io.Writer // what is being done, line by line
+	Deadlines  bool          // adds the open loop and Unrecorded on the small JPEG
+	Quick      bool          // no trial: mosec's first setting
+	Progress   io.Writer     // what is being done, line by line
 }
 
 // cases returns the workloads that c selects. The error wraps inspection.ErrInvalid.
@@ -44,27 +44,19 @@ func (c PeersConfig) cases() ([]peerCase, error) {
 		return nil, fmt.Errorf("%w: %d rounds of %v: give at least one, and a length above 0",
 			inspection.ErrInvalid, c.Rounds, c.Unit)
 	}
-	var workloads, servers []string
+	var workloads []string
 	for _, row := range peerCases() {
 		workloads = append(workloads, row.name)
 	}
-	for _, p := range peers() {
-		servers = append(servers, strings.ToLower(p.name))
-	}
-	err := errors.Join(checkNames("workload", c.Only, workloads), checkNames("peer", c.Peers, servers))
-	return slices.DeleteFunc(peerCases(), func(row peerCase) bool {
-		return len(c.Only) > 0 && !slices.Contains(c.Only, row.name)
-	}), err
-}
-
-func checkNames(kind string, names, known []string) error {
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("%w: no %s is called %q: choose from %s",
-				inspection.ErrInvalid, kind, name, strings.Join(known, ", "))
+	for _, name := range c.Only {
+		if !slices.Contains(workloads, name) {
+			return nil, fmt.Errorf("%w: no workload is called %q: choose from %s",
+				inspection.ErrInvalid, name, strings.Join(workloads, ", "))
 		}
 	}
-	return nil
+	return slices.DeleteFunc(peerCases(), func(row peerCase) bool {
+		return len(c.Only) > 0 && !slices.Contains(c.Only, row.name)
+	}), nil
 }
 
 func (c PeersConfig) logf(format string, args ...any) {
@@ -73,7 +65,7 @@ func (c PeersConfig) logf(format string, args ...any) {
 	}
 }
 
-// RunPeers compares a node with other servers on each workload, in rounds in which each has its turn. A workload that
+// RunPeers compares a node with mosec on each workload, in rounds in which each has its turn. A workload that
 // fails is named in the results, and the others go on.
 func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	cases, err := c.cases()
@@ -105,7 +97,7 @@ const (
 	// ours can do.
 	peerBudget = 50 * time.Millisecond
 	peerLoad   = 0.9
-	// warmUp is how long a server runs before it is measured. BentoML needs two seconds to reach its speed.
+	// warmUp is how long a server runs before it is measured.
 	warmUp = 2 * time.Second
 )
 
@@ -121,7 +113,7 @@ type comparison struct {
 	work     *peerWorkload
 	node     *nodeTarget
 	all      []*contender // the node first
-	detailed bool         // with further peers, a node that does not record, and the open loop
+	detailed bool         // with a node that does not record, and the open loop
 }
 
 // compare measures one workload into result, and removes its files.
@@ -138,7 +130,7 @@ func compare(ctx context.Context, c PeersConfig, row peerCase, result *PeerRow) 
 	r := &comparison{
 		PeersConfig: c,
 		work:        work,
-		detailed:    row.small && len(c.Peers) > 0,
+		detailed:    row.small && c.Deadlines,
 	}
 	defer func() {
 		for _, s := range r.all {
@@ -208,38 +200,29 @@ func (r *comparison) startNode(ctx context.Context, name string, config nodeConf
 	return node, err
 }
 
-// startPeers starts each peer with its best setting. Only mosec must start; another one is named as missing.
+// startPeers starts mosec with its best setting, and again for each further column.
 func (r *comparison) startPeers(ctx context.Context) error {
-	for _, p := range peers() {
-		if p.name != mosecColumn && (!r.detailed || !slices.Contains(r.Peers, strings.ToLower(p.name))) {
-			continue
-		}
-		s := &contender{PeerColumn: PeerColumn{Name: p.name, Version: p.version}}
-		r.all = append(r.all, s)
-		switch err := r.tunePeer(ctx, p, s); {
-		case err != nil && p.name == mosecColumn:
-			return fmt.Errorf("%s: %w", s.Name, err)
-		case err != nil:
-			s.Missing = err.Error()
-			continue
-		}
-		s.Memory = memoryOf(s.pids())
-		if p.name == mosecColumn && r.work.hasOptimisedGraph() {
-			r.startAgain(ctx, p, ourGraphColumn, optimisedVariant, s.Setting)
-		}
-		if p.name == mosecColumn && r.work.hasCostlyFilter() {
-			r.startAgain(ctx, p, shortcutColumn, r.work.peerGraph, s.Setting+" SHORTCUT=1")
-		}
+	s := &contender{PeerColumn: PeerColumn{Name: mosecColumn, Version: r.Mosec}}
+	r.all = append(r.all, s)
+	if err := r.tunePeer(ctx, s); err != nil {
+		return fmt.Errorf("%s: %w", s.Name, err)
+	}
+	s.Memory = memoryOf(s.pids())
+	if r.work.hasOptimisedGraph() {
+		r.startAgain(ctx, ourGraphColumn, optimisedVariant, s.Setting)
+	}
+	if r.work.hasCostlyFilter() {
+		r.startAgain(ctx, shortcutColumn, r.work.peerGraph, s.Setting+" SHORTCUT=1")
 	}
 	return nil
 }
 
 // startAgain adds a column for a peer with another graph or setting.
-func (r *comparison) startAgain(ctx context.Context, p peer, name, variant, setting string) {
+func (r *comparison) startAgain(ctx context.Context, name, variant, setting string) {
 	s := &contender{PeerColumn: PeerColumn{Name: name}}
 	r.all = append(r.all, s)
 	var err error
-	if s.target, err = p.start(ctx, r.work, variant, setting); err != nil {
+	if s.target, err = startMosec(ctx, r.work, variant, setting); err != nil {
 		s.Missing = err.Error()
 	}
 }
@@ -261,11 +244,8 @@ const (
 
 // tunePeer tries a peer's settings, and leaves the fastest running in s. A setting that
 // does not start is left out.
-func (r *comparison) tunePeer(ctx context.Context, p peer, s *contender) error {
-	if why := p.missing(r.Installed); why != "" {
-		return errors.New(why)
-	}
-	settings := p.settingsFor(r.work)
+func (r *comparison) tunePeer(ctx context.Context, s *contender) error {
+	settings := mosecSettings(r.work)
 	if r.Quick {
 		settings = settings[:1]
 	}
@@ -279,7 +259,7 @@ func (r *comparison) tunePeer(ctx context.Context, p peer, s *contender) error {
 		}
 	}()
 	for _, setting := range settings {
-		one, err := p.start(ctx, r.work, r.work.peerGraph, setting)
+		one, err := startMosec(ctx, r.work, r.work.peerGraph, setting)
 		if err != nil {
 			failures = errors.Join(failures, err)
 			s.Tried = append(s.Tried, fmt.Sprintf("%s: %v", setting, err))

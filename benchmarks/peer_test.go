@@ -1,8 +1,6 @@
 package benchmarks
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,24 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/internal/loadgen"
 )
-
-// KServe's protocol wants the exact length of the JSON that stands before the bytes, and of these with their own
-// length.
-func TestTritonRequestHasCorrectLengths(t *testing.T) {
-	p := peer{triton: true}
-	jpeg := bytes.Repeat([]byte{7}, 57_000)
-	body := p.body(jpeg)
-	length, err := strconv.Atoi(p.header().Get("Inference-Header-Content-Length"))
-	if err != nil || body[length-1] != '}' {
-		t.Fatalf("got a header of %d bytes, %v, that ends with %q", length, err, body[:length])
-	}
-	rest := body[length:]
-	n := binary.LittleEndian.Uint32(rest)
-	if int(n) != len(jpeg) || !bytes.Equal(rest[4:], jpeg) ||
-		!strings.Contains(string(body[:length]), fmt.Sprint(len(rest))) {
-		t.Errorf("got %d bytes behind a length of %d, and the header %s", len(rest), n, body[:length])
-	}
-}
 
 // answering returns a poster to a server that says the first byte of an image, after wait.
 func answering(t *testing.T, wait func(), window int) *httpLoadClient {

@@ -21,8 +21,6 @@ type Config struct {
 	Program string // assayd
 	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster and GPU benchmarks need it.
 	FailpointProgram string
-	// FailpointProgram of an earlier commit. Some cluster benchmarks measure it too; empty: none
-	BaseProgram string
 	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
 	Receiver string
 	Models   string        // folder of the benchmarks' networks

@@ -60,9 +60,6 @@ func loadFolder(root Root, dir, name, version string) (*Model, error) {
 // Text returns the manifest as it was written. The caller must not change it.
 func (m *Model) Text() []byte { return m.text }
 
-// GraphPath returns the graph's path for messages: the root's name, then the path within it. Read a graph with Graph.
-func (m *Model) GraphPath() string { return path.Join(m.root.Name, m.dir, GraphFile) }
-
 // Graph reads model.onnx; see VariantGraph.
 func (m *Model) Graph() ([]byte, error) { return m.VariantGraph(DefaultVariant) }
 

@@ -160,8 +160,8 @@ func TestRepositoryFirstRootWins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g, _ := m.Graph(); string(g) != "mine" || m.Ref.Version != "1" || m.GraphPath() != "mine/pair/1/model.onnx" {
-		t.Errorf("got %s@%s %q from %s, want version 1 of mine", m.Ref.Name, m.Ref.Version, g, m.GraphPath())
+	if g, _ := m.Graph(); string(g) != "mine" || m.Ref.Version != "1" {
+		t.Errorf("got %s@%s %q, want version 1 of mine", m.Ref.Name, m.Ref.Version, g)
 	}
 	mine["pair/active"] = &fstest.MapFile{Data: []byte("2")}
 	if m, err := open(t, Root{"mine", mine}, Root{"theirs", theirs}).Get("pair", ""); err != nil ||

@@ -21,5 +21,4 @@ go build -o build/bench/bench ./benchmarks/cmd/bench
 commit=$(git describe --always --dirty 2>/dev/null || echo unversioned)
 exec build/bench/bench -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
 	-models benchmarks/models -only "${CASES:-}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
-	-profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" \
-	-base "${BENCH_BASE_PROGRAM:-}" -commit "$commit${BENCH_BASE_PROGRAM:+ beside $BENCH_BASE}"
+	-profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" -commit "$commit"

@@ -1,4 +1,4 @@
-"""What every server beside ours does with a request: an image in, the model's candidates out.
+"""What mosec does with a request: an image in, the model's candidates out.
 
 An answer is a flat list with six numbers for each candidate: class, score, x1, y1, x2, y2.
 
@@ -15,7 +15,6 @@ import cv2
 import numpy as np
 import onnxruntime
 
-PORT = int(os.environ["PORT"])
 WORKERS = int(os.environ.get("WORKERS", 1))
 THREADS = int(os.environ.get("THREADS", 1))
 BATCH = int(os.environ.get("BATCH", 1))

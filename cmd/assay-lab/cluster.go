@@ -29,8 +29,7 @@ const (
 	triggerInterval  = 1200 * time.Millisecond
 )
 
-// runCluster lets three nodes share the work of one camera, and kills the one that holds its stream. It goes on
-// with showNewProduct.
+// runCluster lets three nodes share the work of one camera, and kills the one that holds its stream.
 func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, opts.Boards))
 	if err != nil {
@@ -47,7 +46,7 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	}
 	defer database.Close()
 	// Any node may be killed, and the others must find it again at its address.
-	gossip, err := childnode.FreeAddrs(clusterNodes + 1)
+	gossip, err := childnode.FreeAddrs(clusterNodes)
 	if err != nil {
 		return err
 	}
@@ -70,11 +69,7 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 		boardsPerTrigger,
 		opts.Boards,
 	)
-	var frames []inspection.FrameKey
-	latencies, err := withOtherStations(ctx, a, nodes[1:], func(ctx context.Context) (err error) {
-		frames, err = sendBoards(ctx, a, source, nodes)
-		return err
-	})
+	frames, err := sendBoards(ctx, a, source, nodes)
 	if err != nil {
 		return err
 	}
@@ -85,18 +80,12 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	if err := printClusterSummary(a, sum, nodes); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Out, "Good parts of the other stations got their yes all %d times; slowest yes %s ms\n",
-		len(latencies), cli.FormatMillis(slices.Max(latencies)))
 	if err := sum.check(); err != nil {
-		return err
-	}
-	if err := showNewProduct(ctx, a, plant, &nodes); err != nil {
 		return err
 	}
 	if opts.Stay != 0 {
 		demo.PrintHints(a, "Where to look next, while the nodes are up:", demo.Hints{
 			{assayPath() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
-			{assayPath() + " --addr " + nodes[1].GRPC + " models history", "who added and activated which model"},
 			{
 				assayPath() + " --addr " + nodes[1].GRPC + " results",
 				"the results of all nodes; 'results ID' names who recorded and who judged",
@@ -411,4 +400,26 @@ func printClusterSummary(a *cli.App, sum clusterSummary, nodes childNodes) error
 	_, err = fmt.Fprintf(a.Out, "\nlost %d  twice %d  PASS without a model %d\n",
 		sum.lost, sum.duplicated, sum.unjudgedPasses)
 	return err
+}
+
+// outage kills the node that holds the camera's stream at one trigger, and starts it again as many triggers later.
+type outage struct {
+	out            io.Writer
+	nodes          childNodes
+	killAt, killed int
+}
+
+func (o *outage) onTrigger(ctx context.Context, trigger int) (err error) {
+	if trigger == o.killAt {
+		if o.killed, err = o.nodes.findStreamHolder(ctx); err != nil {
+			return err
+		}
+		o.nodes[o.killed].Kill()
+		fmt.Fprintf(o.out, "%s holds the camera's stream and has not answered yet: SIGKILL.\n", nodeName(o.killed))
+	}
+	if trigger != 2*o.killAt {
+		return nil
+	}
+	fmt.Fprintf(o.out, "%s is started again.\n", nodeName(o.killed))
+	return o.nodes[o.killed].Restart()
 }

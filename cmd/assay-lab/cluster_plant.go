@@ -18,8 +18,8 @@ type clusterPlant struct {
 	gossip   []string // by node
 }
 
-// launch starts node i, counted from 0, with a folder of recipes or with "" for none.
-func (p clusterPlant) launch(ctx context.Context, i int, recipes string) (*childnode.Node, error) {
+// launch starts node i, counted from 0.
+func (p clusterPlant) launch(ctx context.Context, i int) (*childnode.Node, error) {
 	program, err := childnode.Program()
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (p clusterPlant) launch(ctx context.Context, i int, recipes string) (*child
 	settings = append(
 		settings,
 		"node.name="+nodeName(i),
-		"recipes.dir="+recipes,
+		"recipes.dir="+filepath.Join(p.dir, "recipes"),
 		"listen.cluster="+p.gossip[i],
 		fmt.Sprintf("cluster.join=%s,%s", p.gossip[0], p.gossip[1]),
 		"record.url="+p.database.URL("postgres"),
@@ -43,11 +43,11 @@ func (p clusterPlant) launch(ctx context.Context, i int, recipes string) (*child
 	return childnode.Launch(ctx, program, filepath.Join(p.dir, nodeName(i)), settings...)
 }
 
-// start starts the first nodes, and waits until each can judge and knows the others. Those that were started are
+// start starts the nodes, and waits until each can judge and knows the others. Those that were started are
 // returned with an error too.
 func (p clusterPlant) start(ctx context.Context) (nodes childNodes, err error) {
 	for i := range clusterNodes {
-		n, err := p.launch(ctx, i, filepath.Join(p.dir, "recipes"))
+		n, err := p.launch(ctx, i)
 		if err != nil {
 			return nodes, err
 		}

@@ -1,5 +1,5 @@
-// Command assay-lab runs the large demos: an assembly, a cluster, an SMT line, a line with an MES, and a release. It
-// launches PostgreSQL, mosquitto and RabbitMQ and simulates machines, so it is not packaged.
+// Command assay-lab runs the large demos: an assembly, a cluster, and a line with an MES. It launches PostgreSQL,
+// mosquitto and RabbitMQ and simulates machines, so it is not packaged.
 package main
 
 import (
@@ -38,7 +38,7 @@ func newRoot() *cobra.Command {
 	}
 	usage.CheckFlags(root)
 	root.AddCommand(cameraCommand(a))
-	root.AddCommand(assemblyCommand(a), clusterCommand(a), hermesCommand(a), mesCommand(a), releaseCommand(a))
+	root.AddCommand(assemblyCommand(a), clusterCommand(a), mesCommand(a))
 	return root
 }
 
@@ -64,21 +64,10 @@ func clusterCommand(a *cli.App) *cobra.Command {
 		Use:   "cluster",
 		Short: "Show how three nodes share the work, and lose nothing when one is killed",
 		Long: "Start PostgreSQL and three nodes, send boards from one camera, and kill the node that holds\n" +
-			"its stream. The demo then checks that each frame is recorded exactly once.\n\n" +
-			"Next, a product is taught at the first node, and an empty fourth node joins. The first is killed,\n" +
-			"and the product's parts must still be judged.\n\n" + exitStatusHelp,
+			"its stream. The demo then checks that each frame is recorded exactly once.\n\n" + exitStatusHelp,
 	})
 	cmd.Flags().IntVar(&o.Boards, "boards", clusterBoards, "boards to send")
 	return cmd
-}
-
-func hermesCommand(a *cli.App) *cobra.Command {
-	return demoCommand(a, &demo.Options{}, runHermes, &cobra.Command{
-		Use:   "hermes",
-		Short: "Show how verdicts travel with six boards through an SMT line",
-		Long: "Run a Hermes hop between a simulated oven and a simulated unloader. Here --stay is the time\n" +
-			"that you have to decide a false call on the review page.\n\n" + exitStatusHelp,
-	})
 }
 
 func mesCommand(a *cli.App) *cobra.Command {
@@ -87,15 +76,6 @@ func mesCommand(a *cli.App) *cobra.Command {
 		Short: "Show one line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm",
 		Long: "Run boards through two stations, and check what each connected system receives. MQTT needs\n" +
 			"mosquitto and IPC-CFX needs RabbitMQ; each is left out if it is not installed.\n\n" + exitStatusHelp,
-	})
-}
-
-func releaseCommand(a *cli.App) *cobra.Command {
-	return demoCommand(a, &demo.Options{}, runRelease, &cobra.Command{
-		Use:   "release",
-		Short: "Show a refused draft, a release, an escape, its containment and the audit log",
-		Long: "Run two lots of boards, and change their recipe three times with the commands of assay. The demo\n" +
-			"checks each refusal, what the interlock answers, and the audit log.\n\n" + exitStatusHelp,
 	})
 }
 

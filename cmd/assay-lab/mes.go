@@ -338,3 +338,16 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 	}
 	return nil
 }
+
+// postRepair records what 'assay parts repair' does.
+func postRepair(ctx context.Context, a *cli.App, conn *grpc.ClientConn, serial string) error {
+	request := &assayv1.RecordRepairRequest{
+		Serial: serial,
+		By:     "simulated technician",
+		Code:   "RESOLDER",
+	}
+	if _, err := assayv1.NewPartServiceClient(conn).RecordRepair(ctx, request); err != nil {
+		return a.WrapError("record a repair", err)
+	}
+	return nil
+}

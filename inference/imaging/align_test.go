@@ -168,7 +168,7 @@ func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
 			t.Fatal(err)
 		}
 		own, ok, err := w.Align(tpl, p) // the set's own misalignment, a few px at most
-		if err != nil || !ok || own.Exceeds(5) {
+		if err != nil || !ok || !(math.Hypot(own.X, own.Y) <= 5) {
 			t.Errorf("%s: got shift %+v, %v, %v; want a small one", line, own, ok, err)
 		}
 		checkAlign(t, w, tpl, line, rng.Float64()*30-15, rng.Float64()*30-15, 1)

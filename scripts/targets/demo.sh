@@ -12,17 +12,9 @@ choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, s
   bin/assay-lab assembly ${SEED:+--seed "$SEED"}
 }
 
-choice_release() { # A draft is refused, a better one released; an escape is contained; the audit log shows each step
-  bin/assay-lab release
-}
-
-choice_cluster() { # Nodes share one camera and a new product, and survive two kills
+choice_cluster() { # Three nodes share one camera, and lose nothing when one is killed
   scripts/setup.sh postgres
   bin/assay-lab cluster
-}
-
-choice_hermes() { # Six boards in an SMT line with Hermes: bad ones are diverted, even when the node is killed
-  bin/assay-lab hermes
 }
 
 choice_mes() { # One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook and an alarm

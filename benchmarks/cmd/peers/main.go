@@ -1,5 +1,5 @@
-// Command peers measures a node beside the servers that a user could pick instead, prints the table and writes the
-// results. `make bench BENCH=peers` installs them and runs it.
+// Command peers measures a node beside mosec, prints the table and writes the results.
+// `make bench BENCH=peers` installs mosec and runs it.
 package main
 
 import (
@@ -31,32 +31,26 @@ func main() {
 
 func run(ctx context.Context) error {
 	cfg := benchmarks.PeersConfig{Progress: os.Stderr}
-	var list bool
-	var only, peers string
-	flag.BoolVar(&list, "list", false, "print each peer's folder and the package that belongs there, and end")
+	var only string
 	flag.StringVar(&cfg.Program, "assayd", "build/bench/assayd", "the node to measure")
 	flag.StringVar(&cfg.CLI, "assay", "build/bench/assay", "the command line, with an assayd beside it")
 	flag.StringVar(&cfg.Unrecorded, "unrecorded", "build/bench/assayd-unrecorded", "assayd with -tags assay_failpoint")
 	flag.StringVar(&cfg.Before, "before", "", "another assayd to compare with, such as the release before")
 	flag.StringVar(&cfg.Source, "source", ".", "the repository's root")
 	flag.StringVar(&cfg.Data, "data", os.Getenv("INSPECTION_DATA"), "folder with models/yolox_nano")
-	flag.StringVar(&cfg.Installed, "installed", ".tools/peers", "folder of the peers' environments")
+	flag.StringVar(&cfg.Python, "python", "python3", "Python of an environment that has mosec")
+	flag.StringVar(&cfg.Mosec, "mosec", "", "its version, for the results")
 	flag.StringVar(&only, "only", "", "workloads to measure, such as taught-raw,steel-jpeg (default: all)")
-	flag.StringVar(&peers, "peers", "", "peers that join mosec on the small JPEG, such as pytriton,LitServe")
+	flag.BoolVar(&cfg.Deadlines, "deadlines", false, "on the small JPEG, also measure deadlines and -unrecorded")
 	flag.IntVar(&cfg.Rounds, "rounds", 16, "rounds in which each has its turn")
 	flag.DurationVar(&cfg.Unit, "unit", 2*time.Second, "length of one turn")
-	flag.BoolVar(&cfg.Quick, "quick", false, "take each peer's first setting and do not look for its best")
+	flag.BoolVar(&cfg.Quick, "quick", false, "take mosec's first setting and do not look for its best")
 	flag.StringVar(&cfg.Out, "out", "build/bench", "folder of the results")
 	flag.StringVar(&cfg.Profiles, "profiles", "", "folder for CPU profiles of the node (default: none)")
 	flag.StringVar(&cfg.Commit, "commit", "unknown", "what is measured, for the results")
 	flag.Parse()
-	if list {
-		fmt.Println(strings.Join(benchmarks.PeerPackages(cfg.Installed), "\n"))
-		return nil
-	}
 	cfg.Only = names(only)
-	cfg.Peers = names(peers)
-	for _, path := range []*string{&cfg.Program, &cfg.CLI, &cfg.Unrecorded, &cfg.Before, &cfg.Source, &cfg.Installed} {
+	for _, path := range []*string{&cfg.Program, &cfg.CLI, &cfg.Unrecorded, &cfg.Before, &cfg.Source} {
 		if *path == "" {
 			continue
 		}

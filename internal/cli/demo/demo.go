@@ -49,7 +49,7 @@ func Command(a *cli.App) *cobra.Command {
 			"known defects, and compare each verdict with the ground truth. The node then runs until Ctrl-C, or\n" +
 			"for --stay seconds (DEMO_SECONDS). Without a terminal it stops at once. A slow machine does not fail\n" +
 			"the demo: each board may take five minutes.\n\n" +
-			"The demos of a cluster, of an SMT line and of an MES are in assay-lab, in the source tree.\n\n" +
+			"The demos of an assembly, of a cluster and of an MES are in assay-lab, in the source tree.\n\n" +
 			"Exit status: 0 all frames were judged and at least 80 % of the defects found, 1 an error, 3\n" +
 			"otherwise.",
 		Example: "  assay demo --stay 600\n" +

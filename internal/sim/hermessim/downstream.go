@@ -17,9 +17,9 @@ type Offer struct {
 // Downstream is the machine that boards go to. It is not safe for concurrent use. After an error, call Close; the next
 // call then connects again.
 type Downstream struct {
-	addr   string
-	conn   *conn
-	offers []Offer
+	addr  string
+	conn  *conn
+	offer Offer // the last one
 }
 
 // NewDownstream returns a machine that connects to host:port at its first call.
@@ -61,9 +61,9 @@ func (d *Downstream) Offer(ctx context.Context, takes hermes.Quality) (Offer, er
 		if err != nil {
 			return Offer{}, err
 		}
-		d.offers = append(d.offers, Offer{m, time.Now()})
+		d.offer = Offer{m, time.Now()}
 	}
-	return d.offers[len(d.offers)-1], nil
+	return d.offer, nil
 }
 
 // AwaitRevocation waits until the result of Offer is revoked.
@@ -93,9 +93,6 @@ func (d *Downstream) Take(ctx context.Context, takes hermes.Quality) (Offer, err
 		}
 	}
 }
-
-// Offers returns every offer that Offer and Take have read.
-func (d *Downstream) Offers() []Offer { return d.offers }
 
 // Close closes the connection.
 func (d *Downstream) Close() {

@@ -70,6 +70,9 @@ func TestChangesPassTheGate(t *testing.T) {
 	testutil.WantText(t, run("bob", 0, release...), "revision 5 is active")
 	testutil.WantText(t, run("bob", 0, show...), "Gate: none", "is released")
 	testutil.WantText(t, run("admin", 0, "audit", "--action", "draft.release", "--json"), "report r-")
+	testutil.WantText(t, run("bob", 0, "audit", "--action", "draft.refuse"), "ann", "bob")
+	testutil.WantText(t, run("bob", 0, "audit", "verify"), "The audit log is intact")
+	testutil.WantText(t, run("ann", 0, "testsets"), "boards")
 
 	n.WriteRecipe("boards.yaml", "# based on revision 5\n"+text+"# without the rule\n")
 	testutil.WaitFor(t, "status names the file's draft", func() bool {
