@@ -121,7 +121,13 @@ func clusterScaling(ctx context.Context, s *suite) error {
 	j := summarize(pairs, func(figure, raw float64) float64 {
 		return figure / (nodes * raw)
 	})
-	row := newRow(idClusterScaling, "4 nodes, all frames enter at one / 4 x one node, all busy", Bar{Limit: 0.97}, "", j)
+	row := newRow(
+		idClusterScaling,
+		"4 nodes, all frames enter at one / 4 x one node, all busy",
+		Bar{Limit: 0.97},
+		"",
+		j,
+	)
 	row.Raw = fmt.Sprintf("%.1f frames/s", j.raw.Median)
 	row.note("a run of the model takes %.1f ms instead of %.1f", spreadOf(together).Median, spreadOf(alone).Median)
 	s.add(row)
