@@ -33,9 +33,9 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
   const needsWholeDecision =
     open && holds.length === 0 && defects.length > 0 && !defects.includes(undefined)
   return (
-    // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
     <aside
       className="details-panel"
+      // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
       tabIndex={0}
       aria-label={t.verdictReason(t.verdicts[item.verdict])}
     >
