@@ -32,13 +32,9 @@ func TestParseTools(t *testing.T) {
 		t.Errorf("got the models %v, want %v", r.Models(), want)
 	}
 	seated, _ := r.RuleByKey("screws/seated")
-	if *seated.Expect != (inspection.Count{Min: 1, Max: 1}) || seated.PresentAt != 0.8 ||
-		r.Regions[1].Rect() != image.Rect(
-			880,
-			210,
-			976,
-			306,
-		) || r.Tools["serial"].Identity.Serial != inspection.IdentitySets {
+	wrongRule := *seated.Expect != (inspection.Count{Min: 1, Max: 1}) || seated.PresentAt != 0.8
+	wrongBox := r.Regions[1].Rect() != image.Rect(880, 210, 976, 306)
+	if wrongRule || wrongBox || r.Tools["serial"].Identity.Serial != inspection.IdentitySets {
 		t.Errorf("got %+v with %+v", r, seated)
 	}
 }

@@ -28,10 +28,11 @@ func (s *Store) DecidedResults(
 	decided := selectResults(from, recipe, v.String(), limit).Cancellable(s.dialect())
 
 	var rows []*resultRow
-	if err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
+	err = s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
 		rows, err = readWithEvidence(ctx, q, decided)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, fmt.Errorf("store: list decided results: %w", err)
 	}
 	return resultsOf(rows), nil

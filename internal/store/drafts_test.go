@@ -63,7 +63,7 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	}
 	open, err := drafts(s).Drafts(ctx, false, 0, 10)
 	if err != nil || len(open) != 1 || open[0].WhyRefused != refused.Why() {
-		t.Errorf("got %+v, %v; want the one open draft, held", open, err)
+		t.Errorf("got %+v, %v; want the one open draft, refused", open, err)
 	}
 
 	added, err := plant.SubmitIf(ctx, func() error { return nil }, change("r", d.ID))

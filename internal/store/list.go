@@ -33,7 +33,7 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	}
 	var rs []*resultRow
 	var page inspection.Page
-	if err := s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
+	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
 		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 			return err
 		}
@@ -50,7 +50,8 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 		}
 		page.Left, err = sel.count(ctx, qr)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return inspection.Page{}, fmt.Errorf("store: list results: %w", err)
 	}
 	for _, r := range rs[:min(len(rs), limit)] {

@@ -115,7 +115,7 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 		after = positionOf(at)
 	}
 	var ps []*partRow
-	if err := s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
+	err = s.DB().Search(ctx, func(ctx context.Context, qr Querier) (err error) {
 		if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 			return err
 		}
@@ -124,7 +124,8 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 			return err
 		}
 		return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
-	}); err != nil {
+	})
+	if err != nil {
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}
 	for _, p := range ps[:min(len(ps), limit)] {

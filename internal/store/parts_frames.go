@@ -64,10 +64,11 @@ func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (fr
 		}
 		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
 		var rows []*resultRow
-		if err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
+		err := s.DB().Search(ctx, func(ctx context.Context, q Querier) (err error) {
 			rows, err = readWithEvidence(ctx, q, results.Cancellable(q.Dialect()))
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return nil, err
 		}
 		for _, r := range rows {

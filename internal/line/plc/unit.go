@@ -136,8 +136,8 @@ func (u *unit) view() stationView {
 // admit makes the sender of a command the unit's writer, or returns why not. request and selection are the numbers that
 // the command states, or 0; only a Modbus write has the second. It is called under mu.
 func (u *unit) admit(from origin, request, selection uint16) error {
-	if time.Since(u.lastWrite) < idleTimeout && from.via.mayTrail(u.via) &&
-		isBehind(request, numberOf(u.registers.lastNumbered)) {
+	mayBeLate := time.Since(u.lastWrite) < idleTimeout && from.via.mayTrail(u.via)
+	if mayBeLate && isBehind(request, numberOf(u.registers.lastNumbered)) {
 		return overtaken("request", request, u.registers.lastNumbered.number)
 	}
 	if err := u.selections.modbus.checkOrder(from.via, selection); err != nil {

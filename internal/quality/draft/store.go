@@ -1,4 +1,4 @@
-// Package draft keeps and serves drafts: changes of recipes and model versions that are live nowhere yet (ADR 0074).
+// Package draft keeps and serves drafts: changes of recipes and model versions that are not released yet (ADR 0074).
 // Package catalog makes and releases them. The store closes a draft in the transaction that adds its revisions.
 package draft
 

@@ -48,8 +48,8 @@ func (s *Service) earlierOutcomes(ctx context.Context, r Replay) (outcomes, erro
 // apply gives an open image the outcome that the same bytes had in the same context. Its truth stays today's.
 func (known outcomes) apply(im ReplayImage) ReplayImage {
 	was, found := known[im.Item]
-	if !found || im.State != ImageOpen || was.Image.SHA256 != im.Image.SHA256 ||
-		was.View != im.View || was.Reference != im.Reference || was.Stated != im.Stated {
+	noMatch := !found || im.State != ImageOpen || was.Image.SHA256 != im.Image.SHA256
+	if noMatch || was.View != im.View || was.Reference != im.Reference || was.Stated != im.Stated {
 		return im
 	}
 	relabelled := was.Truth != im.Truth || was.Class != im.Class || !slices.Equal(was.Boxes, im.Boxes)

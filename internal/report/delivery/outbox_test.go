@@ -167,7 +167,7 @@ func record(t *testing.T, s delivery.SQLStore, serial string, v inspection.Verdi
 		Session: "01JD0000000000000000000000",
 		Seq:     seq,
 	}
-	if err := s.Commit(t.Context(), []inspection.Entry{
+	entries := []inspection.Entry{
 		{
 			Key:      key,
 			Frame:    &inspection.Frame{Key: key, Serial: serial},
@@ -178,7 +178,8 @@ func record(t *testing.T, s delivery.SQLStore, serial string, v inspection.Verdi
 				Model:   inspection.ModelRef{Digest: "d"},
 			},
 		},
-	}); err != nil {
+	}
+	if err := s.Commit(t.Context(), entries); err != nil {
 		t.Fatal(err)
 	}
 	return key
@@ -192,8 +193,7 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
 	d := waitForStatus(t, o, func(d delivery.Status) bool { return !d.FailingSince.IsZero() })
-	if d.Behind != 2 ||
-		!strings.Contains(d.LastError, "503") {
+	if d.Behind != 2 || !strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)
 	}
 	m.setAnswer(func(string) int { return http.StatusOK })
@@ -274,8 +274,7 @@ func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := o.Warnings(t.Context())
-	if len(w) != 2 || !strings.Contains(w[0], "webhook long") ||
-		!strings.Contains(w[0], "503") {
+	if len(w) != 2 || !strings.Contains(w[0], "webhook long") || !strings.Contains(w[0], "503") {
 		t.Errorf("got warnings %q, want one of each webhook that fails", w)
 	}
 	families, err := reg.Gather()

@@ -33,9 +33,8 @@ func (s SQLStore) AddDeadLetter(ctx context.Context, a RefusedPart) error {
 
 // RemoveDeadLetter forgets a part that was delivered after all. A later revision that was refused meanwhile stays.
 func (s SQLStore) RemoveDeadLetter(ctx context.Context, a RefusedPart) error {
-	if err := s.DB().Transact(ctx, func(t *store.Tx) error {
-		return deleteDeadLetters(t, a)
-	}); err != nil {
+	remove := func(t *store.Tx) error { return deleteDeadLetters(t, a) }
+	if err := s.DB().Transact(ctx, remove); err != nil {
 		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
 	}
 	return nil

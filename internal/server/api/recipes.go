@@ -33,7 +33,7 @@ type RecipeCatalog interface {
 	Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
 }
 
-// RecipeService serves and changes recipes and their reference images.
+// RecipeService serves and changes recipes and their templates.
 type RecipeService struct {
 	assayv1.UnsafeRecipeServiceServer
 	*Env

@@ -340,7 +340,7 @@ CREATE TABLE config_revisions (
     PRIMARY KEY (kind, name, revision)
 );
 
--- Changes that are live nowhere (ADR 0074). Their templates are in config_attachments. Rows are never deleted.
+-- Changes that are not released (ADR 0074). Their templates are in config_attachments. Rows are never deleted.
 CREATE TABLE drafts (
     id            TEXT PRIMARY KEY,
     seq           INTEGER NOT NULL UNIQUE,
