@@ -56,9 +56,9 @@ func TestValuesReachRecordExportAndMessage(t *testing.T) {
 		table := n.MustAssay("export", "values", "--serial", serial, "--out", "-")
 		testutil.WantText(t, table, fmt.Sprintf(",led,lit,brightness,%d,,100,200,,%s\n", grey, fault))
 
-		var part assayv1.Part
-		n.MustCall("GET", "/v1/parts/"+string(o.Answer.ID)+"?details=true", "", &part)
-		values := part.GetDetails().GetValues()
+		var resp assayv1.GetPartResponse
+		n.MustCall("GET", "/v1/parts/"+string(o.Answer.ID)+"?details=true", "", &resp)
+		values := resp.GetPart().GetDetails().GetValues()
 		if len(values) != 1 || values[0].GetValue().Number == nil || values[0].GetValue().GetNumber() != float64(grey) {
 			t.Errorf("grey value %d: the part's message has %v", grey, values)
 		}
