@@ -142,7 +142,7 @@ func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEvent
 		}
 		seen = seen || region.applies(f.Frame.View)
 		for _, d := range calls {
-			if region.holdsDefect(f.Frame.View, d, j.Facts) {
+			if region.holdsDefect(f.Frame.View, d, &j) {
 				proof = cmp.Or(proof, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d)))
 			}
 			called = cmp.Or(called, describeCall(d))
@@ -212,13 +212,12 @@ func (r *Recipe) regionNamed(name string) Region {
 }
 
 // holdsDefect reports whether a defect was called in the region. A defect names only one of the include regions that it
-// touches, so those are tested by geometry. The zero region holds any defect but a code fault, which says nothing of
-// the other tools.
-func (g Region) holdsDefect(view string, d Defect, facts *ImageFacts) bool {
-	if IsCodeFault(d.Class) && d.Tool != "" {
+// touches, so those are tested by geometry. The zero region holds any defect but an auxiliary one.
+func (g Region) holdsDefect(view string, d Defect, j *Judgement) bool {
+	if j.IsAuxiliary(d) && d.Tool != "" {
 		return d.Region == g.Name
 	}
-	return g.Name == "" || d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(facts.templateBox(d))
+	return g.Name == "" || d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(j.Facts.templateBox(d))
 }
 
 func describeCall(d Defect) string {

@@ -95,3 +95,31 @@ func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
 		}
 	}
 }
+
+func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
+	for _, c := range []struct {
+		model, region string
+		want          inspection.ChallengeEventKind
+	}{
+		{"surface", "", inspection.ChallengeWrong},
+		{"surface", "label", inspection.ChallengeRight},
+		{"", "", inspection.ChallengeRight},
+	} {
+		r := &inspection.Recipe{
+			Regions:   []inspection.Region{{Name: "label", Tool: "lit"}},
+			Challenge: &inspection.Challenge{Masters: []inspection.Master{{Serial: "NG", Bad: true, Region: c.region}}},
+		}
+		j := inspection.Judgement{
+			Source:  inspection.SourceModel,
+			Verdict: inspection.Fail,
+			Model:   inspection.ModelRef{Name: c.model},
+			Regions: []inspection.RegionResult{{Name: "label", Tool: "lit"}},
+			Defects: []inspection.Defect{{Class: "below_limit", Tool: "lit", Region: "label", Called: true}},
+		}
+		run := &inspection.Part{Serial: "NG", Complete: true}
+		run.Order.AddSource(inspection.RunSource{Earliest: 1})
+		if got, why := r.JudgeMaster(run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
+			t.Errorf("%+v: got %s: %s", c, got, why)
+		}
+	}
+}

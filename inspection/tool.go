@@ -56,6 +56,13 @@ func (r *Recipe) IsScored(d Defect) bool {
 	return d.Count == nil && (!known || len(t.Classes) > 0)
 }
 
+// IsAuxiliary reports whether one of the judgement's defects is no proof that its recipe's models find anything. That
+// holds for a fault of identity, and for a defect of a tool that has no model while another has one.
+func (j *Judgement) IsAuxiliary(d Defect) bool {
+	withoutModel := func(g RegionResult) bool { return g.Name == d.Region && g.Model.Name == "" }
+	return IsCodeFault(d.Class) || j.Model.Name != "" && slices.ContainsFunc(j.Regions, withoutModel)
+}
+
 // NoMaximum is a Count.Max that does not limit.
 const NoMaximum = math.MaxInt32
 

@@ -237,6 +237,7 @@ type challengeKeys struct {
 type masterKeys struct {
 	// Whether the master is good or bad. A call with REVIEW counts as FAIL. Values: `PASS`, `FAIL`. Required.
 	Verdict string `yaml:"verdict"`
-	// Where a bad master must be called. Values: a region's name. Default: anywhere but in a code.
+	// Where a bad master must be called. Values: a region's name. Default: anywhere, by a model if the recipe has
+	// one, and not in a code.
 	Region string `yaml:"region"`
 }

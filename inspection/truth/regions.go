@@ -71,7 +71,7 @@ func within(defects []Defect, region string) []Defect {
 }
 
 // RegionAt returns the smallest of a judgement's regions that holds the centre of a box of the frame. It is zero if
-// there is none, or if the box is.
+// there is none, or if the box is. Regions with a model come first.
 func RegionAt(j inspection.Judgement, b inspection.Box) inspection.RegionResult {
 	centre := inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2}
 	if j.Facts != nil && j.Facts.Pose != nil {
@@ -82,6 +82,10 @@ func RegionAt(j inspection.Judgement, b inspection.Box) inspection.RegionResult 
 	})
 	if len(around) == 0 || b == (inspection.Box{}) {
 		return inspection.RegionResult{}
+	}
+	hasModel := func(g inspection.RegionResult) bool { return g.Model.Name != "" }
+	if slices.ContainsFunc(around, hasModel) { // only a model can learn what was missed there
+		around = slices.DeleteFunc(around, func(g inspection.RegionResult) bool { return !hasModel(g) })
 	}
 	return slices.MinFunc(around, func(a, b inspection.RegionResult) int {
 		return cmp.Compare(a.Crop.W()*a.Crop.H(), b.Crop.W()*b.Crop.H())

@@ -128,6 +128,9 @@ func (j *Journal) relayShipment(ctx context.Context, b shipment, items []prepare
 		}
 		for _, it := range items {
 			s.Entries = append(s.Entries, *it.Entry)
+			if it.Frame != nil {
+				j.store.w.vetoes.take(it.Key) // that of an earlier delivery is out of date
+			}
 		}
 		return relayRequest{Shipment: s}
 	}

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"math"
 	"cmp"
 	"context"
 	"fmt"
@@ -28,9 +29,12 @@ type losses struct {
 func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	name := cmp.Or(im.Serial, im.Name())
 	dropped := func(b inspection.Box) bool {
-		// Where a model finds the defect today, the fault of a code in the same place does not stand in for it.
-		codes := inspection.IsCodeFault(im.Class) || !callsAt(im.Baseline, b, false)
-		return callsAt(im.Baseline, b, codes) && !callsAt(im.Draft, b, codes)
+		// Where a model finds the defect today, an auxiliary one in the same place does not stand in for it.
+		auxiliary := inspection.IsCodeFault(im.Class) || isAuxiliaryAt(im.Baseline, b) || !callsAt(im.Baseline, b, false)
+		return callsAt(im.Baseline, b, auxiliary) && !callsAt(im.Draft, b, auxiliary)
+	}
+	if len(confirmed) == 0 { // it may be anywhere
+		confirmed = []inspection.Box{{X2: math.MaxInt32, Y2: math.MaxInt32}}
 	}
 	switch {
 	case im.State == replay.ImageMissing:
@@ -49,11 +53,16 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 
 func refuses(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Undetermined }
 
+// isAuxiliaryAt reports whether a confirmed box is itself that of an auxiliary defect.
+func isAuxiliaryAt(j *inspection.Judgement, b inspection.Box) bool {
+	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool { return d.Box == b && j.IsAuxiliary(d) })
+}
+
 // callsAt reports whether a called defect touches a box. More is not asked: another version draws other boxes.
-// codes says whether the faults of codes count.
-func callsAt(j *inspection.Judgement, b inspection.Box, codes bool) bool {
+// auxiliary says whether those of inspection.Judgement.IsAuxiliary count.
+func callsAt(j *inspection.Judgement, b inspection.Box, auxiliary bool) bool {
 	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool {
-		return d.Box.Overlap(b) > 0 && (codes || !inspection.IsCodeFault(d.Class))
+		return d.Box.Overlap(b) > 0 && (auxiliary || !j.IsAuxiliary(d))
 	})
 }
 
