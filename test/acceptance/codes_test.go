@@ -209,7 +209,7 @@ func generatedCodes(t *testing.T) (matrices, others []codeCase) {
 	}
 
 	for tool, m := range map[string]codetest.Mark{
-		"qr":      {Format: code.QR, ModulePx: 5},
+		"qr":      {Format: "qr", ModulePx: 5},
 		"code128": {Format: "code128", ModulePx: 3},
 		"datamatrix, dotted: true, module_px: 12": {ModulePx: 12, Dotted: true},
 	} {

@@ -3,13 +3,13 @@ import type { Texts } from '../i18n/index.ts'
 import type { ToolValue } from '../wire.gen.ts'
 
 function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): string {
-  if (min == null) return max == null ? '' : valueLimits.max(max)
-  return max == null ? valueLimits.min(min) : valueLimits.both(min, max)
+  if (min === undefined) return max === undefined ? '' : valueLimits.max(max)
+  return max === undefined ? valueLimits.min(min) : valueLimits.both(min, max)
 }
 
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */
 function formatValue(value: ToolValue, t: Texts): string {
-  if (value.number == null) return value.text
+  if (value.number === undefined) return value.text
   return [String(value.number), value.unit, formatLimits(value, t)].filter(Boolean).join(' ')
 }
 
@@ -18,4 +18,4 @@ export const formatValues = (values: ToolValue[], t: Texts) =>
   values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(', ')
 
 export const valuesTitle = (values: ToolValue[], t: Texts) =>
-  values.some((it) => it.number != null) ? t.measured : t.textRead
+  values.some((it) => it.number !== undefined) ? t.measured : t.textRead
