@@ -1,10 +1,10 @@
 package release
 
 import (
-	"math"
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -30,7 +30,8 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	name := cmp.Or(im.Serial, im.Name())
 	dropped := func(b inspection.Box) bool {
 		// Where a model finds the defect today, an auxiliary one in the same place does not stand in for it.
-		auxiliary := inspection.IsCodeFault(im.Class) || isAuxiliaryAt(im.Baseline, b) || !callsAt(im.Baseline, b, false)
+		isConfirmed := inspection.IsCodeFault(im.Class) || isAuxiliaryAt(im.Baseline, b)
+		auxiliary := isConfirmed || !callsAt(im.Baseline, b, false)
 		return callsAt(im.Baseline, b, auxiliary) && !callsAt(im.Draft, b, auxiliary)
 	}
 	if len(confirmed) == 0 { // it may be anywhere
