@@ -26,6 +26,15 @@ race=(-race '-gcflags=modernc.org/...=-race=false -d=checkptr=0')
 linker=()
 if command -v ld.gold >/dev/null; then linker=(-ldflags=-extldflags=-fuse-ld=gold); fi
 
+# With fewer garbage collections, compiler and linker need an eighth to a fifth less CPU time.
+go() { GOGC=400 GOMEMLIMIT=2GiB command go "$@"; }
+
+# Some packages mostly wait for sockets or the disk, so more run at once than there are cores.
+packages_at_once=$(($(nproc) + 2))
+
+# The folders of the packages whose unit tests run in the stage of their integration tests, one a line.
+export UNIT_TESTS_LEFT=
+
 # Property tests draw the same cases in each run, so a failure belongs to the change. `make fuzz` draws new ones.
 export RAPID_SEED=${RAPID_SEED:-1}
 
@@ -48,6 +57,7 @@ stage() { # NAME COMMAND...
 # A CI service may show only the end of a log, so the times and the names of failed tests come last.
 finish() {
   local status=$?
+  jobs -pr | xargs -r kill || true
   printf '\n== stages\n'
   [ ${#report[@]} -eq 0 ] || printf '%s\n' "${report[@]}"
   [ -z "$current" ] || printf '%6d s  %s FAILED\n' $((SECONDS - since)) "$current"
@@ -67,29 +77,34 @@ name_failed_tests() {
 # gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.
 #   -count=1  the test cache does not see the data sets, ONNX Runtime and the programs that tests open and start
 #   -vet=off  lint includes vet
-go_test() { # NAME, flags of go test, packages
+go_test() { # KIND of test-exec.sh, NAME, flags of go test, packages
   go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg \
-    --hide-summary="${hide:-none}" --jsonfile "$results/go-$1.json" -- -count=1 -vet=off -timeout=30m "${@:2}"
+    --hide-summary="${hide:-none}" --jsonfile "$results/go-$2.json" -- -count=1 -vet=off -timeout=30m \
+    -exec "'$PWD/scripts/test-exec.sh' $1" "${linker[@]}" "${@:3}"
 }
 
-# Tier 1 starts no child process. The empty PATH makes most attempts fail.
-go_unit() {
-  go_test "$1" -exec 'env PATH=/nonexistent' -skip '^TestIntegration' "${linker[@]}" "${@:2}"
+go_unit() { # NAME, flags of go test, packages
+  go_test unit "$1" -p "$packages_at_once" "${@:2}"
 }
 
-# Prints the packages of tier 1, without those that the arguments name. The longest come first.
-unit_packages() {
+# Prints the folders of the packages outside test/e2e, without those that the arguments name. The longest come first.
+packages_without() {
   local others
-  others=$(go list ./test/e2e/... "$@")
-  go list ./inference ./internal/store ./... | grep -vxF "$others"
+  others=$(go list -f '{{.Dir}}' ./test/e2e/... "$@")
+  go list -f '{{.Dir}}' ./inference ./internal/store ./... | grep -vxF "$others"
 }
 
-# Prints the packages that have a test named TestIntegration...
-integration_packages() {
+# Of the folders on its input, prints those that have a test named TestIntegration...
+with_integration_tests() {
   local dir
-  go list -f '{{.Dir}}' ./... | grep -v /test/e2e/ | while read -r dir; do
+  while read -r dir; do
     if grep -qs '^func TestIntegration' "$dir"/*_test.go; then echo "$dir"; fi
   done
+}
+
+# Set-up and the static checks often leave a core idle. What does not compile yet is left to its own stage.
+compile_ahead() {
+  nice -n 19 go list -e -export "${race[@]}" "${concurrent[@]}" "${concurrent_short[@]}" &>/dev/null &
 }
 
 # Links the programs into build/DIR, where an unchanged one need not be linked again.
@@ -128,7 +143,7 @@ static() {
 unit() {
   local packages
   stage "unit tests: page" scripts/web.sh test
-  mapfile -t packages < <(unit_packages "${concurrent[@]}")
+  mapfile -t packages < <(packages_without "${concurrent[@]}" | grep -vxF "$UNIT_TESTS_LEFT")
   stage "unit tests: Go" go_unit unit "${packages[@]}"
   stage "unit tests: Go, -race" go_unit race "${race[@]}" "${concurrent[@]}"
   hide=skipped stage "unit tests: Go, -race -short" go_unit race-short "${race[@]}" -short "${concurrent_short[@]}"
@@ -137,18 +152,17 @@ unit() {
 short() {
   local packages
   stage "unit tests: page" scripts/web.sh test
-  mapfile -t packages < <(unit_packages)
-  # Some packages mostly wait for sockets, so more run at once than there are cores.
-  hide=skipped stage "unit tests: Go, -short" go_unit short -short -p $(($(nproc) + 2)) "${packages[@]}"
+  mapfile -t packages < <(packages_without)
+  hide=skipped stage "unit tests: Go, -short" go_unit short -short "${packages[@]}"
 }
 
 e2e() {
   local packages
   stage page scripts/web.sh
   stage programs build_test_programs
-  mapfile -t packages < <(integration_packages)
-  stage "integration tests" go_test integration -parallel 8 -run '^TestIntegration' "${packages[@]}"
-  stage "end-to-end tests" go_test e2e -parallel $(($(nproc) + 1)) ./test/e2e/...
+  mapfile -t packages < <(packages_without | with_integration_tests)
+  stage "integration tests" go_test integration integration -p "$packages_at_once" "${packages[@]}"
+  stage "end-to-end tests" go_test e2e e2e -parallel $(($(nproc) + 1)) ./test/e2e/...
   stage "OPC UA" opcua
 }
 
@@ -158,13 +172,15 @@ browser() {
 
 all() {
   static
+  UNIT_TESTS_LEFT=$(packages_without "${concurrent[@]}" | with_integration_tests)
   unit
   e2e
   browser
 }
 
 case "${1:-all}" in
-  all | static | unit | e2e | browser | short) ;;
+  all | unit) compile_ahead ;;
+  static | e2e | browser | short) ;;
   *)
     trap - EXIT
     echo "test: there is no tier '$1'. Give static, unit, e2e, browser or short." >&2

@@ -35,7 +35,8 @@ if [ ! -f web/dist/index.html ] || [ "$(cat build/web.stamp 2>/dev/null)" != "$s
 fi
 
 browser_tests() { # arguments of "playwright test"
-  scripts/build.sh # the tests open the page that is in the binary
+  # The tests open the page that is in the binary. Debug information would double the time of the link.
+  scripts/build.sh -s -w
   (cd web && E2E_FULL=${1:+1} npm run --silent e2e -- "$@")
 }
 
