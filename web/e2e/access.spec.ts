@@ -99,43 +99,6 @@ test('a person changes their password, and stays logged in', async ({ node, page
   expect((await fetchInPage(page, '/v1/me')).status).toBe(401)
 })
 
-test('a late 401 from before the login does not keep the login dialog open', async ({
-  node,
-  page,
-  review,
-}) => {
-  await logInByApi(page, node)
-  const recipeRequest = await review.holdRequest('**/v1/recipes/**')
-  await review.open(node)
-  await expect(review.userButton).toBeVisible()
-
-  const userRequest = await review.holdRequest('**/v1/me')
-  await (await recipeRequest()).fulfill({ status: 401, json: { message: 'no valid credential' } })
-  await expect(review.dialog.getByLabel('Password')).toBeVisible()
-  await (await userRequest()).continue()
-  await expect(review.userButton).toBeVisible()
-  await expect(review.dialog).toBeHidden()
-})
-
-test('another site cannot act for a person who is logged in', async ({ node, page }) => {
-  await logInByApi(page, node)
-  // The browser lets another server of this machine call the node, so the node itself must refuse.
-  const otherSite = createServer((_, response) => {
-    response.setHeader('Content-Type', 'text/html').end('<p>another site</p>')
-  })
-  await once(otherSite.listen(0, '127.0.0.1').unref(), 'listening')
-  await page.goto(`http://127.0.0.1:${(otherSite.address() as AddressInfo).port}/`)
-  otherSite.close()
-
-  const logoutUrl = `${node.url}v1/logout`
-  const response = page.waitForResponse(logoutUrl)
-  await page.evaluate(async (url) => {
-    await fetch(url, { method: 'POST', mode: 'no-cors', credentials: 'include' }).catch(() => {})
-  }, logoutUrl)
-  expect((await response).status()).toBe(403)
-  await expect(await page.request.get(`${node.url}v1/me`)).toBeOK()
-})
-
 test('an unsent decision outlasts a logout, and only its author sends it', async ({
   node,
   page,
@@ -168,4 +131,45 @@ test('an unsent decision outlasts a logout, and only its author sends it', async
     [Kind.inconclusive, 'li'],
     [Kind.judgedBad, 'anna'],
   ])
+})
+
+test.describe('with a session', () => {
+  test.use({ shareNode: true })
+
+  test('a late 401 from before the login does not keep the login dialog open', async ({
+    node,
+    page,
+    review,
+  }) => {
+    await logInByApi(page, node)
+    const recipeRequest = await review.holdRequest('**/v1/recipes/**')
+    await review.open(node)
+    await expect(review.userButton).toBeVisible()
+
+    const userRequest = await review.holdRequest('**/v1/me')
+    await (await recipeRequest()).fulfill({ status: 401, json: { message: 'no valid credential' } })
+    await expect(review.dialog.getByLabel('Password')).toBeVisible()
+    await (await userRequest()).continue()
+    await expect(review.userButton).toBeVisible()
+    await expect(review.dialog).toBeHidden()
+  })
+
+  test('another site cannot act for a person who is logged in', async ({ node, page }) => {
+    await logInByApi(page, node)
+    // The browser lets another server of this machine call the node, so the node itself must refuse.
+    const otherSite = createServer((_, response) => {
+      response.setHeader('Content-Type', 'text/html').end('<p>another site</p>')
+    })
+    await once(otherSite.listen(0, '127.0.0.1').unref(), 'listening')
+    await page.goto(`http://127.0.0.1:${(otherSite.address() as AddressInfo).port}/`)
+    otherSite.close()
+
+    const logoutUrl = `${node.url}v1/logout`
+    const response = page.waitForResponse(logoutUrl)
+    await page.evaluate(async (url) => {
+      await fetch(url, { method: 'POST', mode: 'no-cors', credentials: 'include' }).catch(() => {})
+    }, logoutUrl)
+    expect((await response).status()).toBe(403)
+    await expect(await page.request.get(`${node.url}v1/me`)).toBeOK()
+  })
 })

@@ -85,20 +85,6 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
   expect(readFileSync(recipeFile(node), 'utf8')).toBe(oldText)
 })
 
-test('the editor and the export dialog are accessible in both languages and themes', async ({
-  page,
-  review,
-}) => {
-  await page.getByLabel('Reject automatically').uncheck()
-  await review.button('Use the proposal').click()
-  await expect(rejectSlider(page)).toBeVisible()
-  await auditConsole(review, 'thresholds')
-
-  await review.button('Export').click()
-  await expect(review.dialog).toBeVisible()
-  await auditConsole(review, 'export')
-})
-
 test('missing defects needs consent, and a change by somebody else is not overwritten', async ({
   node,
   page,
@@ -141,29 +127,47 @@ test('a release rule keeps new thresholds as a draft, also with consent', async 
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 })
 
-test('the page downloads what the command writes, and training data', async ({
-  node,
-  page,
-  review,
-}) => {
-  const download = async (content: string) => {
+test.describe('without saving', () => {
+  test.use({ shareNode: true })
+
+  test('the editor and the export dialog are accessible in both languages and themes', async ({
+    page,
+    review,
+  }) => {
+    await page.getByLabel('Reject automatically').uncheck()
+    await review.button('Use the proposal').click()
+    await expect(rejectSlider(page)).toBeVisible()
+    await auditConsole(review, 'thresholds')
+
     await review.button('Export').click()
-    await review.dialog.getByLabel('Content').selectOption({ label: content })
-    const started = page.waitForEvent('download')
+    await expect(review.dialog).toBeVisible()
+    await auditConsole(review, 'export')
+  })
+
+  test('the page downloads what the command writes, and training data', async ({
+    node,
+    page,
+    review,
+  }) => {
+    const download = async (content: string) => {
+      await review.button('Export').click()
+      await review.dialog.getByLabel('Content').selectOption({ label: content })
+      const started = page.waitForEvent('download')
+      await review.button('Download').click()
+      return readFileSync(await (await started).path(), 'utf8')
+    }
+
+    const fromCli = await node.cli(['export', 'defects', `--recipe=${recipe}`, '--out=-'])
+    expect(await download('Defects')).toBe(fromCli)
+
+    const archive = await download('Training data')
+    const hasImagesAndLabels = /images\/\w{32}\.jpg.*"bbox".*"name":"short"/s.test(archive)
+    expect(hasImagesAndLabels).toBe(true)
+
+    await review.button('Export').click()
+    await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
+    await review.dialog.getByLabel('Until (local time)').fill('2026-01-01T08:00')
     await review.button('Download').click()
-    return readFileSync(await (await started).path(), 'utf8')
-  }
-
-  const fromCli = await node.cli(['export', 'defects', `--recipe=${recipe}`, '--out=-'])
-  expect(await download('Defects')).toBe(fromCli)
-
-  const archive = await download('Training data')
-  const hasImagesAndLabels = /images\/\w{32}\.jpg.*"bbox".*"name":"short"/s.test(archive)
-  expect(hasImagesAndLabels).toBe(true)
-
-  await review.button('Export').click()
-  await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
-  await review.dialog.getByLabel('Until (local time)').fill('2026-01-01T08:00')
-  await review.button('Download').click()
-  await expect(review.dialog.getByRole('alert')).toContainText('is not before')
+    await expect(review.dialog.getByRole('alert')).toContainText('is not before')
+  })
 })

@@ -1,9 +1,9 @@
 // Rendered circuit boards for the built-in model.
-import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Result } from '../../src/wire.gen.ts'
 import { calledDefects, Kind } from './api.ts'
-import type { AssayNode, NodeSetup } from './node.ts'
+import { modelsDir, type AssayNode, type NodeSetup } from './node.ts'
 
 /** The recipe that `assay render` writes. */
 export const recipe = 'rendered-detect'
@@ -22,9 +22,23 @@ interface CocoFile {
   categories: { id: number; name: string }[]
 }
 
-/** Writes boards and their recipe into the node's folder. They are the same each time. */
+/**
+ * Hides the built-in model behind a copy that gives the same answers, as Go's modeltest.Dir does.
+ * Without the int8 variant and large batches, each start of a node runs 8 samples instead of 26.
+ */
+function writeQuickModel(node: AssayNode): void {
+  const folder = node.path(modelsDir, 'pcb-pair/1')
+  cpSync(join(import.meta.dirname, '../../../models/pcb-pair/1'), folder, { recursive: true })
+  const manifest = readFileSync(join(folder, 'model.yaml'), 'utf8')
+    .replace(/^variants:\n( .*\n)+/m, '')
+    .replace(/^batch_sizes:.*/m, 'batch_sizes: [1, 2]')
+  writeFileSync(join(folder, 'model.yaml'), manifest)
+}
+
+/** Writes boards, their recipe and model into the node's folder. They are the same each time. */
 export async function renderBoards(node: AssayNode, count: number, ...flags: string[]) {
   await node.cli(['render', '.', '--set=demo', `--boards=${count}`, ...flags])
+  writeQuickModel(node)
 }
 
 /** Reads the ground truth of the rendered boards. */

@@ -1,5 +1,13 @@
 // An assayd as a child process, in a temporary folder of its own.
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
@@ -21,6 +29,9 @@ export interface NodeSetup {
 export const notJudged = 3
 
 export const password = 'correct horse'
+
+/** A node that has this folder takes it as `models.dir`. */
+export const modelsDir = 'test-models'
 
 const defaultSettings: Settings = {
   'node.name': 'demo',
@@ -72,6 +83,7 @@ export class AssayNode {
   /** Starts the node. After a restart it has the same URL, so that an open page finds it again. */
   async start(): Promise<void> {
     mkdirSync(this.path(this.settings['recipes.dir']), { recursive: true })
+    if (existsSync(this.path(modelsDir))) this.settings['models.dir'] ??= modelsDir
     const args = Object.entries(this.settings).flatMap(([k, v]) => ['--set', `${k}=${v}`])
     this.server = new Program('assayd', args, this.dir)
     this.programs.push(this.server)
