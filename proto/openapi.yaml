@@ -152,6 +152,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -261,6 +263,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -513,6 +517,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The part may not pass. `refusal` and `detail` say why.
           content:
@@ -577,6 +583,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -617,6 +627,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -870,6 +882,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1075,6 +1089,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1711,6 +1727,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1754,6 +1772,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1846,6 +1866,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1887,6 +1909,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -1918,6 +1942,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2045,6 +2073,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2087,6 +2117,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2124,6 +2156,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2531,6 +2565,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2701,6 +2739,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2740,6 +2782,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2771,6 +2815,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2805,6 +2853,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2839,6 +2891,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2883,6 +2939,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2919,6 +2977,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -2968,6 +3028,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3000,6 +3062,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3034,6 +3100,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3121,6 +3191,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3330,6 +3402,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3379,6 +3453,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3411,6 +3487,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3445,6 +3525,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3504,6 +3588,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3563,6 +3653,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3597,6 +3691,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3656,6 +3754,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3690,6 +3792,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3724,6 +3830,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -3758,6 +3868,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The node is in no cluster.
           content:
@@ -3829,6 +3941,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The node listens on loopback only and uses no certificates.
           content:
@@ -3911,6 +4025,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The node listens on loopback only and uses no certificates.
           content:
@@ -3989,6 +4105,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4064,6 +4182,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4099,6 +4219,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4138,6 +4260,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4169,6 +4293,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4203,6 +4331,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4235,6 +4365,12 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4294,6 +4430,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The recipe cannot judge, for example without its model.
           content:
@@ -4778,6 +4916,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4826,6 +4966,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4874,6 +5016,8 @@ paths:
             application/json:
               schema:
                 $ref: '#/components/schemas/Error'
+        "412":
+          $ref: '#/components/responses/Stale'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -4979,6 +5123,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5020,6 +5166,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5054,6 +5202,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5090,6 +5242,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5222,6 +5376,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5265,6 +5421,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5387,6 +5547,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5429,6 +5591,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5463,6 +5627,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5607,6 +5773,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5649,6 +5817,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -5966,6 +6136,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -6248,7 +6420,6 @@ paths:
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
-          $ref: '#/components/responses/Unauthorized'
           description: The token is wrong.
           content:
             application/json:
@@ -6256,6 +6427,8 @@ paths:
                 $ref: '#/components/schemas/Error'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "409":
           description: The link is no longer valid.
           content:
@@ -6297,6 +6470,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -6322,6 +6499,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -6355,6 +6536,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -6596,6 +6781,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -6627,6 +6814,10 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "421":
           $ref: '#/components/responses/MisdirectedRequest'
         "500":
@@ -15287,6 +15478,18 @@ components:
             $ref: '#/components/schemas/Error'
     Unavailable:
       description: The node is overloaded or shutting down, or cannot reach its database. Retry, or use another node.
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/Error'
+    Conflict:
+      description: It exists already, or the present state does not allow the change.
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/Error'
+    Stale:
+      description: The change is not based on the active revision. Read that one, and change it.
       content:
         application/json:
           schema:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests the OpenAPI description against a real node from bin/. A Python client that is generated from the served
 # description does what an MES does. Then schemathesis looks for 5xx and for responses outside the description.
+# Arguments go to schemathesis, such as --include-path-regex ^/v1/settings.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -53,7 +54,7 @@ PYTHONPATH=$work "$python" test/openapi/mes_client.py "$url" "$key" "$boards" | 
 RESULT_ID=$(tail -n 1 "$work/client.log")
 export RESULT_ID
 
-# The event stream is left out, because it has no end.
+# The event stream is left out, because it has no end. The timeout is long, because one call measures a model.
 checks=not_a_server_error,status_code_conformance,content_type_conformance
 checks+=,response_headers_conformance,response_schema_conformance
 cd "$work"
@@ -61,5 +62,5 @@ for values in existing generated; do
   echo "== schemathesis with $values values"
   schemathesis --no-color --config-file "$ASSAY_ROOT/test/openapi/$values.toml" run "$url/openapi.yaml" \
     --header "Authorization: Bearer $key" --checks "$checks" --exclude-operation-id watchResults \
-    --phases examples,coverage,fuzzing --max-examples 25 --seed 46 --generation-database none
+    --phases examples,coverage,fuzzing --max-examples 25 --seed 46 --generation-database none --request-timeout 300 "$@"
 done

@@ -129,9 +129,9 @@ func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
 	err := cmp.Or(checkChunked(r), httpjson.ParametersOf(req).Read(r.URL.RawQuery))
 	begun := false
 	if err == nil {
+		w.Header().Set("Content-Type", "application/x-ndjson") // also of an export without entries
 		err = s.export(r.Context(), req.GetAfter(), func(chunk []byte) error {
 			begun = true
-			w.Header().Set("Content-Type", "application/x-ndjson")
 			w.Header().Set("Content-Disposition", `attachment; filename="assay-audit.jsonl"`)
 			_, err := w.Write(chunk)
 			return err

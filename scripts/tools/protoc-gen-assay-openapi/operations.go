@@ -69,7 +69,7 @@ func adjustOperations(doc node, plugin *protogen.Plugin, extra overlay) error {
 		operation.set("summary", splitWords(method.GoName, " "))
 		unwrapDescription(operation)
 		adjustParameters(operation, method, queryBesideBody(plugin, method), schemas, extra)
-		applyOverlay(operation, path, verb, extra)
+		applyOverlay(operation, method, verb, extra)
 		delete(unused, id)
 	}
 	if len(unused) > 0 {
@@ -160,11 +160,15 @@ func queryBesideBody(plugin *protogen.Plugin, method *protogen.Method) (names []
 }
 
 // applyOverlay adds the common responses, and merges the overlay's own entry for the operation.
-func applyOverlay(operation node, path, verb string, extra overlay) {
+func applyOverlay(operation node, method *protogen.Method, verb string, extra overlay) {
 	responses := operation.get("responses")
 	responses.merge(extra.CommonResponses["all"])
-	if strings.Contains(path, "{") {
-		responses.merge(extra.CommonResponses["withPathParameter"])
+	request := method.Input.Desc.Fields()
+	if request.Len() > 0 || verb != "get" {
+		responses.merge(extra.CommonResponses["withInput"])
+	}
+	if request.ByName("base") != nil {
+		responses.merge(extra.CommonResponses["withBase"])
 	}
 	if verb != "get" {
 		responses.merge(extra.CommonResponses["writing"])
@@ -172,6 +176,11 @@ func applyOverlay(operation node, path, verb string, extra overlay) {
 
 	generated := operation.get("parameters").items()
 	patch := extra.Operations[operation.get("operationId").text()]
+	for status := range patch.get("responses").entries() {
+		if responses.get(status).get("$ref").Node != nil { // OpenAPI 3.0 ignores the siblings of a $ref
+			responses.remove(status)
+		}
+	}
 	operation.merge(patch)
 	if patch.get("parameters").Node != nil { // these add to the generated ones
 		for _, parameter := range generated {

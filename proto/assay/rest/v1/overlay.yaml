@@ -62,6 +62,12 @@ document:
       Unavailable:
         description: The node is overloaded or shutting down, or cannot reach its database. Retry, or use another node.
         content: *error
+      Conflict:
+        description: It exists already, or the present state does not allow the change.
+        content: *error
+      Stale:
+        description: The change is not based on the active revision. Read that one, and change it.
+        content: *error
       DiskFull:
         description: The node's disk is full. Nothing was recorded.
         content: *error
@@ -217,7 +223,7 @@ parameters:
   table: { schema: { enum: [parts, results, defects, values, labels] } }
   format: { schema: { enum: [csv, ndjson, parquet, coco, yolo] } }
 
-# The responses that operations have in common.
+# The responses that operations have in common. An operation below may replace one, to say more.
 commonResponses:
   all:
     "400": { $ref: "#/components/responses/BadRequest" }
@@ -226,9 +232,12 @@ commonResponses:
     "421": { $ref: "#/components/responses/MisdirectedRequest" }
     "500": { $ref: "#/components/responses/InternalError" }
     "503": { $ref: "#/components/responses/Unavailable" }
-  withPathParameter:
-    "404": &notFound { $ref: "#/components/responses/NotFound" }
+  withInput: # a parameter or a body, which may name something
+    "404": { $ref: "#/components/responses/NotFound" }
+  withBase: # a request with the field `base`
+    "412": { $ref: "#/components/responses/Stale" }
   writing:
+    "409": { $ref: "#/components/responses/Conflict" }
     "507": { $ref: "#/components/responses/DiskFull" }
 
 # Merged into the operation with that id.
@@ -254,15 +263,12 @@ operations:
       "409": { description: The part has another serial., content: *error }
   recordRepair:
     responses:
-      "404": *notFound
       "409": { description: "The id is that of a different repair, or a rule refuses it.", content: *error }
   freeParts:
     responses:
-      "404": *notFound
       "409": { description: The node was not restored., content: *error }
   setJob:
     responses:
-      "404": *notFound
       "409":
         description: A connected camera names another recipe, or the order would keep the previous product's recipe.
         content: *error
@@ -417,7 +423,6 @@ operations:
         description: The product was created.
         content:
           application/json: { schema: { $ref: "#/components/schemas/CreateProductResponse" } }
-      "404": *notFound
       "409": { description: "The name is in use, a warning was not accepted, or this node cannot teach.", content: *error }
       "422": *undecodable
   checkRecipe:
@@ -430,15 +435,12 @@ operations:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/TryImageForm" } }
-    responses:
-      "404": *notFound
   teachTool:
     requestBody:
       content:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/TeachToolForm" } }
     responses:
-      "404": *notFound
       "409": { description: "The model was not taught, or another recipe uses it.", content: *error }
   getTemplate:
     responses:
@@ -466,7 +468,6 @@ operations:
       "200": *jpeg
   writeHandshake: &handshake
     responses:
-      "404": *notFound
       "409": { description: The station is not in arming.stations., content: *error }
   selectProduct: *handshake
   listCertificates: &certificates
@@ -476,14 +477,12 @@ operations:
   replaceCA: *certificates
   revokeCertificate:
     responses:
-      "404": *notFound
       "409": *noTLS
   invite:
     responses:
       "409": { description: The node is in no cluster., content: *error }
   forget:
     responses:
-      "404": *notFound
       "409": { description: "That node runs, or this one is in no cluster.", content: *error }
   getFirstAdmin:
     security: []
@@ -507,7 +506,6 @@ operations:
     responses:
       "200": { description: The node is ready. }
       "503":
-        $ref: null
         description: The node is not ready.
         content:
           application/json: { schema: { $ref: "#/components/schemas/Readiness" } }
