@@ -360,8 +360,8 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string, holderFor *li
 			holderFor.aliases = append(holderFor.aliases, l.addr)
 		}
 		named := holder.GetAddress()
-		otherHolder := named != "" && holder.GetNode() != holderFor.welcome.GetNode()
-		if mustHold && otherHolder && !slices.Contains(addrs, named) {
+		otherHolder := mustHold && named != "" && holder.GetNode() != holderFor.welcome.GetNode()
+		if otherHolder && !slices.Contains(addrs, named) {
 			addrs = append(slices.Clip(addrs), named)
 		}
 		l.close(inspection.ErrNotReady)

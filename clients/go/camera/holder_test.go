@@ -43,3 +43,16 @@ func TestStreamFollowsTheHolder(t *testing.T) {
 		t.Errorf("got %d frames at home, %d at the holder and %d at the next one, want 0, 1 and 1", a, b, c)
 	}
 }
+
+func TestFailoverPassesAnUnfitNodeThatNamesAHolder(t *testing.T) {
+	healthy := newNode(t, func(*fakeNode) {})
+	full := newNode(t, func(n *fakeNode) {
+		n.full.Store(true)
+		n.holder.Store(&assayv1.StationHolder{Node: "other", Address: healthy.addr})
+	})
+	s := connected(t, testStream(t, func(*StreamConfig) {}, healthy.addr))
+	if l := s.firstHealthy(t.Context(), []string{full.addr}, nil); l != nil {
+		l.close(inspection.ErrNotReady)
+		t.Errorf("got a link to %s, want none", l.addr)
+	}
+}

@@ -106,8 +106,9 @@ func TestPrintResultNamesRegionsPoseAndCodes(t *testing.T) {
 	err := printResult(&cli.App{Out: &out}, &assayv1.Result{Judgements: []*assayv1.Judgement{{
 		Model:      &assayv1.ModelRef{Name: "face+seat", Version: "2+1", Digest: "aa+bb"},
 		ImageStats: &assayv1.ImageStats{Pose: &assayv1.Pose{Angle: -20}},
-		Regions:    []*assayv1.RegionResult{{Name: "mark", Tool: "serial"}},
-		Codes:      []*assayv1.CodeReading{{Region: "mark", Text: "PC1"}},
+		Regions: []*assayv1.RegionResult{
+			{Name: "mark", Tool: "serial", Values: []*assayv1.ToolValue{{Name: "code", Text: "PC1"}}},
+		},
 		Defects: []*assayv1.Defect{
 			{Class: "missing", Tool: "screws", Region: "screw-2", Count: &assayv1.WrongCount{Class: "seated"}},
 		},
