@@ -11,4 +11,5 @@ if [ "${1:-}" = run ]; then
   template="{{if .CgoFiles}}-gcflags={{.ImportPath}}=-D=/$checkout{{end}}"
   GOFLAGS+=" $(go list -e -tags gocv_specific_modules,opcua -f "$template" ./... | xargs)"
 fi
-exec scripts/go-tool.sh github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.12.2 "$@"
+# It is built from source. conda-forge has only 2.12, whose cache reports a finding under the path of another clone.
+exec scripts/go-tool.sh github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.15.0 "$@"

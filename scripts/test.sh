@@ -131,6 +131,14 @@ opcua() {
   ASSAY_PROGRAMS=$PWD/build/test-opcua scripts/opcua-clients.sh smoke
 }
 
+# On a fresh machine apt leaves a core idle for minutes, so the linter is built meanwhile. If that fails, lint says why.
+setup() { # TIER
+  if [[ $1 =~ ^(all|static)$ ]]; then scripts/golangci-lint.sh version >/dev/null; fi &
+  local linter=$!
+  scripts/setup.sh tests
+  wait "$linter" || true
+}
+
 static() {
   stage lint scripts/lint.sh
   stage "build without OpenCV" build_untagged
@@ -187,5 +195,5 @@ case "${1:-all}" in
     exit 2
     ;;
 esac
-stage setup scripts/setup.sh tests
+stage setup setup "${1:-all}"
 "${1:-all}"
