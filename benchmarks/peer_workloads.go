@@ -194,8 +194,19 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	if err := writeFrames(good, all[:goodImages]); err != nil {
 		return err
 	}
-	return runProgram(ctx, w.config.Program, "teach", "--name", w.model, "--models", w.models(), "--recipes",
-		w.recipes(), good)
+	return runProgram(
+		ctx,
+		w.config.Program,
+		"teach",
+		"--grade=standard",
+		"--name",
+		w.model,
+		"--models",
+		w.models(),
+		"--recipes",
+		w.recipes(),
+		good,
+	)
 }
 
 // prepareYOLOX imports YOLOX-nano with a sample image. A cup fails a frame, as in the guide's example.

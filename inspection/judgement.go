@@ -10,7 +10,7 @@ const (
 	RolePrimary   Role = iota // the judgement that the reply waited for
 	RoleLate                  // arrived after the reply deadline
 	RoleDuplicate             // a second node's judgement of the same frame, or a conflicting delivery
-	RoleRejudge               // made by a containment from the kept image; its hold stops the part
+	RoleRejudge               // made from the kept image, by a containment or by a learned candidate
 )
 
 var roleNames = [...]string{
@@ -276,8 +276,10 @@ type Judgement struct {
 	Device  string         `json:"device,omitempty"` // Device.ID of what ran the model; empty if none ran
 	Timings Timings        `json:"timings"`
 	At      time.Time      `json:"at"` // wall clock; for display only
-	// SpotCheck asks operators to look at a frame that passed. It holds no part. See Recipe.SpotChecks.
+	// SpotCheck asks operators to look at a frame that passed. It holds no part. See SpotChecker.
 	SpotCheck bool `json:"spot_check,omitempty"`
+	// SpotCheckChance is the probability, 0..1, that the frame had of becoming a spot check, whether it did or not.
+	SpotCheckChance float64 `json:"spot_check_chance,omitempty"`
 
 	Codes []CodeReading `json:"codes,omitempty"` // see ToolResult.Reading
 }

@@ -40,8 +40,10 @@ type Recipe struct {
 	Budget      time.Duration // from receipt to verdict, when the frame states none
 	Fallback    Verdict       // FAIL, REVIEW or UNDETERMINED: the answer for a frame that is not judged in time
 	Keep        KeepPolicy
-	// SpotCheckEvery sends one passed frame in so many to review, see SpotChecks. 0: none.
+	// SpotCheckEvery sends one passed frame in so many to review on average, see SpotChecker. 0: none.
 	SpotCheckEvery int
+	// ReviewShare, 0..1, of the good parts may go to review. It caps the thresholds of taught models. 0: not stated.
+	ReviewShare float64
 
 	Challenge *Challenge // nil: its stations are not checked with master parts
 

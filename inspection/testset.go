@@ -63,6 +63,13 @@ func (it TestItem) Name() string {
 	return it.ID
 }
 
+// Independent reports whether the item is a defect that no model selected: a file that a person brought. Only those
+// give an escape rate on a set, and only for a version that has not learned them.
+//
+// A model has selected each result of the line. Its calls are its easy defects, and what a spot check or a later station
+// finds are its hard ones. Weights undo that only for a whole stretch of production, as in stats.LineSample.
+func (it TestItem) Independent() bool { return it.Result == "" && it.Kind.Truth() == TruthDefective }
+
 // TestSetRecipe returns the recipe that a set's name belongs to.
 func TestSetRecipe(name string) string {
 	recipe, _, _ := strings.Cut(name, ":")

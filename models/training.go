@@ -30,9 +30,8 @@ type Training struct {
 	FrameSize []int `yaml:"frame_size,omitempty,flow"`
 	// The number of angles at which each good image is learned. Values: 0 to 64. Default: only as it is.
 	Turns int `yaml:"turns,omitempty"`
-	// With fewer than five defective parts: the threshold on the scale of the good images. The next version starts from
-	// it. Values: 0 to 1. Default: defects set the threshold.
-	Threshold float64 `yaml:"threshold,omitempty"`
+	// The bad samples that teaching found while they were held out.
+	FoundHeldOut int `yaml:"found_held_out,omitempty"`
 	// Digest of the version that it was compared with.
 	BaseDigest string `yaml:"base_digest,omitempty"`
 	// Decided frames that were known and not learned. Values: result ids.
@@ -63,7 +62,9 @@ type TrainingImage struct {
 	Class string `yaml:"class,omitempty"`
 	// The part is defective, and this version passes it.
 	Missed bool `yaml:"missed,omitempty"`
-	// A good image that came after the first version. Without known defects it cannot raise the threshold.
+	// A bad part of the first version that no model had selected.
+	Independent bool `yaml:"independent,omitempty"`
+	// A good image that came after the first version.
 	Added bool `yaml:"added,omitempty"`
 }
 
@@ -132,9 +133,6 @@ func (d *manifestParser) validateTraining(t Training) {
 	boxes("training.ignore", t.Ignore)
 	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
 		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)
-	}
-	if !(t.Threshold >= 0 && t.Threshold < 1) {
-		d.errorf("training.threshold", "%g: want a score between 0 and 1", t.Threshold)
 	}
 	if t.Turns < 0 || t.Turns > maxTurns {
 		d.errorf("training.turns", "%d: want 0 to %d", t.Turns, maxTurns)

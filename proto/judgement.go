@@ -25,6 +25,8 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Heatmap:    FromHeatmap(j.Heatmap),
 		Regions:    MapSlice(j.Regions, fromRegionResult),
 		Codes:      MapSlice(j.Codes, fromCodeReading),
+
+		SpotCheckChance: j.SpotCheckChance,
 	}
 }
 
@@ -48,6 +50,8 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Heatmap:   ToHeatmap(j.GetHeatmap()),
 		Regions:   MapSlice(j.GetRegions(), toRegionResult),
 		Codes:     MapSlice(j.GetCodes(), toCodeReading),
+
+		SpotCheckChance: j.GetSpotCheckChance(),
 	}
 }
 

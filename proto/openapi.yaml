@@ -5257,7 +5257,7 @@ paths:
     post:
       tags:
         - Trials
-      description: Teaches a tool's model from 3 to 200 images of good parts, and adds it as a version that is not active.
+      description: Teaches a tool's model from 3 to 200 images of good and bad parts, and adds it as a version that is not active.
       operationId: teachTool
       requestBody:
         content:
@@ -6148,7 +6148,7 @@ paths:
     post:
       tags:
         - Products
-      description: Teaches a model from 3 to 200 good images, and adds its recipe. The form may have up to 1 GiB.
+      description: Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
       operationId: createProduct
       requestBody:
         content:
@@ -6158,7 +6158,7 @@ paths:
         required: true
       responses:
         "200":
-          description: The outcome of a dry run.
+          description: The outcome of a dry run or an evaluation.
           content:
             application/json:
               schema:
@@ -6294,6 +6294,41 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Activate proposal
+  /v1/products/{name}/progress:
+    get:
+      tags:
+        - Products
+      description: Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
+      operationId: getTeachingProgress
+      parameters:
+        - name: name
+          in: path
+          description: Of the model.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetTeachingProgressResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get teaching progress
   /v1/results/{id}/taught:
     get:
       tags:
@@ -6968,6 +7003,32 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List replay images
+  /v1/unproven-recipes:
+    get:
+      tags:
+        - Replays
+      description: 'Lists the recipes that have never found an independent defect: see docs/how-to/learn.md#independent-defects.'
+      operationId: listUnprovenRecipes
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListUnprovenRecipesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List unproven recipes
   /readyz:
     get:
       tags:
@@ -8972,7 +9033,7 @@ components:
           description: 'Regions to ignore: left,top,right,bottom in px of the frame.'
         grade:
           type: string
-          description: standard (default) or fine.
+          description: standard or fine. Without it and size, teaching chooses both.
         size:
           type: integer
           description: The side of the model's input in px.
@@ -8987,13 +9048,28 @@ components:
           description: The requester's name. A credential's name replaces it.
         dry_run:
           type: boolean
-          description: Only screen the images.
+          description: Only screen the images, and guess where the defects are. It is quick, and uses grade standard.
         accept_warnings:
           type: boolean
           description: Without it, any warning about an image gives 409.
         accept_hidden:
           type: boolean
           description: Without it, regions that hide more than half of the images give 409.
+        label:
+          type: array
+          items:
+            type: string
+          description: 'The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`.'
+        cycle_time:
+          type: string
+          description: The time from one part to the next, such as 2.5s. Without it, one second is assumed.
+        review_share:
+          type: number
+          description: 'The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1.'
+          format: double
+        evaluate:
+          type: boolean
+          description: Teach and report, but save nothing. If the same request follows without it, the node saves that model.
       description: A multipart form.
       required:
         - name
@@ -9003,7 +9079,7 @@ components:
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
-          description: Absent after a dry run.
+          description: Absent after a dry run or an evaluation.
           nullable: true
         recipe:
           type: string
@@ -9022,6 +9098,11 @@ components:
           type: number
           description: The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
           format: double
+        report:
+          allOf:
+            - $ref: '#/components/schemas/TeachingReport'
+          description: Absent after a dry run.
+          nullable: true
       description: The response of POST /v1/products. The request is a multipart form.
       required:
         - model
@@ -9029,6 +9110,7 @@ components:
         - images
         - notes
         - hiddenShare
+        - report
     CreateStationRequest:
       type: object
       properties:
@@ -10035,6 +10117,25 @@ components:
         - stations
         - holders
         - devices
+    GetTeachingProgressResponse:
+      type: object
+      properties:
+        candidates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TeachingCandidate'
+          description: Those that are finished.
+        done:
+          type: integer
+          description: Steps of the present one.
+          format: int32
+        total:
+          type: integer
+          format: int32
+      required:
+        - candidates
+        - done
+        - total
     GetTestSetResponse:
       type: object
       properties:
@@ -10628,6 +10729,10 @@ components:
         spotCheck:
           type: boolean
           description: The frame passed, and is in the random sample that operators review. The part is not held.
+        spotCheckChance:
+          type: number
+          description: The probability, 0..1, that the frame had of becoming a spot check. A spot check stands for 1 / this many frames.
+          format: double
       description: One inspector's verdict on a frame, with its evidence.
       required:
         - role
@@ -10647,6 +10752,7 @@ components:
         - regions
         - codes
         - spotCheck
+        - spotCheckChance
     Key:
       type: object
       properties:
@@ -10720,6 +10826,8 @@ components:
         - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
         - `LEARNING_OUTCOME_TRADE_OFF`: Fewer held-out errors, but it misses held-out defects that the active version finds.
         - `LEARNING_OUTCOME_EXTENDED`: Not better, but it has new files, new classes or another grade.
+        - `LEARNING_OUTCOME_RECALIBRATED`: Not measurably better, but its threshold is nearer to the review share.
+        - `LEARNING_OUTCOME_AWAITS_REVIEW`: It calls parts that had passed, and may be right. Decide those in the review queue, and learn again.
       enum:
         - LEARNING_OUTCOME_UNSPECIFIED
         - LEARNING_OUTCOME_BETTER
@@ -10729,6 +10837,8 @@ components:
         - LEARNING_OUTCOME_TOO_FEW
         - LEARNING_OUTCOME_TRADE_OFF
         - LEARNING_OUTCOME_EXTENDED
+        - LEARNING_OUTCOME_RECALIBRATED
+        - LEARNING_OUTCOME_AWAITS_REVIEW
       type: string
     LearningReport:
       type: object
@@ -10816,7 +10926,7 @@ components:
         expected:
           allOf:
             - $ref: '#/components/schemas/ErrorRates'
-          description: The errors at that threshold on all training images, each scored out of fold. Absent without a candidate.
+          description: The errors at that threshold on all training images, each scored out of fold. Escapes count only defective parts that no model has selected. Absent without a candidate.
           nullable: true
         changes:
           type: array
@@ -10831,6 +10941,18 @@ components:
         draft:
           type: string
           description: The id of the draft with the version and the changes; empty unless it is proposed.
+        reviewShare:
+          type: number
+          description: The share, 0..1, of good parts that this model may call.
+          format: double
+        lineParts:
+          type: integer
+          description: 'The line''s latest parts that capped the threshold. 0: they were too few, and the first version''s images did.'
+          format: int32
+        inReview:
+          type: integer
+          description: Frames that had passed, that the candidate calls, and that now wait in the review queue.
+          format: int32
       required:
         - outcome
         - base
@@ -10857,6 +10979,9 @@ components:
         - changes
         - replays
         - draft
+        - reviewShare
+        - lineParts
+        - inReview
     LineRates:
       type: object
       properties:
@@ -10864,7 +10989,7 @@ components:
           type: string
         spotCheckEvery:
           type: integer
-          description: 'One passed frame in so many goes to review. 0: none.'
+          description: 'One passed frame in so many goes to review, on average. 0: none.'
           format: int32
         called:
           $ref: '#/components/schemas/ReviewedFrames'
@@ -10873,7 +10998,17 @@ components:
             - $ref: '#/components/schemas/ReviewedFrames'
           description: Only decisions on spot checks count.
         rates:
-          $ref: '#/components/schemas/ErrorRates'
+          allOf:
+            - $ref: '#/components/schemas/ErrorRates'
+          description: From the calls and the weighted spot checks. Unknown until operators have decided calls, and spot checks of both high and low scores.
+        returned:
+          type: integer
+          description: Parts that passed, and were found defective outside a spot check, as at a later station.
+          format: int32
+        escapesAtLeast:
+          type: number
+          description: The escape rate, 0..1, if no further defect has passed and each undecided call is a defect.
+          format: double
       description: How the active revision of a recipe and its model have done on their latest frames.
       required:
         - recipe
@@ -10881,6 +11016,8 @@ components:
         - called
         - passed
         - rates
+        - returned
+        - escapesAtLeast
     ListAccountsResponse:
       type: object
       properties:
@@ -11276,6 +11413,16 @@ components:
             $ref: '#/components/schemas/TestSet'
       required:
         - sets
+    ListUnprovenRecipesResponse:
+      type: object
+      properties:
+        recipes:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnprovenRecipe'
+          description: By name.
+      required:
+        - recipes
     LiveReplay:
       type: object
       properties:
@@ -13298,7 +13445,7 @@ components:
         escapes:
           allOf:
             - $ref: '#/components/schemas/Rate'
-          description: PASS among the defective images, without the refused ones.
+          description: PASS among the independent defects, without the refused ones. Those are a person's files that no model of either side has learned.
         falseCalls:
           allOf:
             - $ref: '#/components/schemas/Rate'
@@ -13311,12 +13458,17 @@ components:
           type: integer
           description: Images of any truth.
           format: int32
+        missed:
+          type: integer
+          description: All defective images that got PASS, independent or not. The gate counts these.
+          format: int32
       description: The intervals are exact (Clopper-Pearson), at 95 %.
       required:
         - escapes
         - falseCalls
         - refused
         - passed
+        - missed
     ReplaySide:
       type: object
       properties:
@@ -13811,6 +13963,24 @@ components:
         - runs
         - mean
         - p99
+    SampleLabel:
+      type: object
+      properties:
+        image:
+          type: integer
+          description: The image's index in the request, from 0, files before results.
+          format: int32
+        defective:
+          type: boolean
+        boxes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Around the defects, px of the image. Without any, a result keeps those that operators confirmed.
+        serial:
+          type: string
+          description: Of a file. Images with one serial are one part in cross-validation.
+      description: What a person knows of an image to teach from. An image without a label shows a good part.
     SaveDraftRequest:
       type: object
       properties:
@@ -13949,6 +14119,20 @@ components:
         heatmapWidth:
           type: integer
           format: int32
+        image:
+          type: integer
+          description: The index of its image in the request, from 0, files before results.
+          format: int32
+        defective:
+          type: boolean
+        misjudged:
+          type: boolean
+          description: It shows a bad part that was missed, or it makes a good part a false call.
+        guess:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: 'Of a bad part: where the model sees the defect, px of the request''s image.'
+          nullable: true
       description: A training image, compared with the others.
       required:
         - name
@@ -13958,6 +14142,10 @@ components:
         - detail
         - heatmap
         - heatmapWidth
+        - image
+        - defective
+        - misjudged
+        - guess
     SelectProductRequest:
       type: object
       properties:
@@ -14675,7 +14863,7 @@ components:
           items:
             type: string
             format: byte
-          description: JPEG or PNG files of good parts.
+          description: JPEG or PNG files.
     TeachToolRequest:
       type: object
       properties:
@@ -14688,7 +14876,7 @@ components:
           type: array
           items:
             type: string
-          description: The ids of results that show good parts, besides the form's images.
+          description: The ids of results, besides the form's images.
         view:
           type: string
           description: Of the form's images, as in a frame.
@@ -14696,25 +14884,143 @@ components:
           type: string
         grade:
           type: string
-          description: 'standard or fine. Empty: that of the active version, or else standard.'
+          description: standard or fine. Without it and size, teaching chooses both.
         by:
           type: string
           description: The name of the caller's credential takes its place.
+        labels:
+          type: array
+          items:
+            $ref: '#/components/schemas/SampleLabel'
+          description: The bad parts. If the tool has several regions, their boxes say which are bad. The others are not learned.
+        cycleTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'The time from one part to the next. Absent: one second is assumed.'
+          example: 1.5s
+        size:
+          type: integer
+          description: The side of the model's input in px.
+          format: int32
+        dryRun:
+          type: boolean
+          description: Only screen the images, and guess where the defects are.
     TeachToolResponse:
       type: object
       properties:
         model:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
-          description: 'The new version. It is not active: name it in EditedRecipe.models, and in the draft.'
+          description: 'The new version. It is not active: name it in EditedRecipe.models, and in the draft. Absent after a dry run.'
+          nullable: true
         crops:
           type: array
           items:
             $ref: '#/components/schemas/ScreenedImage'
           description: One for each crop, named IMAGE/REGION, without a heatmap.
+        report:
+          allOf:
+            - $ref: '#/components/schemas/TeachingReport'
+          description: Absent after a dry run.
+          nullable: true
       required:
         - model
         - crops
+        - report
+    TeachingCandidate:
+      type: object
+      properties:
+        grade:
+          type: string
+        width:
+          type: integer
+          description: Of the input, px.
+          format: int32
+        height:
+          type: integer
+          format: int32
+        partTime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: For all views and regions of a part.
+          example: 1.5s
+        tooSlow:
+          type: boolean
+          description: It needs more than half of the cycle time, and was not trained.
+        auroc:
+          type: number
+          description: 0..1, by cross-validation. 0 without bad parts.
+          format: double
+        chosen:
+          type: boolean
+      description: A grade and an input size that teaching has considered.
+      required:
+        - grade
+        - width
+        - height
+        - partTime
+        - tooSlow
+        - auroc
+        - chosen
+    TeachingReport:
+      type: object
+      properties:
+        badParts:
+          type: integer
+          description: Parts whose images were all left out do not count.
+          format: int32
+        found:
+          type: integer
+          description: Of bad_parts.
+          format: int32
+        selected:
+          type: integer
+          description: 'Of bad_parts: those that a model had called on the line. They are the easy ones.'
+          format: int32
+        goodParts:
+          type: integer
+          format: int32
+        falseCalls:
+          type: integer
+          description: Of good_parts.
+          format: int32
+        boxes:
+          type: integer
+          description: Of the learned bad parts.
+          format: int32
+        candidates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TeachingCandidate'
+          description: In the order in which they were tried.
+        partsPerSecond:
+          type: number
+          description: What the model allows on one core of this node, without decoding and locating.
+          format: double
+        fallback:
+          type: string
+          description: 'Why grade fine could not be chosen: no_backbone or too_slow. Otherwise empty.'
+        budget:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The budget that matches the model and the cycle time.
+          example: 1.5s
+        classifier:
+          type: boolean
+          description: The model has a classifier. Without one, boxes only say which region is bad.
+      description: How a newly taught model does. Each part is scored by a model that has not seen it, and called from 0.5 on.
+      required:
+        - badParts
+        - found
+        - selected
+        - goodParts
+        - falseCalls
+        - boxes
+        - candidates
+        - partsPerSecond
+        - fallback
+        - budget
+        - classifier
     TemplateFile:
       type: object
       properties:
@@ -14991,6 +15297,10 @@ components:
           type: integer
           description: Undecided, called by the current thresholds, and PASS by these.
           format: int32
+        escapes:
+          allOf:
+            - $ref: '#/components/schemas/Rate'
+          description: The share of the defective frames that is missed, from calls and weighted spot checks, without parts that the model has learned. Unknown without decided spot checks.
       description: Parts, by what would have happened to them.
       required:
         - thresholds
@@ -15003,6 +15313,7 @@ components:
         - falseRejects
         - saved
         - undecidedReleased
+        - escapes
     Thresholds:
       type: object
       properties:
@@ -15224,6 +15535,18 @@ components:
         - unit
         - good
         - classes
+    UnprovenRecipe:
+      type: object
+      properties:
+        name:
+          type: string
+        taught:
+          type: boolean
+          description: It uses a taught model.
+      description: A recipe that has never found an independent defect.
+      required:
+        - name
+        - taught
     UploadModelForm:
       type: object
       properties:
@@ -15303,14 +15626,19 @@ components:
           format: int32
         callRate:
           type: number
-          description: Estimated share, 0..1, of the line's frames that are called without a confirmed defect.
+          description: Estimated share, 0..1, of the line's parts without a confirmed defect that are called.
           format: double
+        parts:
+          type: integer
+          description: 'The parts behind call_rate. 0: it is unknown.'
+          format: int32
       required:
         - falseCalls
         - missed
         - found
         - passedCalled
         - callRate
+        - parts
     WaitTime:
       type: object
       properties:

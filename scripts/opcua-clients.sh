@@ -17,7 +17,7 @@ if [ "$1" = test ]; then
     echo "setup: installing node-opcua into .tools (once)" >&2
     mkdir -p "$home"
     cp test/opcua/package{,-lock}.json "$home/"
-    npm ci --prefix "$home" --ignore-scripts --no-audit --no-fund --loglevel=error >&2
+    (cd "$home" && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error >&2)
     touch "$home/installed"
   fi
   export NODE_PATH=$home/node_modules

@@ -45,7 +45,7 @@ keep: {pass: all}
 // The sizes of the training set and of the lot.
 const (
 	taughtGood     = 20
-	taughtPerFault = 8
+	taughtPerFault = 30 // fewer would leave the threshold at the highest good part, and this recipe rejects there
 	lotGood        = 30
 	lotPerFault    = 6
 	numbersPerSeed = 1000 // the first half is for teaching

@@ -36,6 +36,9 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 			"If one shows an empty fixture or a bad part, withdraw its decision and learn again:",
 	)
 	printOutcome(out, r, outcome)
+	if n := r.GetInReview(); n > 0 {
+		fmt.Fprintf(out, "%d frames that had passed and that it calls wait in the review queue. No part is held.\n", n)
+	}
 	if !outcome.Proposed() {
 		return
 	}
@@ -47,6 +50,9 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 		}
 		fmt.Fprintf(out, "Activation changes recipe %s: %s: %s, was %s.\n",
 			c.GetRecipe(), class, thresholdsText(c.GetTo()), thresholdsText(c.GetFrom()))
+	}
+	if r.GetLineParts() > 0 && r.GetCandidate().GetCallRate() < r.GetActive().GetCallRate() {
+		fmt.Fprintln(out, "Note: it calls fewer parts, so it may miss more defects. To miss fewer, raise review_share.")
 	}
 	if r.GetCandidate().GetFound() == 0 {
 		fmt.Fprintln(out,
@@ -65,6 +71,11 @@ func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome learn.Outcom
 		proposed("it has the new images, classes or grade, but is not measurably better")
 	case learn.OutcomeCorrected:
 		proposed("it drops retracted decisions")
+	case learn.OutcomeRecalibrated:
+		proposed("its threshold is nearer to the review share")
+	case learn.OutcomeAwaitsReview:
+		fmt.Fprintln(out, "Not proposed yet: it calls parts that had passed, and may be right.\n"+
+			"Next: decide them in the review queue, and learn again.")
 	case learn.OutcomeTooFew:
 		fmt.Fprintln(out, "Nothing is new. Next: decide parts in the review queue, or name a folder of images.")
 	case learn.OutcomeNotBetter:
@@ -101,15 +112,25 @@ func printCandidate(out io.Writer, r *assayv1.LearningReport) {
 		fmt.Fprintf(out, ", and names %s", strings.Join(r.GetClasses(), ", "))
 	}
 	fmt.Fprintf(out,
-		".\nThe threshold is %.2f on the scale of training. It is built in: the version calls from 0.5.\n\n",
+		".\nThe threshold is %.2f on the scale of training. It is built in: the version calls from 0.5.\n",
 		r.GetThreshold())
+	basis := "the first version's good parts, since the line has given too few"
+	if r.GetLineParts() > 0 {
+		basis = fmt.Sprintf("the line's last %d parts", r.GetLineParts())
+	}
+	fmt.Fprintf(out, "The review share is %.3g %% of %s.\n\n", 100*r.GetReviewShare(), basis)
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(w, "EXPECTED, FROM ALL HELD-OUT IMAGES\tRATE\t95 % INTERVAL\tSEEN")
 	printErrorRates(w, r.GetExpected(), func(r *assayv1.Rate) string {
 		return fmt.Sprintf("%d of %d", r.GetCount(), r.GetOf())
 	})
-	fmt.Fprintln(w)
 	_ = w.Flush()
+	fmt.Fprintln(out, "Escapes count only defects that no model has selected: called ones are the easy ones.")
+	if r.GetExpected().GetEscapes().GetOf() == 0 {
+		fmt.Fprintln(out, "To find out, name a folder with bad parts that a person has chosen. "+
+			"Or decide spot checks, and see --rates.")
+	}
+	fmt.Fprintln(out)
 }
 
 func printErrorRates(w io.Writer, rates *assayv1.ErrorRates, seen func(*assayv1.Rate) string) {
@@ -134,12 +155,16 @@ func printComparison(out io.Writer, r *assayv1.LearningReport) {
 	}
 	fmt.Fprintf(w, "\tVERSION %s\tCANDIDATE\n", r.GetBase())
 	row("false calls on new good parts, held out", a.GetFalseCalls(), c.GetFalseCalls(), r.GetHeldOut().GetGood())
-	row("new defects missed, held out", a.GetMissed(), c.GetMissed(), r.GetHeldOut().GetDefective())
+	row("new confirmed defects missed, held out", a.GetMissed(), c.GetMissed(), r.GetHeldOut().GetDefective())
 	row("all confirmed defects found", a.GetFound(), c.GetFound(), r.GetConfirmed())
 	row("calls on parts that had passed", a.GetPassedCalled(), c.GetPassedCalled(), r.GetPassed())
-	if r.GetPassed() > 0 {
-		fmt.Fprintf(w, "estimated calls without a defect\t%.0f %%\t%.0f %%\n", 100*a.GetCallRate(), 100*c.GetCallRate())
+	callRate := func(s *assayv1.VersionScore) string {
+		if s.GetParts() == 0 {
+			return "unknown"
+		}
+		return fmt.Sprintf("%.0f %%", 100*s.GetCallRate())
 	}
+	fmt.Fprintf(w, "parts called without a confirmed defect\t%s\t%s\n", callRate(a), callRate(c))
 	_ = w.Flush()
 	for _, id := range r.GetReplays() {
 		fmt.Fprintf(out, "Report: assay replay show %s\n", id)
@@ -200,7 +225,14 @@ func printLineRates(out io.Writer, version string, l *assayv1.LineRates) {
 	fmt.Fprintln(w, "MEASURED ON THE LINE\tRATE\t95 % INTERVAL\tSEEN")
 	printErrorRates(w, l.GetRates(), func(r *assayv1.Rate) string { return fmt.Sprint(r.GetCount()) })
 	_ = w.Flush()
+	if l.GetEscapesAtLeast() > 0 {
+		fmt.Fprintf(out, "At least %.1f %% of the defects have passed. Parts that came back as defective: %d.\n",
+			100*l.GetEscapesAtLeast(), l.GetReturned())
+	}
 	if l.GetSpotCheckEvery() == 0 {
-		fmt.Fprintln(out, "Nobody sees the parts that pass. To measure the rates, add spot_check: 1/50 to the recipe.")
+		fmt.Fprintf(out, "Nobody sees the parts that pass. To measure the rates, add spot_check: %s to the recipe.\n",
+			inspection.TaughtSpotCheck)
+	} else if l.GetRates().GetEscapes().GetOf() == 0 {
+		fmt.Fprintln(out, "Calls alone do not show escapes. To find out, decide more spot checks and calls.")
 	}
 }

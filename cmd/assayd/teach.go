@@ -19,7 +19,6 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -43,9 +42,11 @@ type teachFlags struct {
 	tool      string
 	align     string
 
-	grade      string
-	size       int
-	randomBank int
+	grade       string
+	size        int
+	cycleTime   time.Duration
+	views       int
+	reviewShare string
 }
 
 // teachCommand makes models of good images. load reads the configuration.
@@ -59,7 +60,9 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			"The model calls whatever is unlike all of them, for a person to review. Outliers among the images are\n" +
 			"listed: if one shows a bad part, remove it and teach again.\n\n" +
 			"With 5 or more bad parts it also finds fine cracks and small pits. Give a folder that holds good/ and\n" +
-			"defect/, or good/ and a folder for each class. An annotations.json (COCO) in such a folder gives boxes.\n\n" +
+			"defect/, or good/ and a folder for each class. An annotations.json (COCO) in such a folder gives boxes.\n" +
+			"Grades and sizes that fit the cycle time are then compared, which takes minutes. If several images show\n" +
+			"one part, give their serials in a frames.csv.\n\n" +
 			"'assayd learn' adds images to a model, or changes its grade.",
 		Example: "  assayd teach --name bottle good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -89,24 +92,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	f.StringVar(&t.models, "models", "my-models", "folder for the model, created if missing")
 	f.StringVar(&t.recipes, "recipes", "my-recipes",
 		"folder for the recipe, created if missing; an existing recipe is kept")
-	f.StringVar(&t.grade, "grade", "",
-		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard)")
-	f.IntVar(
-		&t.size,
-		"size",
-		0,
-		fmt.Sprintf(
-			"side of the model's input in px, %d to %d; larger finds smaller defects and is slower (default %d, "+
-				"grade fine %d)",
-			taught.MinSide,
-			taught.MaxSide,
-			taught.Standard.DefaultSide(),
-			taught.Fine.DefaultSide(),
-		),
-	)
-	f.IntVar(&t.randomBank, "random-bank", 0,
-		"random patches in place of the coreset: the baseline of 'make eval SUITE=taught'")
-	f.Lookup("random-bank").Hidden = true
+	t.registerChoiceFlags(f)
 	return cmd
 }
 
@@ -115,8 +101,8 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err != nil {
 		return err
 	}
-	req := teach.Request{Side: t.size, RandomBank: t.randomBank}
-	if req.Grade, req.Backbone, err = t.chooseGrade(out, cfg.Models.Dir); err != nil {
+	req, err := t.request(out, cfg.Models.Dir)
+	if err != nil {
 		return err
 	}
 	good, defects, err := t.readLabelled(ctx, out, paths)
@@ -140,9 +126,10 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err := t.writeVersion(ctx, cfg, version, model); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s is the model, after %.1f s. It sees images at %d x %d px.\n",
-		filepath.Join(t.modelDir(), strconv.Itoa(version)), time.Since(start).Seconds(), model.Size.Width,
-		model.Size.Height)
+	fmt.Fprintf(out, "%s is the model, after %.1f s. It has grade %s, and sees images at %d x %d px.\n",
+		filepath.Join(t.modelDir(), strconv.Itoa(version)), time.Since(start).Seconds(), model.Grade,
+		model.Size.Width, model.Size.Height)
+	printChoice(out, model.Choice)
 	printSpeedNotes(out, model)
 	if err := t.writeRecipe(out, model, alignment); err != nil {
 		return err
@@ -154,6 +141,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	warnAboutTrainingSet(out, model)
 	printValidation(out, model)
 	t.warnAboutMissedDefects(out, model)
+	printFallbacks(out, model.Choice)
 	t.printNextSteps(out, version)
 	return nil
 }
@@ -221,8 +209,7 @@ func (t teachFlags) warnAboutMissedDefects(out io.Writer, model *teach.Model) {
 	}
 	if missed != "" {
 		fmt.Fprintf(out, "\nWarning: these known defects score below 0.5 and will PASS:\n%s"+
-			"Check that no good image shows such a defect. Otherwise lower review_at, "+
-			"or teach again with a larger --size.\n", missed)
+			"Check that no good image shows such a defect.\n", missed)
 	}
 }
 
@@ -283,7 +270,7 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model, alignment tea
 		return nil
 	}
 	if err == nil {
-		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), nil, alignment))
+		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), nil, alignment, model.Choice))
 		if closeErr := f.Close(); err == nil {
 			err = closeErr
 		}
@@ -292,8 +279,9 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model, alignment tea
 		return fmt.Errorf("write the recipe: %w", err)
 	}
 	fmt.Fprintf(out,
-		"%s is the recipe. What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n",
-		file)
+		"%s is the recipe. Its budget is %s.\n"+
+			"What is unlike the good images gets REVIEW, and nothing FAIL until you set reject_at.\n",
+		file, model.Choice.Budget)
 	return nil
 }
 

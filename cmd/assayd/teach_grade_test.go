@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
@@ -54,6 +55,24 @@ func TestTeachGrades(t *testing.T) {
 	if !strings.Contains(out, "learned nothing from the bad parts") {
 		t.Errorf("with one bad part, teach says %q", out)
 	}
+	out = step("3", "grade fine", "--cycle-time=1h", "--set", "models.dir="+modelsDir, covers(t, 0, 3))
+	if !strings.Contains(out, "parts a second") || strings.Contains(out, "grade standard") {
+		t.Errorf("with the backbone and time, teach says %q", out)
+	}
+}
+
+func TestAskCycleTime(t *testing.T) {
+	for typed, want := range map[string]time.Duration{
+		"":             0,
+		"\n":           0,
+		"2\n":          2 * time.Second,
+		"2m\n":         2 * time.Minute,
+		"fast\n0\n0.5": time.Second / 2,
+	} {
+		if got := askCycleTime(strings.NewReader(typed), io.Discard); got != want {
+			t.Errorf("%q: %s, want %s", typed, got, want)
+		}
+	}
 }
 
 // A bad part that is read as good would teach the model to pass it.
@@ -68,6 +87,7 @@ func TestFoldersAreLabels(t *testing.T) {
 	for _, name := range []string{"good/a", "defect/a", "defect/b", "crack/a", "loose"} {
 		tree[name+".png"] = picture.Bytes()
 	}
+	tree["crack/frames.csv"] = []byte("file,serial\na.png,S1\n")
 	dir := t.TempDir()
 	if err := teach.WriteFiles(dir, tree); err != nil {
 		t.Fatal(err)
@@ -90,6 +110,10 @@ func TestFoldersAreLabels(t *testing.T) {
 		}
 		if slices.Sort(got); err != nil || good.count != 1 || !slices.Equal(got, []string{"0", "crack0", "pit1"}) {
 			t.Errorf("%v: %d good images, classes and boxes %q, %v", paths, good.count, got, err)
+		}
+		hasSerial := slices.ContainsFunc(defects, func(d teach.DefectImage) bool { return d.Part == "S1" })
+		if len(paths) == 1 && !hasSerial {
+			t.Error("the serial does not name the part, so its images could be split between folds")
 		}
 		if len(paths) == 1 && len(good.skipped) != 1 {
 			t.Errorf("skipped %v, want the image without a label", good.skipped)

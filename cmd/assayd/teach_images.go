@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach"
@@ -85,6 +86,9 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 				p := teach.GoodImage{
 					Name:  filepath.Join(cfg.Dir, acquisition.Name),
 					Image: acquisition.Frame.Image,
+				}
+				if serial := acquisition.Frame.Serial; !inspection.IsNoRead(serial, nil) {
+					p.Part = serial
 				}
 				if !yield(p, err) || ctx.Err() != nil {
 					return

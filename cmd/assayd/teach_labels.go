@@ -163,6 +163,7 @@ func (t teachFlags) readDefects(
 		d := marked[im.Name]
 		d.Name = im.Name
 		d.Image = im.Image
+		d.Part = im.Part
 		d.Class = cmp.Or(f.class, d.Class)
 		defects = append(defects, d)
 	}
@@ -201,6 +202,7 @@ func readAnnotations(out io.Writer, dir string) (map[string]teach.DefectImage, e
 func printValidation(out io.Writer, model *teach.Model) {
 	v := model.Validation
 	if v.Defective == 0 {
+		fmt.Fprintln(out, "\nHow many defects it misses is unknown. To find out, teach again with images of bad parts.")
 		return
 	}
 	fmt.Fprintf(out,
@@ -210,11 +212,23 @@ func printValidation(out io.Writer, model *teach.Model) {
 	case v.Classifier:
 		fmt.Fprintf(out, "It has a classifier. The AUROC is %.1f without it, and %.1f with it.\n",
 			100*v.NearestAUROC, 100*v.AUROC)
-	case !v.Balanced:
+	case !v.Labelled:
 		fmt.Fprintf(out, "It has learned nothing from the bad parts: that takes %d or more.\n", teach.MinDefects)
 	default:
-		fmt.Fprintf(out, "A classifier did not improve the AUROC of %.1f, so the bad parts only set the threshold.\n",
+		fmt.Fprintf(out, "A classifier did not improve the AUROC of %.1f, so the bad parts only test the model.\n",
 			100*v.AUROC)
+	}
+	if v.Classifier {
+		fmt.Fprintf(out, "It has learned from %d boxes.\n", model.Boxes())
+	} else if model.Boxes() > 0 {
+		fmt.Fprintf(out, "The %d boxes were read, but only a classifier uses them.\n", model.Boxes())
+	}
+	if 5*v.Escapes > v.Defective {
+		fmt.Fprintln(
+			out,
+			"It misses over a fifth. These help, in this order: better light and optics, boxes around the "+
+				"defects,\nmore parts, a longer --cycle-time.",
+		)
 	}
 	if len(model.Classes) > 0 {
 		fmt.Fprintf(out, "It names these classes: %s.\n", strings.Join(model.Classes, ", "))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -44,7 +43,17 @@ func (t *teachFlags) registerRecipeFlags(cmd *cobra.Command) {
 	cmd.Long += "\n\nWith --recipe, the folder holds good/, and CLASS/REGION/ for defects, such as missing/screw-2/."
 	cmd.Example += "\n  assayd teach --recipe my-recipes/housing.yaml labelled-housings/"
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
-		forRecipe := []string{"recipe", "tool", "models", "levels", "grade", "size", "recursive"}
+		forRecipe := []string{
+			"recipe",
+			"tool",
+			"models",
+			"levels",
+			"grade",
+			"size",
+			"recursive",
+			"cycle-time",
+			"review-share",
+		}
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 			if t.recipe != "" && flag.Changed && !slices.Contains(forRecipe, flag.Name) {
 				err = fmt.Errorf("%w: --%s does not apply with --recipe: leave it out", usage.Err, flag.Name)
@@ -67,8 +76,8 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 	if err != nil {
 		return err
 	}
-	req := teach.Request{}
-	if req.Grade, req.Backbone, err = t.chooseGrade(out, cfg.Models.Dir); err != nil {
+	req, err := t.request(out, cfg.Models.Dir)
+	if err != nil {
 		return err
 	}
 	names := slices.Sorted(maps.Keys(versions))
@@ -86,7 +95,7 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 
 	var tools []taughtTool
 	for _, name := range names {
-		model, err := t.trainTool(ctx, cfg, req, r, name, set.byModel[name])
+		model, err := trainTool(ctx, cfg, req.ForRecipe(r, name), set.byModel[name])
 		if err != nil {
 			return fmt.Errorf("teach %s: %w", name, err)
 		}
@@ -161,15 +170,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 }
 
 // trainTool trains one model.
-func (t teachFlags) trainTool(
-	ctx context.Context,
-	cfg config.Config,
-	req teach.Request,
-	r *inspection.Recipe,
-	name string,
-	c *crops,
-) (*teach.Model, error) {
-	req.Side = cmp.Or(t.size, teach.ToolSide(r, name, req.Grade))
+func trainTool(ctx context.Context, cfg config.Config, req teach.Request, c *crops) (*teach.Model, error) {
 	req.Defects = c.defects
 	req.Good = func(yield func(teach.GoodImage, error) bool) {
 		for _, im := range c.good {
@@ -178,11 +179,7 @@ func (t teachFlags) trainTool(
 			}
 		}
 	}
-	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return nil, err
-	}
-	return model, model.ShareFalseCalls(r)
+	return teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
 }
 
 // reportTools prints how each tool did on held-out parts at the recipe's thresholds, and what to do next.
@@ -214,17 +211,37 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		for _, s := range tool.model.Skipped {
 			fmt.Fprintf(out, "Nothing was learned from %s: %v\n", s.Name, s.Err)
 		}
-		if v := tool.model.Validation; v.Balanced {
+		if v := tool.model.Validation; v.Labelled {
 			printContradicted(out, v)
 		}
 		if err := t.reportOutliers(out, tool.model); err != nil {
 			return err
 		}
 	}
+	printToolChoices(out, r, tools)
 	fmt.Fprintf(out, "\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
 		"A node that runs already takes each model with 'assay models push' and 'assay models activate'.\n",
 		os.Args[0], shellQuote(t.models), shellQuote(filepath.Dir(t.recipe)))
 	return nil
+}
+
+// printToolChoices gives the speed of a part as if all regions had the slowest model.
+func printToolChoices(out io.Writer, r *inspection.Recipe, tools []taughtTool) {
+	var choices []teach.Choice
+	for _, tool := range tools {
+		c := tool.model.Choice
+		if len(c.Candidates) > 1 {
+			fmt.Fprintf(out, "\nFor %s:", tool.name)
+			printCandidates(out, c.Candidates)
+		}
+		choices = append(choices, c)
+	}
+	slowest := slices.MaxFunc(choices, func(a, b teach.Choice) int { return int(a.PartTime - b.PartTime) })
+	printRate(out, slowest)
+	if r.Budget < slowest.PartTime {
+		fmt.Fprintf(out, "Warning: frames may be late with the recipe's budget: write budget: %s\n", slowest.Budget)
+	}
+	printFallbacks(out, choices...)
 }
 
 // heldOutErrors applies a tool's rules to the held-out scores.

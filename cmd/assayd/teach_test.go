@@ -61,10 +61,12 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		}
 		return out
 	}
-	out := teach("--size=128", covers(t, 0, 3))
+	out := teach("--size=128", "--cycle-time=1m", covers(t, 0, 3))
 	for _, want := range []string{
 		"3 good images",
 		"fewer than 20",
+		"misses is unknown",
+		"budget is 1m0s",
 		"assay stream --recipe cover",
 		"models.dir=" + models,
 	} {
@@ -124,10 +126,11 @@ func TestTeachRejectsBadArguments(t *testing.T) {
 		args []string
 		want string
 	}{
-		"nothing":        {nil, "no images"},
-		"no name":        {[]string{good}, "--name"},
-		"a path as name": {[]string{"--name", "../x", good}, "--name"},
-		"a shipped name": {[]string{"--name", "steel", good}, "comes with every node"},
+		"nothing":                {nil, "no images"},
+		"no name":                {[]string{good}, "--name"},
+		"a path as name":         {[]string{"--name", "../x", good}, "--name"},
+		"a share without a unit": {[]string{"--name=x", "--review-share=0.2", good}, "percent sign"},
+		"a shipped name":         {[]string{"--name", "steel", good}, "comes with every node"},
 	} {
 		_, err := runCommand(t, append([]string{"teach"}, c.args...)...)
 		if !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), c.want) {

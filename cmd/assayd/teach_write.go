@@ -87,7 +87,7 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 		if p.Excluded {
 			outliers = append(outliers, line)
 			names = append(names, shellQuote(t.fileOf(p.Name)))
-		} else if !model.Validation.Balanced || p.KeptOutlier { // else see printValidation
+		} else if !model.Validation.Labelled || p.KeptOutlier { // else see printValidation
 			suspects = append(suspects, line)
 		}
 	}

@@ -307,6 +307,7 @@ func (d *recipeParser) policies() {
 		d.keep(d.object(n, "keep", keysOf[keepKeys]()...))
 	}
 	d.spotCheck()
+	d.reviewShare()
 }
 
 func (d *recipeParser) spotCheck() {

@@ -25,15 +25,31 @@ func (d *recipeParser) release() {
 		MaxFalseCalls: 1,
 		OtherApprover: o.choice("approver", "any", "other") == "other",
 	}
-	// A bare number could be a count, a share or a percentage.
 	const remedy = "write a share of the good images, from 0% to 100%"
 	if n := o.scalar("max_false_calls", "a percentage", remedy, "!!str"); n != nil {
-		number, isPercent := strings.CutSuffix(n.Value, "%")
-		percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-		if inRange := percent >= 0 && percent <= 100; !isPercent || err != nil || !inRange {
+		share, ok := parsePercentage(n.Value)
+		if !ok {
 			d.fail(n, "release.max_false_calls", remedy, "%q is not allowed", clip(n.Value))
 		}
-		rule.MaxFalseCalls = percent / 100
+		rule.MaxFalseCalls = share
 	}
 	d.recipe.Release = rule
+}
+
+func (d *recipeParser) reviewShare() {
+	const remedy = "write a share of the good parts above 0% and up to 50%, such as 5%"
+	if n := d.root.scalar("review_share", "a percentage", remedy, "!!str"); n != nil {
+		share, ok := parsePercentage(n.Value)
+		if !ok || share == 0 || share > 0.5 {
+			d.fail(n, "review_share", remedy, "%q is not allowed", clip(n.Value))
+		}
+		d.recipe.ReviewShare = share
+	}
+}
+
+// parsePercentage returns a share, 0..1. It refuses a bare number, which could be a count, a share or a percentage.
+func parsePercentage(text string) (share float64, ok bool) {
+	number, isPercent := strings.CutSuffix(text, "%")
+	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	return percent / 100, isPercent && err == nil && percent >= 0 && percent <= 100
 }

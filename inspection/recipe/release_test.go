@@ -31,3 +31,13 @@ func TestReleaseRule(t *testing.T) {
 		}
 	}
 }
+
+func TestReviewShare(t *testing.T) {
+	for text, want := range map[string]float64{"5%": 0.05, "50%": 0.5, "0%": 0, "51%": 0, "0.05": 0} {
+		yaml := "name: r\nmodel: m\nbudget: 1s\nclasses: {a: {review_at: 0.5}}\nreview_share: " + text
+		r, err := recipe.Parse("", []byte(yaml), nil)
+		if (err != nil) != (want == 0) || err == nil && r.ReviewShare != want {
+			t.Errorf("%s: got %+v, %v; want %g, where 0 is an error", text, r, err, want)
+		}
+	}
+}

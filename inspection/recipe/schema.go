@@ -63,9 +63,13 @@ type Schema struct {
 	Fallback string `yaml:"fallback"`
 	// Which images of PASS frames are kept. Images of all other frames always are.
 	Keep keepKeys `yaml:"keep"`
-	// A random sample of the PASS frames goes to review, with its images. No part is held. Values: `none`, `all`,
-	// `1/N`.
+	// This share of the PASS frames goes to review, with its images: at random, and high scores more often. No part is
+	// held. Values: `none`, `all`, `1/N`.
 	SpotCheck string `yaml:"spot_check"`
+	// The share of good parts that the plant is willing to review. It caps the thresholds that are proposed for taught
+	// models, and changes no verdict by itself. Values: above `0%`, up to `50%`. Default: 10% of the taught parts, and
+	// later 5% of the line's.
+	ReviewShare string `yaml:"review_share"`
 	// What the page calls a part, by language tag, such as `{en: board, zh-CN: 板}`. Default: part.
 	Noun map[string]string `yaml:"noun"`
 	// What a report must show before the next change is released. Default: no rule.

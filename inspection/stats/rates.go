@@ -24,16 +24,37 @@ func exactRate(count, of int, miss float64) inspection.Rate {
 
 // upperLimit finds by bisection the rate at which k or fewer events in n trials have the probability tail.
 func upperLimit(k, n int, tail float64) float64 {
-	low := float64(k) / float64(n)
-	high := 1.0
-	for high-low > 1e-10 {
-		if p := (low + high) / 2; binomialCDF(k, n, p) > tail {
-			low = p
+	return bisect(float64(k)/float64(n), 1, func(p float64) bool { return binomialCDF(k, n, p) > tail })
+}
+
+// bisect returns the point between low and high at which below turns false.
+func bisect(low, high float64, below func(float64) bool) float64 {
+	for range 36 {
+		if middle := (low + high) / 2; below(middle) {
+			low = middle
 		} else {
-			high = p
+			high = middle
 		}
 	}
 	return high
+}
+
+// gammaQuantile returns the quantile q, from 0.001 to 0.999, of the gamma distribution with a mean and a variance.
+func gammaQuantile(q, mean, variance float64) float64 {
+	if mean == 0 {
+		return 0
+	}
+	shape := mean * mean / variance
+	logGamma, _ := math.Lgamma(shape + 1)
+	return variance / mean * bisect(0, shape+5*math.Sqrt(shape)+5, func(x float64) bool {
+		cdf := 0.0 // by the series of the incomplete gamma function, Abramowitz and Stegun 6.5.29
+		term := math.Exp(shape*math.Log(x) - x - logGamma)
+		for n := 1.0; term > 1e-15*cdf; n++ {
+			cdf += term
+			term *= x / (shape + n)
+		}
+		return cdf < q
+	})
 }
 
 // binomialCDF needs k/n < p < 1. The terms then fall from k downwards, so the sum can stop early.
@@ -49,31 +70,6 @@ func binomialCDF(k, n int, p float64) (sum float64) {
 		term *= float64(k) / float64(n-k+1) * (1 - p) / p
 	}
 	return sum
-}
-
-// LineErrors estimates both error rates from a stratified sample: the decided frames of each verdict stand for all
-// frames with that verdict. Each stratum gets an exact 97.5 % interval, so that both hold together at 95 %
-// (Bonferroni). A rate is unknown while a stratum has frames and no decision.
-func LineErrors(called, passed inspection.ReviewedFrames) inspection.ErrorRates {
-	goodCalled := extrapolate(called.Good, called)
-	goodPassed := extrapolate(passed.Good, passed)
-	badCalled := extrapolate(called.Defective, called)
-	badPassed := extrapolate(passed.Defective, passed)
-	for _, s := range []inspection.ReviewedFrames{called, passed} {
-		if s.Frames > 0 && s.Good+s.Defective == 0 {
-			return inspection.ErrorRates{FalseCalls: RateOf(0, 0), Escapes: RateOf(0, 0)}
-		}
-	}
-	return inspection.ErrorRates{FalseCalls: shareOf(goodCalled, goodPassed), Escapes: shareOf(badPassed, badCalled)}
-}
-
-// extrapolate scales a count among the decided frames to all frames of the stratum. The result is in frames.
-func extrapolate(count int, s inspection.ReviewedFrames) inspection.Rate {
-	r := exactRate(count, s.Good+s.Defective, alpha/2)
-	r.Value *= float64(s.Frames)
-	r.Low *= float64(s.Frames)
-	r.High *= float64(s.Frames)
-	return r
 }
 
 // shareOf returns wrong/(wrong+right), where both are numbers of frames.

@@ -25,31 +25,28 @@ func TestRateOfIsClopperPearson(t *testing.T) {
 	}
 }
 
-// Operators decide half of the calls and a twentieth of the passed frames. Their plain ratio would be far off.
+// Operators decide half of the calls and half of the spot checks. Their plain ratio would be far off.
 func TestLineErrorsCoverTheTrueRates(t *testing.T) {
 	const lines, frames, defective, falseCalls, escapes = 200, 4000, 0.05, 0.04, 0.2
 	random := rand.New(rand.NewPCG(1, 2))
 	var missed int
 	var sum [2]float64
 	for range lines {
-		var called, passed inspection.ReviewedFrames
+		var sample LineSample
 		for range frames {
-			bad := random.Float64() < defective
-			stratum := &passed
-			looked := 0.05
-			if x := random.Float64(); bad && x >= escapes || !bad && x < falseCalls {
-				stratum = &called
-				looked = 0.5
+			f := LineFrame{Truth: inspection.TruthGood, Passed: random.Float64() >= falseCalls, Chance: 0.1}
+			if random.Float64() < defective {
+				f.Truth = inspection.TruthDefective
+				f.Passed = random.Float64() < escapes
 			}
-			switch stratum.Frames++; {
-			case random.Float64() >= looked:
-			case bad:
-				stratum.Defective++
-			default:
-				stratum.Good++
+			f.Missed = f.Passed
+			f.SpotCheck = f.Passed && random.Float64() < f.Chance
+			if random.Float64() < 0.5 {
+				f.Truth = inspection.TruthUndecided
 			}
+			sample.Add(f, 1)
 		}
-		got := LineErrors(called, passed)
+		got := inspection.ErrorRates{FalseCalls: sample.FalseCalls(), Escapes: sample.Escapes()}
 		sum[0] += got.FalseCalls.Value / lines
 		sum[1] += got.Escapes.Value / lines
 		if got.FalseCalls.Low > falseCalls || got.FalseCalls.High < falseCalls ||
@@ -63,13 +60,40 @@ func TestLineErrorsCoverTheTrueRates(t *testing.T) {
 }
 
 func TestLineErrorsClaimNothingWithoutEvidence(t *testing.T) {
-	type frames = inspection.ReviewedFrames
-	got := LineErrors(frames{Frames: 9, Good: 4, Defective: 5}, frames{Frames: 500})
-	if got.Escapes.Of+got.FalseCalls.Of > 0 {
-		t.Errorf("without spot checks: got %+v, want unknown rates", got)
+	call := LineFrame{Truth: inspection.TruthDefective}
+	check := LineFrame{Passed: true, SpotCheck: true, Chance: 0.15, Truth: inspection.TruthGood}
+	for name, frames := range map[string][]LineFrame{
+		"only calls":           {call},
+		"no spot checks":       {call, {Passed: true}},
+		"only returned parts":  {call, {Passed: true, Chance: 0.15, Truth: inspection.TruthDefective, Missed: true}},
+		"an undecided stratum": {call, check, {Passed: true, SpotCheck: true, Chance: 0.025}},
+		"undecided calls":      {{}, check},
+	} {
+		var sample LineSample
+		for _, f := range frames {
+			sample.Add(f, 10)
+		}
+		if sample.Escapes() != RateOf(0, 0) || sample.FalseCalls() != RateOf(0, 0) {
+			t.Errorf("%s: got %+v and %+v, want unknown rates", name, sample.Escapes(), sample.FalseCalls())
+		}
 	}
-	if got := LineErrors(frames{}, frames{Frames: 10, Good: 10}); got.FalseCalls != RateOf(0, 10) ||
-		got.Escapes.Of > 0 {
-		t.Errorf("without calls: got %+v, want 0 of 10 false calls, and unknown escapes", got)
+	var sample LineSample
+	sample.Add(check, 10)
+	if sample.FalseCalls() != RateOf(0, 10) || sample.Escapes().Of > 0 {
+		t.Errorf("without calls: got %+v, want 0 of 10 false calls, and unknown escapes", sample)
+	}
+}
+
+// With one weight, Fay and Feuer's limits are the exact Poisson limits: 1.6235 and 11.6683 for a count of 5.
+func TestEscapesHaveTheGammaInterval(t *testing.T) {
+	const found = 1_000_000
+	var sample LineSample
+	sample.Add(LineFrame{Truth: inspection.TruthDefective}, found)
+	sample.Add(LineFrame{Passed: true, SpotCheck: true, Chance: 0.1, Truth: inspection.TruthDefective, Missed: true}, 5)
+	got := sample.Escapes()
+	for want, rate := range map[float64]float64{16.235: got.Low, 50: got.Value, 116.683: got.High} {
+		if missed := found * rate / (1 - rate); math.Abs(missed-want) > 0.01 {
+			t.Errorf("got %g missed defects, want %g", missed, want)
+		}
 	}
 }

@@ -26,7 +26,9 @@ func (c *Coordinator) commit(
 	setup := c.touchesSetup(frame)
 	cutOff := c.cutOff(frame)
 	passes := j.Verdict == inspection.Pass && stopped == "" && !setup && cutOff == ""
-	j.SpotCheck = passes && !frame.Simulated && !master && f.job.Recipe.SpotChecks(frame.Key)
+	if passes && !frame.Simulated && !master {
+		j.SpotCheck, j.SpotCheckChance = c.sampler.Draw(f.job.Recipe, frame, &j)
+	}
 	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	if stopped != "" {

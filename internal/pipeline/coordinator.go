@@ -72,6 +72,7 @@ type Coordinator struct {
 	retention *imageRetention
 	baseline  *frozen.Baseline
 	pending   pendingFrames
+	sampler   inspection.SpotChecker
 	timers    sync.Pool // see pooledTimer
 
 	engineCtx context.Context // for the engine; cancelled when Close stops waiting

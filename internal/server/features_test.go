@@ -30,7 +30,9 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 	noModels, err := models.Open(models.Dir(t.TempDir()))
 	noError(t, err)
 	sets := testset.New(testSets(st), fakeImages{})
-	replays := replay.New(replay.Deps{Store: replay.SQLStore{Store: st}, TestSets: sets, Log: log})
+	replays := replay.New(
+		replay.Deps{Store: replay.SQLStore{Store: st}, Catalog: noRecipes{}, TestSets: sets, Log: log},
+	)
 	echo := echoRecipe{&fakeCatalog{ready: true}}
 	return []api.Feature{
 		sets.Feature(log),
@@ -44,6 +46,12 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		containment.New(st, replays, log).Feature(),
 	}
 }
+
+type noRecipes struct{ replay.Catalog }
+
+func (noRecipes) Recipes() []inspection.RecipeStatus { return nil }
+
+func (noRecipes) WithoutGoldenDefect() []inspection.ModelRef { return nil }
 
 func noError(t *testing.T, err error) {
 	t.Helper()

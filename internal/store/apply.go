@@ -335,6 +335,7 @@ func (t *Tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"node", j.Node},
 		{"device", j.Device},
 		{"spot_check", j.SpotCheck},
+		{"spot_chance", billionths(j.SpotCheckChance)},
 		{"at", Micros(j.At)},
 		{"heatmap", j.heatmap},
 		{"heatmap_png", j.heatmapPNG()},

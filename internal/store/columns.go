@@ -119,3 +119,19 @@ func fromMicros(v sql.NullInt64) time.Time {
 	}
 	return time.UnixMicro(v.Int64).UTC()
 }
+
+// billionths is how a share, 0..1, is stored. The schemas have no floating-point type.
+func billionths(share float64) int64 { return int64(share*1e9 + 0.5) }
+
+// ShareColumn scans billionths into a share, 0..1.
+type ShareColumn struct{ Share *float64 }
+
+// Scan implements sql.Scanner.
+func (c ShareColumn) Scan(src any) error {
+	n, ok := src.(int64)
+	if !ok {
+		return fmt.Errorf("a share is stored as %T, not as an integer", src)
+	}
+	*c.Share = float64(n) / 1e9
+	return nil
+}

@@ -116,6 +116,7 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 			{"j.node", &j.Node},
 			{"j.device", &j.Device},
 			{"j.spot_check", &j.SpotCheck},
+			{"j.spot_chance", ShareColumn{&j.SpotCheckChance}},
 			{"j.at", TimeColumn{&j.At}},
 			{"j.heatmap", JSONColumn{&j.Heatmap}},
 			{png, &j.png},

@@ -181,7 +181,7 @@ func TestSchemaConstraintsRefuseInvalidRows(t *testing.T) {
 				"'d', 1, 'FAIL', 'model', 0, 0, 8)",
 			"another's judgement": "INSERT INTO judgements SELECT 2 << 20, result, role, verdict, " +
 				"source, reason, detail, defects, regions, codes, facts, timings, model_name, model_version, model_digest, " +
-				"recipe_name, recipe_revision, recipe_digest, node, device, spot_check, at, heatmap, " +
+				"recipe_name, recipe_revision, recipe_digest, node, device, spot_check, spot_chance, at, heatmap, " +
 				"heatmap_png FROM judgements WHERE result = 1",
 			"an unknown kind of disposition": "INSERT INTO dispositions (result, kind, judgement, defect_id, " +
 				"operator, comment) VALUES (1, 'fine', 0, 0, 'o', '')",

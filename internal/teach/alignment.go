@@ -150,6 +150,9 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 	for i, im := range m.Images {
 		m.Images[i].cut = &cut{pose: c.poses[im.Name], template: m.Frames[0]}
 	}
+	for i, d := range m.Defects {
+		m.Defects[i].Guess = c.poses[d.Name].BoxToFrame(d.Guess)
+	}
 	count := map[inspection.Size]int{}
 	for name := range m.facts {
 		f := c.facts[name]

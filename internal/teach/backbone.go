@@ -13,8 +13,7 @@ import (
 const BackboneFile = "dinov2-small.onnx"
 
 // FineHint is for users whose model gets grade standard because BackboneFile is missing.
-const FineHint = "Grade fine finds smaller defects: run `make fine` and copy " +
-	BackboneFile + " into models.dir."
+const FineHint = "To get fine, run `make fine`, copy " + BackboneFile + " into models.dir, and teach again."
 
 // FindBackbone reads BackboneFile from the first folder that has it. Empty names are skipped. The error wraps
 // fs.ErrNotExist if none has it.

@@ -27,6 +27,17 @@ type LearnedDefect struct {
 	Class   string
 	Part    string
 	Score   float64 // below 0.5 the model passes this image, although it learned from it
+	// Guess is where the model sees the defect, in px of the image as it was given.
+	Guess inspection.Box
+	given inspection.Size
+}
+
+// Boxes counts the boxes of the learned defects. Only a model with Validation.Classifier uses them.
+func (m *Model) Boxes() (n int) {
+	for _, d := range m.Defects {
+		n += len(d.Boxes)
+	}
+	return n
 }
 
 // loadDefects puts each image into m.Defects or m.Skipped.
@@ -62,6 +73,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 		}
 	}
 	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part}
+	out.given = inspection.Size{Width: im.facts.Width, Height: im.facts.Height}
 	w := float64(m.Size.Width)
 	h := float64(m.Size.Height)
 	x := w / float64(im.facts.Width)

@@ -27,7 +27,7 @@ const minContrast = 2
 //
 // Decoding is scaled only if all images are large JPEGs. Other formats are always decoded in full, so a model that was
 // taught from them would see other pixels in a JPEG than it has learned.
-func (m *Model) chooseInput(ctx context.Context, req Request) error {
+func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 	var ratios []float64
 	allJPEG := true
 	count := map[inspection.Size]int{}
@@ -59,7 +59,7 @@ func (m *Model) chooseInput(ctx context.Context, req Request) error {
 		return nil
 	}
 	slices.Sort(ratios)
-	m.Size = taught.SizeFor(ratios[len(ratios)/2], cmp.Or(req.Side, m.Grade.DefaultSide()))
+	m.Size = taught.SizeFor(ratios[len(ratios)/2], side)
 	if allJPEG && req.BaseDecode == "" {
 		m.Decode = taught.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
 	}
@@ -79,8 +79,11 @@ type trainingSet struct {
 
 // wasAdded reports whether an image came after the first version.
 func (s trainingSet) wasAdded(i int) bool {
-	return s.added[i] || !s.fromBase[i] && slices.Contains(s.fromBase, true)
+	return s.added[i] || !s.fromBase[i] && s.hasBase()
 }
+
+// hasBase reports whether a base version is extended.
+func (s trainingSet) hasBase() bool { return slices.Contains(s.fromBase, true) }
 
 // loadImages resizes each image to the model's input. Unreadable, blank and duplicate images go to m.Skipped.
 func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {

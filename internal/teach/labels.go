@@ -14,10 +14,9 @@ const (
 	folds = 5
 	// minClassImages is the number of images from which a class is named.
 	minClassImages = 3
-	// These bound what labels cost on unknown defects. A model calls every image whose nearest-neighbour distance is
-	// this many times the threshold that its good images alone would give.
-	maxRatioAlone          = 1.5
-	maxRatioWithClassifier = 2
+	// grossRatio bounds what a classifier costs on unknown defects. A model calls every image whose nearest-neighbour
+	// distance is this many times the threshold that its good images alone would give.
+	grossRatio = 2
 	// aurocNoise is the loss of held-out AUROC that does not count against a classifier. The nearest-neighbour score
 	// often finds all of a few defects by luck.
 	aurocNoise = 0.01
@@ -213,19 +212,6 @@ func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best
 		}
 	}
 	return best
-}
-
-// balance sets the threshold from the held-out distances, and the classifier's floor from the threshold.
-func (t *trainer) balance(s *taught.Scorer, e evidence, good []int) {
-	c := s.Classifier
-	ratio := maxRatioAlone
-	if c != nil {
-		ratio = maxRatioWithClassifier
-	}
-	s.Threshold = taught.BalancedThreshold(t.heldOut(e, c, good), t.heldOut(e, c, t.defective()), ratio)
-	if c != nil {
-		c.Floor = s.Threshold / (ratio * taught.Threshold(t.heldOut(e, nil, good)))
-	}
 }
 
 // learnClasses trains the naming of defects on their highest patches. Unnamed defects and rare classes together are the

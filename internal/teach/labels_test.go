@@ -180,7 +180,11 @@ func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
 func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 	const good, bad = 10, MinDefects
 	tr := trainer{
-		set:     trainingSet{images: make([]*image.NRGBA, good)},
+		set: trainingSet{
+			images:   make([]*image.NRGBA, good),
+			added:    make([]bool, good),
+			fromBase: make([]bool, good),
+		},
 		defects: make([]LearnedDefect, bad),
 		parts:   taught.Indices(good + bad),
 	}
@@ -190,7 +194,7 @@ func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 		e.logits[0] = append(e.logits[0], []float64{float64(i + i/good*50)})
 	}
 	s := taught.Scorer{Classifier: &taught.Classifier{Gain: 1}}
-	tr.balance(&s, e, taught.Indices(good))
+	tr.setThreshold(&s, e, taught.Indices(good))
 	if s.Threshold < 10 || s.Classifier.Distance(2.1, -9) < s.Threshold ||
 		s.Classifier.Distance(1.9, -9) > s.Threshold {
 		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.Classifier.Floor)
@@ -198,7 +202,7 @@ func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 }
 
 // `teach --recipe` moves the threshold of a first version, and learning must start from there.
-func TestVersionRecordsAThresholdThatNoDefectsSet(t *testing.T) {
+func TestImagesOfOnePartAreOneDefect(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
@@ -212,11 +216,7 @@ func TestVersionRecordsAThresholdThatNoDefectsSet(t *testing.T) {
 	}
 	req.Good = readable(good)
 	m := must(trainSmall(t.Context(), req))
-	if err := m.Rethreshold(0.6); err != nil {
-		t.Fatal(err)
-	}
-	_, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
-	if err != nil || m.Validation.Balanced || math.Abs(training.Threshold-0.6) > 1e-9 {
-		t.Errorf("got %v, balanced %v, threshold %v; want 0.6", err, m.Validation.Balanced, training.Threshold)
+	if m.Validation.Labelled {
+		t.Error("five images of one part count as five defective parts")
 	}
 }

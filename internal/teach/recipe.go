@@ -1,6 +1,7 @@
 package teach
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -16,10 +17,10 @@ model: %[1]s
 %[2]sclasses:
   "*": {review_at: 0.5}        # an operator decides; add reject_at once you have seen how defects score
 report_at: 0.1
-budget: 2s
+budget: %[3]s
 fallback: REVIEW
 keep: {pass: 1MB/s}            # of each camera: the next version is also tested on parts that passed
-spot_check: 1/50               # of the passed frames also go to review, to measure escapes; no part is held
+spot_check: ` + inspection.TaughtSpotCheck + `               # of the passed frames go to review, to measure escapes
 `
 
 // needsQuotes matches the valid names that YAML may read as something other than text.
@@ -29,10 +30,13 @@ var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
 func TemplateFolder(name string) string { return name + "-template" }
 
 // RecipeText returns the first recipe of a product. limits are those of Model.Limits; ignore is in px of the frame.
-func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box, a Alignment) string {
+func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box, a Alignment, c Choice) string {
 	var b strings.Builder
 	b.WriteString(recipe.ReferenceYAML(a.Reference, TemplateFolder(name)))
 	b.WriteString(limits.YAML())
+	if c.ReviewShare > 0 {
+		fmt.Fprintf(&b, "review_share: %.4g%%\n", 100*c.ReviewShare)
+	}
 	if len(ignore) > 0 {
 		b.WriteString("regions:                       # the model is blind here: these may grow, but not shrink\n")
 	}
@@ -43,5 +47,5 @@ func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.
 	if needsQuotes.MatchString(name) {
 		name = strconv.Quote(name)
 	}
-	return fmt.Sprintf(recipeText, name, b.String())
+	return fmt.Sprintf(recipeText, name, b.String(), cmp.Or(c.Budget, defaultBudget))
 }

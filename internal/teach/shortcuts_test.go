@@ -230,7 +230,7 @@ func TestDecodingIsChosenOnceAndKept(t *testing.T) {
 		"a base that hides": {[]GoodImage{base, largeJPEG}, "", ""},
 	} {
 		var m Model
-		err := m.chooseInput(t.Context(), Request{Good: readable(c.images), Side: taught.MinSide, BaseDecode: c.base})
+		err := m.chooseInput(t.Context(), Request{Good: readable(c.images), BaseDecode: c.base}, taught.MinSide)
 		if m.Decode != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("%s: decode %q, %v; want %q", name, m.Decode, err, c.want)
 		}

@@ -9,7 +9,9 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
@@ -43,18 +45,30 @@ type GoodImage struct {
 // Request holds the training data and options. A new version is trained from scratch, on the base version's images and
 // the new ones.
 type Request struct {
-	Grade taught.Grade // empty: taught.Standard
+	// Grade and Side are chosen by Train if both are zero: see Choice. With only Side, the grade is taught.Standard.
+	Grade taught.Grade
 	// Backbone is what grade fine needs: the result of FindBackbone, or the model.onnx of any model of that grade.
 	Backbone []byte
-	// Good is ranged over twice. An error beside an image says why it cannot be read.
+	// Good is ranged over several times. An error beside an image says why it cannot be read.
 	Good    iter.Seq2[GoodImage, error]
 	Defects []DefectImage
+	// SelectedDefects says that a model has called some of Defects on the line. They then do not count as independent.
+	SelectedDefects bool
 	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
 	Ignore []inspection.Box
 	Frame  inspection.Size
 	// Side sets the input area to Side x Side px; 0 means the grade's default. It is ignored if there are images with
 	// GoodImage.FromBase.
 	Side int
+	// MaxSide, px, bounds the default and the chosen side. 0: no bound.
+	MaxSide int
+	// CycleTime is the time from one part to the next. 0: DefaultCycleTime is assumed.
+	CycleTime time.Duration
+	// RunsPerPart counts the views and regions of a part; 0 means 1. They share half of the cycle time. Each is also one
+	// more chance of a false call, so they share ReviewShare too (Bonferroni).
+	RunsPerPart int
+	// ReviewShare is the share of good parts, up to MaxReviewShare, that may be called. 0: DefaultReviewShare.
+	ReviewShare float64
 	// BaseDecode is the decode of the base version's input, which the new version keeps. Images with GoodImage.FromBase
 	// require it, because they were decoded in that way.
 	BaseDecode models.Decode
@@ -63,19 +77,27 @@ type Request struct {
 	Turns int
 	// FloatOnly saves the time for the int8 graph.
 	FloatOnly bool
-	// RandomBank, if not 0, replaces the coreset by this many random patches. Evaluations use it as a baseline.
-	RandomBank int
-	// Progress, if not nil, is called after each image's features, and with done == total at the end.
+	// Progress, if not nil, is called after each image's features, and with done == total at the end. It starts again for
+	// each candidate that is trained.
 	Progress func(done, total int)
+	// OnCandidate, if not nil, is called after each grade and size that was considered. Chosen is not set yet.
+	OnCandidate func(Candidate)
 }
 
-// validate returns the backbone of grade fine, or nil for grade standard.
+func (r Request) runs() int { return max(r.RunsPerPart, 1) }
+
+// validate returns the backbone of grade fine, or nil if only standard can be trained.
 func (r Request) validate() (dino *taught.DINO, err error) {
 	switch {
 	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
 		err = fmt.Errorf("%w: an input size of %d px: want %d to %d",
 			inspection.ErrInvalid, r.Side, taught.MinSide, taught.MaxSide)
-	case r.Grade == taught.Fine:
+	case !(r.ReviewShare >= 0 && r.ReviewShare <= MaxReviewShare):
+		err = fmt.Errorf("%w: a review share of %g %%: want at most %g %%",
+			inspection.ErrInvalid, 100*r.ReviewShare, 100*MaxReviewShare)
+	case r.CycleTime != 0 && (r.CycleTime < time.Millisecond || r.CycleTime > time.Hour):
+		err = fmt.Errorf("%w: a cycle time of %s: want 1ms to 1h", inspection.ErrInvalid, r.CycleTime)
+	case r.Grade == taught.Fine, r.chooses() && r.Backbone != nil:
 		if dino, err = taught.ReadDINO(r.Backbone); err != nil {
 			err = fmt.Errorf("the backbone of grade fine: %w; `make fine` writes %s", err, BackboneFile)
 		}
@@ -101,6 +123,8 @@ type Model struct {
 	Images        []ScoredImage     // the good images that could be decoded
 	Defects       []LearnedDefect   // the defective images that were learned
 	Skipped       []SkippedImage    // the images that could not be used
+	// Choice has no times for a later version, and for a stated grade or size with FloatOnly.
+	Choice Choice
 	// Validation says how the model judges images that it has not learned.
 	Validation Validation
 	// Classes lists the defect classes that the model names, sorted. It calls any other defect "anomaly".
@@ -117,6 +141,7 @@ type Model struct {
 	goldenMargin float64
 	float, int8  graphSource
 	turns        int
+	independent  bool // see trainer
 }
 
 // ScoredImage is a good image with its held-out score.
@@ -149,45 +174,58 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 // Train builds a PatchCore model from at least 3 good images of one product and view. Outliers are excluded, except
 // when a base version is extended, because a user then chose the new images.
 //
-// With MinDefects defective parts it also cross-validates a classifier of patches, and the threshold balances the
-// held-out false calls and escapes. With fewer, the threshold is the 90th percentile of the first version's held-out
-// distances, and added images never raise it.
+// With MinDefects defective parts it also cross-validates a classifier of patches. Threshold has the rule for the
+// threshold.
 //
-// Train runs on the calling goroutine and is deterministic. Errors wrap inspection.ErrInvalid or ErrUnavailable, or
-// come from ctx.
+// Train runs on the calling goroutine, and is deterministic for a grade and size. Errors wrap inspection.ErrInvalid or
+// ErrUnavailable, or come from ctx.
 func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
 	dino, err := req.validate()
 	if err != nil {
 		return nil, err
-	}
-	m := &Model{Grade: cmp.Or(req.Grade, taught.Standard)}
-	if err := m.chooseInput(ctx, req); err != nil {
-		return nil, err
-	}
-	set, err := m.load(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	if n := len(set.names); n < minImages {
-		return nil, fmt.Errorf("%w: %d different good images: give at least %d, better 20 or more%s",
-			inspection.ErrInvalid, n, minImages, m.skipReasons())
 	}
 	rt, err := ort.New(cfg.Runtime, log)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rt.Close() }()
+	backbones := map[taught.Grade]*taught.DINO{taught.Fine: dino}
+	isTimed := req.chooses() || req.BaseDecode == "" && !req.FloatOnly
+	s := search{Request: req}
+	s.plan = func(ctx context.Context, s setting) (*Model, time.Duration, error) {
+		m := &Model{Grade: s.grade}
+		if err := m.chooseInput(ctx, req, s.side); err != nil || !isTimed || len(m.Frames) == 0 {
+			return m, 0, err
+		}
+		took, err := runTime(ctx, rt, taught.Extractor{Size: m.Size, DINO: backbones[m.Grade]}, req.Turns)
+		return m, took, err
+	}
+	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, req, backbones[m.Grade]) }
+	return s.run(ctx)
+}
+
+// train completes a model whose input is chosen.
+func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, dino *taught.DINO) error {
+	set, err := m.load(ctx, req)
+	if err != nil {
+		return err
+	}
+	if n := len(set.names); n < minImages {
+		return fmt.Errorf("%w: %d different good images: give at least %d, better 20 or more%s",
+			inspection.ErrInvalid, n, minImages, m.skipReasons())
+	}
 	t := &trainer{
-		rt:         rt,
-		withInt8:   dino == nil && !req.FloatOnly && req.RandomBank == 0,
-		extractor:  taught.Extractor{Size: m.Size, DINO: dino},
-		set:        set,
-		defects:    m.Defects,
-		randomBank: req.RandomBank,
-		turns:      turnsFor(req.Turns, len(set.images)),
+		rt:          rt,
+		withInt8:    dino == nil && !req.FloatOnly,
+		extractor:   taught.Extractor{Size: m.Size, DINO: dino},
+		set:         set,
+		defects:     m.Defects,
+		independent: !set.hasBase() && !req.SelectedDefects,
+		share:       cmp.Or(req.ReviewShare, DefaultReviewShare) / float64(req.runs()),
+		turns:       turnsFor(req.Turns, len(set.images)),
 	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
-		return nil, err
+		return err
 	}
 	m.turns = req.Turns
 	t.numberParts(taught.Indices(len(set.images)))
@@ -199,13 +237,13 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		}
 	}
 	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
-		return nil, err
+		return err
 	}
 	if err := m.fit(ctx, t); err != nil {
-		return nil, err
+		return err
 	}
 	step()
-	return m, nil
+	return nil
 }
 
 // fit builds the graph and manifest from the images that pass outlier screening.
@@ -253,9 +291,11 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		m.Images = append(m.Images, p)
 	}
 	for k, i := range t.defective() {
-		distance, _ := e.ofAllFolds(scorer.Classifier, i)
+		distance, patches := e.ofAllFolds(scorer.Classifier, i)
 		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
+		m.Defects[k].Guess = m.Size.PeakBox(patches, m.Defects[k].given)
 	}
+	m.independent = t.independent
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness, lighting.RedToBlue)
@@ -298,6 +338,10 @@ func (m *Model) CheckRecipe(file, model string) error {
 	if r.Model.Version != "" {
 		return fmt.Errorf("%w: it names version %s of the model: write model: %s to follow the active one",
 			inspection.ErrInvalid, r.Model.Version, model)
+	}
+	if r.Budget < m.Choice.PartTime {
+		return fmt.Errorf("%w: its budget is shorter than the model's %s: write budget: %s",
+			inspection.ErrInvalid, m.Choice.PartTime.Round(time.Millisecond), m.Choice.Budget)
 	}
 	want, limited := r.SizeOf("")
 	for _, frame := range m.Frames {

@@ -3,9 +3,11 @@ package teach
 import (
 	"image"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -34,18 +36,56 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 	}
 }
 
-func TestKnownDefectsBoundTheThreshold(t *testing.T) {
-	tr := trainer{set: trainingSet{images: make([]*image.NRGBA, 4)}}
-	good := []int{0, 1, 2, 3}
-	for name, tc := range map[string]struct{ original, now, want float64 }{
-		"still found":                {9, 8, 5.2},
-		"hidden by the added image":  {9, 4, 4 * defectMargin},
-		"never found":                {5, 4, 5.2},
-		"now like the typical image": {9, 1.5, 5.2},
+func TestThreshold(t *testing.T) {
+	good := []float64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
+	defects := func(n int, value float64) []float64 { return slices.Repeat([]float64{value}, n) }
+	for name, c := range map[string]struct {
+		independent []float64
+		share, want float64
+	}{
+		"the share caps it":            {nil, 0.1, 9},
+		"less than one part":           {nil, 0.05, 10.04},
+		"a larger share":               {nil, 0.25, 7.5},
+		"29 defects do not lift it":    {defects(29, 13), 0.1, 9},
+		"30 defects lift it half way":  {defects(30, 13), 0.1, 11},
+		"one missed defect forbids it": {append(defects(40, 13), 8), 0.1, 9},
+		"gross defects":                {defects(30, 1000), 0.1, 15},
 	} {
-		got := tr.threshold(good[:3], good, []float64{1, 2, 6, 9, tc.original}, []float64{1, 2, 6, 9, tc.now})
-		if math.Abs(got-tc.want) > 1e-9 {
-			t.Errorf("%s: threshold %v, want %v", name, got, tc.want)
+		if got := Threshold(good, c.independent, c.share); math.Abs(got-c.want) > 1e-9 {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlySamplesOfThirtyPartsLiftTheThreshold(t *testing.T) {
+	const good = 11
+	for name, c := range map[string]struct {
+		twin, selected bool
+		want           float64
+	}{
+		"30 parts":                  {want: 11},
+		"30 images of 29 parts":     {twin: true, want: 9},
+		"a model may have selected": {selected: true, want: 9},
+	} {
+		tr := trainer{
+			share:   DefaultReviewShare,
+			defects: make([]LearnedDefect, MinIndependentDefects),
+			parts:   taught.Indices(good + MinIndependentDefects),
+		}
+		tr.set.images = make([]*image.NRGBA, good)
+		tr.set.added = make([]bool, good)
+		tr.set.fromBase = make([]bool, good)
+		tr.independent = !c.selected
+		if c.twin {
+			tr.parts[good+1] = good
+		}
+		e := evidence{nearest: slices.Repeat([][]float64{{13}}, len(tr.parts))}
+		for i := range good {
+			e.nearest[i] = []float64{float64(i)}
+		}
+		var s taught.Scorer
+		if tr.setThreshold(&s, e, taught.Indices(good)); math.Abs(s.Threshold-c.want) > 1e-9 {
+			t.Errorf("%s: %v, want %v", name, s.Threshold, c.want)
 		}
 	}
 }

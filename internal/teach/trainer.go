@@ -21,23 +21,22 @@ const (
 	screeningPatches = 10_000
 	// outlierScore is the score above which an image is excluded: its distance is twice the threshold.
 	outlierScore = 2. / 3
-	// defectMargin keeps a known defect above the threshold on a CPU that rounds differently.
-	defectMargin = 0.99
 )
 
 // trainer fits a model. Its images are numbered: the good ones first, then those with defects, then turned copies.
 type trainer struct {
-	rt         inference.Runtime
-	extractor  taught.Extractor
-	set        trainingSet
-	defects    []LearnedDefect
-	randomBank int           // see Request
-	turns      int           // see Request; at least 1
-	withInt8   bool          // the model also gets an int8 graph
-	parts      []int         // of each image
-	foldOf     map[int]int   // by part
-	maps       []features    // see taught.Extractor.Widths
-	banks      []*memoryBank // set by fit
+	rt          inference.Runtime
+	extractor   taught.Extractor
+	set         trainingSet
+	defects     []LearnedDefect
+	share       float64       // of the good images that may be called
+	independent bool          // no model has selected the defects
+	turns       int           // see Request; at least 1
+	withInt8    bool          // the model also gets an int8 graph
+	parts       []int         // of each image
+	foldOf      map[int]int   // by part
+	maps        []features    // see taught.Extractor.Widths
+	banks       []*memoryBank // set by fit
 }
 
 // scored is the number of images that are no turned copies.
@@ -149,10 +148,10 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 		return nil, nil, err
 	}
 	outliers = taught.Outliers(robust, embeddings)
-	if slices.Contains(t.set.fromBase, true) {
+	if t.set.hasBase() {
 		return excluded, outliers, nil
 	}
-	threshold := taught.Threshold(pick(distances, falseIndices(outliers)))
+	threshold := taught.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
 	for i, d := range distances {
 		excluded[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
 	}
@@ -167,23 +166,16 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evidence, err error) {
 	t.numberParts(good)
 	patches := t.extractor.Size.Patches()
-	size := bankImages * min(t.turns, maxTurnedBanks) * patches
-	random := size / 2
-	if t.randomBank > 0 {
-		size = t.randomBank
-		random = t.randomBank
-	}
+	size := bankSize(t.extractor.Size, t.turns)
 	first, added := t.firstAndAdded(good)
 	total := make([]float64, len(t.parts)*patches)
-	original := slices.Clone(total) // without the added images in the banks
 	bankMaps := pick(t.maps, t.extractor.BankMaps())
 	for _, f := range bankMaps {
-		b, err := f.coreset(ctx, t.withCopies(first), size, random)
+		b, err := f.coreset(ctx, t.withCopies(first), size, size/2)
 		if err != nil {
 			return s, e, err
 		}
 		weight := taught.BankWeight(imageDistances(pick(t.byImage(b.heldOut), first))) / float64(len(bankMaps))
-		accumulate(original, weight, b.heldOut)
 		if err := b.grow(ctx, t.withCopies(added), min(len(added)*t.turns, bankImages)*patches); err != nil {
 			return s, e, err
 		}
@@ -192,16 +184,19 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 		s.Banks = append(s.Banks, taught.Bank{Patches: f.gather(b.members), Weight: weight})
 	}
 	e.nearest = t.byImage(total)
-	if !t.labelled() {
-		s.Threshold = t.threshold(first, good, imageDistances(t.byImage(original)), imageDistances(e.nearest))
-		return s, e, nil
+	if t.labelled() {
+		t.assignFolds(good)
+		if err := t.learnLabels(ctx, &s, &e, good); err != nil {
+			return s, e, err
+		}
 	}
-	t.assignFolds(good)
-	if err := t.learnLabels(ctx, &s, &e, good); err != nil {
-		return s, e, err
-	}
-	t.balance(&s, e, good)
+	t.setThreshold(&s, e, good)
 	return s, e, nil
+}
+
+// bankSize is the number of patches in a first version's memory bank.
+func bankSize(input taught.Size, turns int) int {
+	return bankImages * min(max(turns, 1), maxTurnedBanks) * input.Patches()
 }
 
 // byImage splits the values of all patches, and leaves out the turned copies.
@@ -209,8 +204,8 @@ func (t *trainer) byImage(all []float64) [][]float64 {
 	return slices.Collect(slices.Chunk(all, t.extractor.Size.Patches()))[:t.scored()]
 }
 
-// firstAndAdded splits good images into those of the first version and the rest. With a random bank, or too few first
-// images, all count as first.
+// firstAndAdded splits good images into those of the first version and the rest. With too few first images,
+// all count as first.
 func (t *trainer) firstAndAdded(good []int) (first, added []int) {
 	for _, i := range good {
 		if t.set.wasAdded(i) {
@@ -219,7 +214,7 @@ func (t *trainer) firstAndAdded(good []int) (first, added []int) {
 			first = append(first, i)
 		}
 	}
-	if len(first) < minImages || t.randomBank > 0 {
+	if len(first) < minImages {
 		return good, nil
 	}
 	return first, added
@@ -252,22 +247,4 @@ func pick[T any](all []T, indices []int) (out []T) {
 		out = append(out, all[i])
 	}
 	return out
-}
-
-// threshold is the decision threshold where defects are too few to weigh escapes. original and now are the distances
-// of all images, without and with the added images in the banks.
-//
-// Added images are mostly false calls: they were chosen for scoring high, and a percentile that counts them would rise
-// and hide defects. So they may only lower the first images' threshold. It is lowered further for a known defect that
-// they would hide, unless half of the first images would be called then.
-func (t *trainer) threshold(first, good []int, original, now []float64) float64 {
-	before := taught.Threshold(pick(original, first))
-	limit := min(before, taught.Threshold(pick(now, good)))
-	floor := slices.Sorted(slices.Values(pick(now, first)))[len(first)/2]
-	for i := len(t.set.images); i < len(now); i++ {
-		if bound := defectMargin * now[i]; original[i] >= before && now[i] < original[i] && bound > floor {
-			limit = min(limit, bound)
-		}
-	}
-	return limit
 }

@@ -10,7 +10,7 @@ import (
 const (
 	// ProposedScore is the score of the threshold that training proposes. The graph is scaled to it.
 	ProposedScore = 0.5
-	// MinDefects is the number of defective parts from which a classifier is tried, and the threshold weighs escapes.
+	// MinDefects is the number of defective parts from which a classifier is tried.
 	MinDefects = 5
 )
 
@@ -18,8 +18,8 @@ const (
 type Validation struct {
 	// Classifier is true if the model has a classifier beside its nearest-neighbour score.
 	Classifier bool
-	// Balanced is true if the images show MinDefects defective parts, so that the threshold weighs escapes.
-	Balanced bool
+	// Labelled is true if the images show MinDefects defective parts, so that a classifier was tried.
+	Labelled bool
 	Scores   []HeldOutScore // the good images first
 	// These count Scores, and their errors at ProposedScore.
 	Good, FalseCalls, Defective, Escapes int
@@ -54,7 +54,7 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	v := Validation{
 		Classifier: s.Classifier != nil,
-		Balanced:   t.labelled(),
+		Labelled:   t.labelled(),
 		Good:       len(good),
 		Defective:  len(t.defects),
 	}
@@ -71,7 +71,7 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 		v.AUROC = taught.AUROC(ofGood, ofDefects)
 		v.NearestAUROC = taught.AUROC(t.heldOut(e, nil, good), t.heldOut(e, nil, t.defective()))
 	}
-	if v.Balanced {
+	if v.Labelled {
 		v.Contradicted = contradicted(v.Scores[:v.Good], v.Scores[v.Good:])
 	}
 	return v

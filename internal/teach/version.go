@@ -17,7 +17,6 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -33,8 +32,8 @@ func (m *Model) Version(
 	var err error
 	t.Images = nil
 	t.Turns = m.turns
-	if !m.Validation.Balanced {
-		t.Threshold = taught.ScoreOf(m.Threshold, m.float.scorer.Threshold)
+	if m.independent {
+		t.FoundHeldOut = m.Validation.Defective - m.Validation.Escapes
 	}
 	keep := func(im image.Image, entry models.TrainingImage) {
 		var data bytes.Buffer
@@ -74,6 +73,7 @@ func (m *Model) Version(
 	for i, d := range m.Defects {
 		entry := entryOf(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Part)
 		entry.Bad = true
+		entry.Independent = m.independent || origins[d.Name].Independent
 		entry.Class = d.Class
 		entry.Defects = models.CornersOf(d.Boxes)
 		entry.Missed = d.Score < ProposedScore

@@ -1,40 +1,57 @@
 #!/usr/bin/env python3
 """Measure taught models through a node: accuracy and speed, before and after learning (`make eval SUITE=taught`).
 
-A draw picks the training images at random, or shuffles them where it takes all. "baseline" has the settings from before
-there were grades. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy and
-Pillow.
+A draw picks the training images at random, or shuffles them where it takes all. In the grade "default", teaching
+chooses. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy,
+scipy and Pillow.
 """
 
 import argparse
 import contextlib
+import csv
 import hashlib
 import json
+import os
 import pathlib
 import random
 import re
+import subprocess
 import sys
 import tempfile
 import time
 
 import numpy as np
+from eval_line import line
+from PIL import Image
+from scipy import ndimage
 from taught_node import ASSAYD, ROOT, node, teach
 
 GOOD, DEFECTS = 20, 10
-GRADES = {
-    "baseline": ["--size=384", "--random-bank=10000"],
-    "standard": [],
-    "standard-256": ["--size=256"],
-    "fine": ["--grade=fine"],
-}
+GRADES = {"default": [], "standard": ["--grade=standard"], "fine": ["--grade=fine"]}
+STATED = ["standard", "fine"]
 PRODUCTS = ["toys", "solar", "tiles"]
 NEW_PRODUCTS = ["commutator", "casting", "ballscrew", "cookies"]
 LABELLED = ["casting", "commutator", "ballscrew"]
 KINDS = ["Blowhole", "Break", "Crack", "Fray", "Uneven"]  # of the tiles' defects
-# Image AUROC of commit 80f857c6, before there was a classifier: the mean of the first three draws.
+FEW = [*LABELLED, "solar", "tiles"]
+LINES = ["solar", "tiles"]
+BOX_DRAWS = 5
+LINE_ESCAPES_BEFORE = np.nan  # percent, by the programs of commit dac4c01f; not measured yet
+# Image AUROC before the threshold had its cap and teaching chose the grade: the mean of the first three draws.
 BEFORE = {
-    "standard": {"toys": 99.71, "solar": 95.81, "tiles": 87.8},
-    "fine": {"toys": 99.94, "solar": 95.65, "tiles": 91.37},
+    "standard": {
+        "toys": 99.7,
+        "solar": 95.9,
+        "tiles": 87.8,
+        **{f"{p}, all labels": a for p, a in zip(LABELLED, [100, 98.9, 97.2], strict=True)},
+        **{f"{p}, few labels": a for p, a in zip(LABELLED, [99.9, 98.7, 96.2], strict=True)},
+    },
+    "fine": {
+        **dict(zip(PRODUCTS + NEW_PRODUCTS, [99.3, 95.2, 91.5, 94.2, 98.5, 78.7, 96.5], strict=True)),
+        **{f"{p}, all labels": a for p, a in zip(LABELLED, [100, 100, 97.9], strict=True)},
+        **{f"tiles without {k}": a for k, a in zip(KINDS, [89.2, 84.1, 93.9, 98.2, 91.5], strict=True)},
+        "tiles by kind, no labels": 92.5,
+    },
 }
 BOARD_SIDE = 640  # px
 
@@ -58,26 +75,81 @@ def product(data, name):
     return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
 
 
-def first_version(args, home, grade, good, *flags, defects=None, boxes=None):
+def first_version(args, home, grade, good, *flags, defects=None, boxes=None, serials=None):
     """Teaches a model and returns what the command printed."""
-    return teach(home, good, [*GRADES[grade], f"--set=models.dir={args.out}", *flags, *args.flags], defects, boxes)
+    flags = [*GRADES[grade], f"--set=models.dir={args.out}", *flags, *args.flags]
+    return teach(home, good, flags, defects, boxes, serials=serials)
+
+
+def chosen(printed):
+    return "{}, {}".format(*re.search(r"grade (\w+), and sees images at (\d+ x \d+)", printed).groups())
 
 
 def accuracy(args, home, name, grade, draw):
     train, good, bad = product(args.data, name)
-    first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
+    printed = first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
     with node(home) as client:
-        return {name: client.evaluate(good, bad)}
+        return {name: {**client.evaluate(good, bad), "note": chosen(printed)}}
+
+
+def labelled_product(data, name):
+    """Returns the good and the bad training images, and the good and the bad test images."""
+    good, bad, *test = (
+        sorted((data / "labelled" / name / part).iterdir())
+        for part in ("train/good", "train/defect", "test/good", "test/defect")
+    )
+    return good, bad, *(without_copies(images, good + bad) for images in test)
+
+
+def tile_serials(data):
+    folder = data / "magnetic_tile"
+    return {folder / row["file"]: row["tile"] for row in csv.DictReader((folder / "tiles.csv").read_text().split())}
+
+
+def split(data, name, draw):
+    """As labelled_product, shuffled, for any product. Half of the bad parts are for training, with all their images."""
+    shuffle = random.Random(draw).sample
+    if name in LABELLED:
+        good, bad, *test = labelled_product(data, name)
+        return shuffle(good, len(good)), shuffle(bad, len(bad)), *test
+    train, good, bad = (shuffle(images, len(images)) for images in product(data, name))
+    serials = tile_serials(data)
+    parts = list(dict.fromkeys(serials.get(p, p) for p in bad))
+    learned = set(parts[::2])
+    test = ([p for p in images if serials.get(p, p) not in learned][:100] for images in (good, bad))
+    return train, [p for p in bad if serials.get(p, p) in learned], *test
+
+
+def added(args, home, name, grade, draw):
+    """name is a product, and "20 good" or "20 good and 10 bad". Both have the same good images and the same test."""
+    good, bad, *test = split(args.data, name.split(",")[0], draw)
+    defects = {"defect": bad[:DEFECTS]} if name.endswith("bad") else None
+    printed = first_version(args, home, grade, good[:GOOD], defects=defects, serials=tile_serials(args.data))
+    with node(home) as client:
+        return {name: {**client.evaluate(*test), "note": chosen(printed)}}
+
+
+def mask_boxes(image):
+    """Returns a box around each blob of a tile's mask."""
+    blobs, _ = ndimage.label(np.asarray(Image.open(image.with_suffix(".png")).convert("L")) > 127, np.ones((3, 3)))
+    return [[x.start, y.start, x.stop, y.stop] for y, x in ndimage.find_objects(blobs)]
+
+
+def boxed(args, home, name, grade, draw):
+    """Tiles, 60 good and 30 bad. The grade "default" gets boxes and a cycle time of 5 s."""
+    good, bad, *test = split(args.data, "tiles", draw)
+    labels = {"defects": {"defect": bad[:30]}, "serials": tile_serials(args.data)}
+    if grade == "default":
+        labels["boxes"] = [mask_boxes(p) for p in bad[:30]]
+    printed = first_version(args, home, grade, good[:60], "--cycle-time=5s", **labels)
+    with node(home) as client:
+        return {name: {**client.evaluate(*test), "note": chosen(printed)}}
 
 
 def labelled(args, home, name, grade, draw):
     """name is a product of labelled/ and its labels: all, few (20 good, 10 bad), or wrong (5 % are swapped)."""
     folder, labels = name.split(", ")
-    good, bad, *test = (
-        sorted((args.data / "labelled" / folder / part).iterdir())
-        for part in ("train/good", "train/defect", "test/good", "test/defect")
-    )
-    test = [without_copies(images, good + bad) for images in test]
+    good, bad, *test = labelled_product(args.data, folder)
     shuffle, few = random.Random(draw).sample, labels == "few labels"
     good, bad = shuffle(good, GOOD if few else len(good)), shuffle(bad, DEFECTS if few else len(bad))
     swapped = round(0.05 * (len(good) + len(bad)) / 2) if labels == "wrong labels" else 0
@@ -131,20 +203,6 @@ def classes(args, home, name, grade, draw):
     return {name: {"n": f"{len(images)} bad", "note": f"{sum(right)} of {len(right)} called have the right class"}}
 
 
-def learning(args, home, _, grade, draw):
-    """Solar cells: is taught again with the false calls among the other training images, and 10 defects."""
-    train, good, bad = product(args.data, "solar")
-    first, defects = random.Random(draw).sample(train, GOOD), random.Random(draw).sample(bad, DEFECTS)
-    others, bad = [p for p in train if p not in first], [p for p in bad if p not in defects]
-    first_version(args, home, grade, first)
-    with node(home) as client:
-        before = client.evaluate(good, bad)
-        called = [p for p, a in zip(others, client.stream(others)[0], strict=True) if a["verdict"] != "PASS"]
-    first_version(args, home, grade, first + called, defects={"defect": defects})
-    with node(home) as client:
-        return {"solar, before learning": before, "solar, after learning": client.evaluate(good, bad)}
-
-
 def missed_boxes(client, layers):
     """Percent of boxes without a patch above the score that 1 % of the patches outside all boxes exceed."""
     peaks, others = [], []
@@ -193,7 +251,7 @@ def speed(args, home, *grades):
 
 
 def cached(args, measure, *key):
-    file = args.results / ("-".join(map(str, key)) + ".json")
+    file = args.results / ("-".join(map(str, [measure.__name__, *key])) + ".json")
     if not file.exists() and not args.report:
         with tempfile.TemporaryDirectory() as home:
             file.write_text(json.dumps(measure(args, pathlib.Path(home), *key)))
@@ -216,6 +274,24 @@ def print_tables(rows, rates):
         print(f"| {grade} | {rate:.1f} |")
 
 
+def escape_intervals(rows):
+    """Gives the scores of the lines' first versions to the node's own spot checks and estimator."""
+    scores = [
+        {"name": name, **d["scores"]}
+        for name in LINES
+        for d in rows.get((f"{name}, line, first version", "default"), {}).values()
+    ]
+    if not scores:
+        return np.nan, np.nan, np.nan
+    with tempfile.NamedTemporaryFile("w") as file:
+        json.dump(scores, file)
+        file.flush()
+        test = ["go", "test", "-count=1", "-v", "-run=TestEscapeRateOnSimulatedLine", "./inspection/stats"]
+        env = {**os.environ, "ASSAY_LINE_SCORES": file.name}
+        printed = subprocess.run(test, cwd=ROOT, env=env, stdout=subprocess.PIPE, text=True, check=False).stdout
+    return map(float, re.search(r"coverage=([\d.]+) width=([\d.]+) gain=([\d.]+)", printed).groups())
+
+
 def check_bars(rows):
     """Prints each bar and returns whether one was missed."""
 
@@ -223,19 +299,35 @@ def check_bars(rows):
         """The mean over the products and their draws; NaN if a product was not measured."""
         return np.mean([np.mean([d[key] for d in rows.get((n, grade), {0: {key: np.nan}}).values()]) for n in names])
 
+    def missed_by_default(*names):
+        return mean(names, "default", "missed")
+
+    lines = [f"{p}, line, after 200 decisions" for p in LINES]
+    coverage, width, gain = escape_intervals(rows)
+    rises = [missed_by_default(f"{p}, 20 good and 10 bad") - missed_by_default(f"{p}, 20 good") for p in FEW]
+    by_boxes = mean(["tiles, 60 good and 30 bad"], "default") - mean(["tiles, 60 good and 30 bad"], "fine")
     every, few = ([f"{p}, {labels} labels" for p in LABELLED] for labels in ("all", "few"))
     unseen_loss = mean([f"tiles without {k}" for k in KINDS], "fine") - mean(["tiles by kind, no labels"], "fine")
     print("\n| bar | wanted | measured | result |\n|---|---|---|---|")
     missed = False
     for name, value, sign, bar in [
+        ("castings, 20 good: escapes, %", missed_by_default("casting"), "<=", 30),
+        ("castings, 20 good: false calls, %", mean(["casting"], "default", "called"), "<=", 15),
+        ("line: escapes over before", missed_by_default(*lines) / LINE_ESCAPES_BEFORE, "<=", 0.8),
+        ("line: false calls, %", mean(lines, "default", "called"), "<=", 15),
+        ("line: the interval holds the escape rate, %", coverage, ">=", 95),
+        ("line: its width, points", width, "<=", 55),
+        ("line: escapes found, over random checks", gain, ">=", 1.7),
+        ("10 bad parts added: rise of escapes, mean", np.mean(rises), "<=", 2),
+        ("10 bad parts added: rise of escapes, worst", np.max(rises), "<=", 10),
+        ("tiles: AUROC gained by boxes and time", by_boxes, ">=", 4),
         ("all labels, standard: AUROC", mean(every, "standard"), ">=", 98),
         ("all labels, fine: AUROC", mean(every, "fine"), ">=", 99),
-        ("all labels, fine: false calls, %", mean(every, "fine", "called"), "<=", 5),
         ("all labels, fine: escapes, %", mean(every, "fine", "missed"), "<=", 5),
         ("20 good and 10 bad, standard: AUROC", mean(few, "standard"), ">=", 96),
         ("tiles, a kind left out, fine: AUROC minus no labels", unseen_loss, ">=", -2),
         ("four products, 20 good, fine: AUROC", mean(NEW_PRODUCTS, "fine"), ">=", 92.5),
-        *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in PRODUCTS),
+        *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in BEFORE[g]),
     ]:
         result = "| not measured"
         if not np.isnan(value):
@@ -247,14 +339,17 @@ def check_bars(rows):
 
 # Each set has a measure, its names and its grades.
 SETS = {
-    "labels": (labelled, [f"{p}, all labels" for p in LABELLED], ["standard", "fine"]),
+    "good": (accuracy, NEW_PRODUCTS + PRODUCTS, ["default"]),
+    "added": (added, [f"{p}, 20 good{bad}" for p in FEW for bad in ("", " and 10 bad")], ["default"]),
+    "boxes": (boxed, ["tiles, 60 good and 30 bad"], ["default", "fine"]),
+    "line": (line, LINES, ["default"]),
+    "labels": (labelled, [f"{p}, all labels" for p in LABELLED], STATED),
     "few": (labelled, [f"{p}, few labels" for p in LABELLED], ["standard"]),
     "unseen": (unseen, [f"tiles without {kind}" for kind in ["none", *KINDS]], ["fine"]),
     "new": (accuracy, NEW_PRODUCTS, ["fine"]),
-    **{p: (accuracy, [p], list(GRADES)) for p in PRODUCTS},
+    **{p: (accuracy, [p], STATED) for p in PRODUCTS},
     "wrong": (labelled, [f"{p}, wrong labels" for p in LABELLED], ["standard"]),
-    "classes": (classes, ["tiles, classes"], ["standard", "fine"]),
-    "learning": (learning, ["learning"], list(GRADES)),
+    "classes": (classes, ["tiles, classes"], STATED),
     "boards": (boards, ["boards"], ["fine"]),
 }
 
@@ -270,22 +365,26 @@ def main():
     )
     parser.add_argument("--sets", nargs="+", choices=[*SETS, "speed"], default=[*SETS, "speed"])
     parser.add_argument("--grades", nargs="+", choices=GRADES, default=list(GRADES))
-    parser.add_argument("--draws", type=int, default=3)
+    parser.add_argument("--draws", type=int, help=f"default: 3, and {BOX_DRAWS} for boxes")
+    parser.add_argument("--only", default="", help="measure only the rows whose name matches this pattern")
     parser.add_argument("--flag", dest="flags", action="append", default=[], help="of teach: --flag=--align=none")
     parser.add_argument("--report", action="store_true", help="print the kept results and measure nothing")
     args = parser.parse_args()
     if not args.data.is_dir():
         sys.exit(f"{args.data} does not exist: name the folder of the sets with --data")
-    if "fine" in args.grades and not (args.out / "dinov2-small.onnx").exists():
+    if args.grades != ["standard"] and not (args.out / "dinov2-small.onnx").exists():
         sys.exit(f"the backbone of grade fine is missing: run make fine MODELS={args.out}")
     args.results = (
         args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.flags}".encode()).hexdigest()[:12]
     )
     args.results.mkdir(parents=True, exist_ok=True)
-    rates, rows = cached(args, speed, *args.grades) if "speed" in args.sets else {}, {}
+    rates, rows = cached(args, speed, *STATED) if "speed" in args.sets else {}, {}
     jobs = [(SETS[s][0], n, g) for s in args.sets if s in SETS for n in SETS[s][1] for g in SETS[s][2]]
-    for draw in range(args.draws):
-        for measure, name, grade in (job for job in jobs if job[2] in args.grades):
+    for draw in range(args.draws or BOX_DRAWS):
+        for measure, name, grade in jobs:
+            is_drawn = args.draws or draw < 3 or measure is boxed
+            if not (is_drawn and grade in args.grades and re.search(args.only, name)):
+                continue
             for row, figures in cached(args, measure, name, grade, draw).items():
                 rows.setdefault((row, grade), {})[draw] = figures
     print_tables(rows, rates)

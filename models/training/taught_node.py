@@ -51,15 +51,20 @@ def annotate(files, boxes):
     (files[0].parent / "annotations.json").write_text(json.dumps(coco))
 
 
-def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD):
+def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD, serials=None):
     """Makes the next version, and returns what the command printed.
 
     defects has the images of each folder of bad parts, and boxes has the boxes of each image of defects["defect"].
+    serials names the part of an image, by its path.
     """
     with tempfile.TemporaryDirectory() as name:
         temp = pathlib.Path(name)
-        copy(good, temp / "good")
-        files = {folder: copy(images, temp / folder) for folder, images in (defects or {}).items()}
+        files = {}
+        for folder, images in {"good": good, **(defects or {})}.items():
+            files[folder] = copy(images, temp / folder)
+            if images[0] in (serials or {}):
+                rows = [f"{file.name},part-{serials[p]}\n" for file, p in zip(files[folder], images, strict=True)]
+                (temp / folder / "frames.csv").write_text("file,serial\n" + "".join(rows))
         if boxes:
             annotate(files["defect"], boxes)
         folders = [f"--models={home}/models", f"--recipes={home}/recipes"]
@@ -71,7 +76,8 @@ def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD):
 
 
 class Client:
-    def __init__(self, log):
+    def __init__(self, log, data=None):
+        self.data = data
         self.grpc, self.http = (re.search(rf'msg="node is up".* {key}=(\S+)', log)[1] for key in ("grpc", "http"))
 
     def stream(self, images):
@@ -117,6 +123,25 @@ class Client:
             "n": f"{len(good)} good, {len(bad)} bad",
         }
 
+    def inspect(self, images, station):
+        """Sends images, which are given by serial, past a station."""
+        with tempfile.TemporaryDirectory() as temp:
+            for serial, path in images.items():
+                shutil.copyfile(path, pathlib.Path(temp) / f"{serial}{path.suffix}")
+            run(ROOT / "bin/assay", "--addr", self.grpc, "stream", "-r", "part", "--station", station, temp)
+
+    def call(self, path, body=None):
+        """Returns the answer to a GET, or with a body to a POST."""
+        data = body and json.dumps(body).encode()
+        request = urllib.request.Request(f"http://{self.http}/v1/{path}", data, {"Content-Type": "application/json"})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as r:
+            return json.load(r)
+
+    def learn(self):
+        """Learns from the decisions, activates whatever is proposed, and returns what the command printed."""
+        settings = [f"--set=node.data_dir={self.data}", f"--set=listen.grpc={self.grpc}"]
+        return run(ASSAYD, "learn", "part", "--activate", "--accept-outliers", "--accept-escapes", *settings)
+
     def heatmap(self, answer):
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(f"http://{self.http}/v1/results/{answer['result_id']}/heatmap") as r:
@@ -147,7 +172,7 @@ def node(home, assayd=ASSAYD, more=()):
                     sys.exit("the node did not start: " + text[-2000:])
                 time.sleep(0.2)
                 text = (home / "node.log").read_text()
-            yield Client(text)
+            yield Client(text, data)
         finally:
             process.terminate()
             process.wait()

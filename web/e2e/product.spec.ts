@@ -105,8 +105,17 @@ test('a product gets a template and a taught tool, is tried after each edit, and
 
     await review.button('Teach').click()
     await page.getByLabel('Images of good parts').setInputFiles(goodCovers(node))
+    await review.dialog.getByRole('button', { name: 'From a camera' }).last().click()
+    await review.dialog.getByRole('button', { name: 'cover-303' }).click()
+    await page.locator('.frame-picker .button-primary').click()
+    await expect(page.getByText('9 of 9 chosen')).toBeVisible()
     await review.dialog.getByRole('button', { name: 'Teach' }).click()
-    await expect(review.dialog).toContainText(/Taught from [678] crops/)
+    await review.button('Accept the guess').click()
+    await expect(page.getByText(/Taught from [789] crops/)).toBeVisible()
+    await expect(review.dialog).toContainText(
+      /Found 1 of 1 bad parts.*had already called 1.*Boxes: 1/,
+    )
+    await auditConsole(review, 'teach-tool', { quick: true })
     await review.button('Done').click()
     await expect(save).toBeEnabled()
     await expect(page.getByText('Teach again: ')).toHaveCount(0)

@@ -10,7 +10,7 @@ import { password, type AssayNode } from './support/node.ts'
 import { submit } from './support/teaching.ts'
 
 /** As docs/tutorial.md states it. */
-const clicksToRejectedPart = 13
+const clicksToRejectedPart = 14
 
 const plain = { 'recipes.dir': '' }
 
@@ -84,8 +84,11 @@ test.describe('a node without configuration', () => {
       await page.keyboard.type('cover')
       await review.button('Take the next 20 frames').click()
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
-      await submit(review, 'Check images')
+      await submit(review, 'Teach')
       await expect(page.getByText('Nothing is saved yet.')).toBeVisible()
+      await expect(review.section('What the model finds')).toContainText(
+        /What it misses is unknown.*make fine/,
+      )
       if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
       await submit(review, /^Create (product|despite warnings)$/)
       await expect(currentStep(page)).toContainText('Try it')
@@ -110,6 +113,8 @@ test.describe('a node without configuration', () => {
     await test.step('go live', async () => {
       expect(await parts(), 'parts of the setup').toEqual([])
       await review.button('Go live').click()
+      await expect(review.dialog).toContainText('has never found an independent defect')
+      await review.dialog.getByRole('button', { name: 'Go live' }).click()
       await expect(page.getByText('line-1 / station-1 is live')).toBeVisible()
       const latest = review.section('Latest parts')
       await expect(latest).toContainText('Pass')
@@ -173,7 +178,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
       await link(page, 'Try the sample').click()
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
       await page.getByLabel('Model grade').selectOption('fast')
-      await submit(review, 'Check images')
+      await submit(review, 'Teach')
       await submit(review, 'Create product')
       await review.button('Try a good part').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'PASS')

@@ -55,7 +55,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await page.getByLabel('Model grade').selectOption(fineModelsDir ? 'fine' : 'standard')
   // Only cells of the first modules are taught, so later modules give false calls.
   await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
-  await submit(engineer, 'Check images')
+  await submit(engineer, 'Teach')
   await submit(engineer, /^Create (product|despite warnings)$/)
   await page.getByRole('link', { name: 'Learning' }).click()
   await setSpotChecks(node, 'cell', 'none')

@@ -62,10 +62,11 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await page.getByRole('link', { name: 'Console' }).click()
     await page.getByRole('link', { name: 'Products' }).click()
     await fillProductForm(review, 'Pump cover')
+    await page.getByLabel('Good parts to review').fill('5')
     await dropImages(review, [...covers(node, 'good'), ...covers(node, 'empty')])
     await ignoreCorner(review, 0.25, 0.15)
 
-    await submit(review, 'Check images')
+    await submit(review, 'Teach')
     await expect(page.getByText('Images with warnings: 1.')).toBeVisible()
     const warned = page.getByRole('listitem').filter({ hasText: 'empty fixture' })
     await expect(warned).toContainText('cover-400.jpg')
@@ -124,7 +125,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     const found = page.getByRole('row', { name: 'All confirmed defects found' })
     await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
     const escapes = page.getByRole('row', { name: 'Escapes, of defective parts' }).first()
-    await expect(escapes.getByRole('cell')).toHaveText(['0.0 %', '0.0 – 84.2 %', '0 of 2'])
+    await expect(escapes.getByRole('cell')).toHaveText(['unknown', '–', '–']) // a model chose both
     await expect(review.section('Measured on the line')).toContainText(/decided spot checks: [1-9]/)
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
@@ -181,11 +182,89 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await ignoreCorner(review, 0.8, 0.8)
   await submit(review, 'Check images')
   await expect(page.getByText('The regions hide most of the part.')).toBeVisible()
-  await expect(review.button('Create product')).toBeDisabled()
+  await expect(review.button('Teach')).toBeDisabled()
   await auditConsole(review, 'hidden-part', { findFaults: axeViolations })
   await page.getByLabel('I accept that no defect is found there').check()
+  await submit(review, 'Teach')
   await submit(review, 'Create product')
 
   expect(readdirSync(node.modelPath('lid@1', 'good'))).toHaveLength(19)
   expect(readFileSync(node.modelPath('lid@1', 'model.yaml'), 'utf8')).toContain('width: 256')
+})
+
+test('bad parts get boxes, and the engineer sees what is missed before the product exists', async ({
+  node,
+  page,
+  review,
+}) => {
+  const result = review.section('What the model finds')
+  const good = covers(node, 'good').slice(4, 14)
+  // Good covers stand for defects that the light does not show.
+  const invisible = covers(node, 'good').slice(0, 4)
+  await review.open(node, { hash: 'products?new' })
+  await page.getByLabel('Product name').fill('lid')
+  await page.getByLabel('Model grade').selectOption('fast')
+  await page.getByLabel('Cycle time').fill('20')
+  await page.getByLabel('Good parts to review').fill('5')
+  await dropImages(review, good)
+  await page
+    .getByLabel('Images of bad parts')
+    .setInputFiles([...covers(node, 'defective'), ...invisible])
+  await expect(page.getByText('18 of 18 chosen')).toBeVisible()
+
+  await test.step('accept three guesses, draw one box, and leave the rest', async () => {
+    await submit(review, 'Teach')
+    for (const n of [1, 2, 3]) {
+      await expect(review.dialog).toContainText(`Image ${n} of 8`)
+      await expect(review.button('Accept the guess')).toBeFocused()
+      await page.keyboard.press('Enter')
+    }
+    await expect(review.dialog).toContainText('cover-303.jpg') // its bore, in the centre, is blocked
+    await auditConsole(review, 'teach-box', { quick: true })
+    const image = (await review.dialog.getByRole('img').boundingBox())!
+    const at = (share: number) => ({
+      x: image.x + share * image.width,
+      y: image.y + share * image.height,
+    })
+    const guess = (await page.locator('rect.guess').boundingBox())!
+    const offCentre = Math.hypot(
+      guess.x + guess.width / 2 - at(0.5).x,
+      guess.y + guess.height / 2 - at(0.5).y,
+    )
+    expect(offCentre).toBeLessThan(0.1 * image.width)
+    await review.drag(at(0.4), at(0.6))
+    await review.screenshot('teach-box-drawn')
+    await page.keyboard.press('Enter')
+    for (const _ of invisible) await review.button('No box').click()
+  })
+
+  await test.step('look at the misses', async () => {
+    await expect(result).toContainText(/Found [456] of 8 bad parts, called [01] of 10 good ones/)
+    await expect(result.getByRole('listitem')).toHaveText([
+      /^Light and optics/,
+      /^Boxes/,
+      /^More parts/,
+      /^More time/,
+    ])
+    await expect(result).toContainText(/Chosen256 × 256.*parts a second.*Boxes: 4/)
+    await auditConsole(review, 'teach-misses', { findFaults: axeViolations })
+    await review.button(/^Show misses/).click()
+    await expect(review.dialog).toContainText(/cover-00[0-3]\.jpg.*Missed/)
+    await review.button('Close').click()
+    expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
+  })
+
+  await test.step('correct the labels, teach again, and create', async () => {
+    for (const file of invisible) {
+      const tile = page.getByRole('group', { name: basename(file) })
+      await tile.getByRole('button', { name: 'Good' }).click()
+    }
+    await submit(review, 'Teach again')
+    await expect(result).toContainText(/Found 4 of 4 bad parts, called [01] of 14 good ones/)
+    await expect(result.getByRole('listitem')).toHaveCount(0)
+    await submit(review, 'Create product')
+    expect(await node.cli(['recipes', 'lid'])).toMatch(/review_share: 5%.*budget: 20s/s)
+    const manifest = readFileSync(node.modelPath('lid@1', 'model.yaml'), 'utf8')
+    expect(manifest.match(/defects: \[\[/g)).toHaveLength(4)
+  })
 })

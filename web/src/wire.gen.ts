@@ -1961,7 +1961,7 @@ export interface paths {
         put?: never;
         /**
          * Teach tool
-         * @description Teaches a tool's model from 3 to 200 images of good parts, and adds it as a version that is not active.
+         * @description Teaches a tool's model from 3 to 200 images of good and bad parts, and adds it as a version that is not active.
          */
         post: operations["teachTool"];
         delete?: never;
@@ -2289,7 +2289,7 @@ export interface paths {
         put?: never;
         /**
          * Create product
-         * @description Teaches a model from 3 to 200 good images, and adds its recipe. The form may have up to 1 GiB.
+         * @description Teaches a model from 3 to 200 images of good and bad parts, and adds its recipe. The form may have up to 1 GiB.
          */
         post: operations["createProduct"];
         delete?: never;
@@ -2332,6 +2332,26 @@ export interface paths {
          * @description Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together with its changes to recipes. FAILED_PRECONDITION if it is out of date.
          */
         post: operations["activateProposal"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/products/{name}/progress": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get teaching progress
+         * @description Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
+         */
+        get: operations["getTeachingProgress"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -2598,6 +2618,26 @@ export interface paths {
          * @description Returns a page of a replay's images with their outcomes.
          */
         get: operations["listReplayImages"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/unproven-recipes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List unproven recipes
+         * @description Lists the recipes that have never found an independent defect: see docs/how-to/learn.md#independent-defects.
+         */
+        get: operations["listUnprovenRecipes"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3704,7 +3744,7 @@ export interface components {
             result?: string[];
             /** @description Regions to ignore: left,top,right,bottom in px of the frame. */
             ignore?: string[];
-            /** @description standard (default) or fine. */
+            /** @description standard or fine. Without it and size, teaching chooses both. */
             grade?: string;
             /**
              * Format: int32
@@ -3716,16 +3756,27 @@ export interface components {
             station?: string;
             /** @description The requester's name. A credential's name replaces it. */
             by?: string;
-            /** @description Only screen the images. */
+            /** @description Only screen the images, and guess where the defects are. It is quick, and uses grade standard. */
             dry_run?: boolean;
             /** @description Without it, any warning about an image gives 409. */
             accept_warnings?: boolean;
             /** @description Without it, regions that hide more than half of the images give 409. */
             accept_hidden?: boolean;
+            /** @description The bad parts, each a SampleLabel as JSON: `{"image": 20, "defective": true}`. */
+            label?: string[];
+            /** @description The time from one part to the next, such as 2.5s. Without it, one second is assumed. */
+            cycle_time?: string;
+            /**
+             * Format: double
+             * @description The share of good parts that the plant is willing to review, up to 0.5. Default: 0.1.
+             */
+            review_share?: number;
+            /** @description Teach and report, but save nothing. If the same request follows without it, the node saves that model. */
+            evaluate?: boolean;
         };
         /** @description The response of POST /v1/products. The request is a multipart form. */
         CreateProductResponse: {
-            /** @description Absent after a dry run. */
+            /** @description Absent after a dry run or an evaluation. */
             model: components["schemas"]["ModelRef"] | null;
             /** @description The recipe's YAML. */
             recipe: string;
@@ -3738,6 +3789,8 @@ export interface components {
              * @description The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
              */
             hiddenShare: number;
+            /** @description Absent after a dry run. */
+            report: components["schemas"]["TeachingReport"] | null;
         };
         CreateStationRequest: {
             /** @description Both are required. */
@@ -4250,6 +4303,17 @@ export interface components {
             /** @description The CPU and each device that models.providers selects. They do not affect ready. */
             devices: components["schemas"]["Device"][];
         };
+        GetTeachingProgressResponse: {
+            /** @description Those that are finished. */
+            candidates: components["schemas"]["TeachingCandidate"][];
+            /**
+             * Format: int32
+             * @description Steps of the present one.
+             */
+            done: number;
+            /** Format: int32 */
+            total: number;
+        };
         GetTestSetResponse: {
             set: components["schemas"]["TestSet"] | null;
             items: components["schemas"]["TestItem"][];
@@ -4567,6 +4631,11 @@ export interface components {
             codes: components["schemas"]["CodeReading"][];
             /** @description The frame passed, and is in the random sample that operators review. The part is not held. */
             spotCheck: boolean;
+            /**
+             * Format: double
+             * @description The probability, 0..1, that the frame had of becoming a spot check. A spot check stands for 1 / this many frames.
+             */
+            spotCheckChance: number;
         };
         /** @description Key describes the holder and scope of an API key. */
         Key: {
@@ -4608,9 +4677,11 @@ export interface components {
          *     - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
          *     - `LEARNING_OUTCOME_TRADE_OFF`: Fewer held-out errors, but it misses held-out defects that the active version finds.
          *     - `LEARNING_OUTCOME_EXTENDED`: Not better, but it has new files, new classes or another grade.
+         *     - `LEARNING_OUTCOME_RECALIBRATED`: Not measurably better, but its threshold is nearer to the review share.
+         *     - `LEARNING_OUTCOME_AWAITS_REVIEW`: It calls parts that had passed, and may be right. Decide those in the review queue, and learn again.
          * @enum {string}
          */
-        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED";
+        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED" | "LEARNING_OUTCOME_RECALIBRATED" | "LEARNING_OUTCOME_AWAITS_REVIEW";
         LearningReport: {
             outcome: components["schemas"]["LearningOutcome"];
             /** @description The version that was active. */
@@ -4669,7 +4740,7 @@ export interface components {
              * @description The score, on the scale that training proposed, that the candidate's graph maps to 0.5.
              */
             threshold: number;
-            /** @description The errors at that threshold on all training images, each scored out of fold. Absent without a candidate. */
+            /** @description The errors at that threshold on all training images, each scored out of fold. Escapes count only defective parts that no model has selected. Absent without a candidate. */
             expected: components["schemas"]["ErrorRates"] | null;
             /** @description What activation changes in recipes. */
             changes: components["schemas"]["RuleChange"][];
@@ -4677,19 +4748,45 @@ export interface components {
             replays: string[];
             /** @description The id of the draft with the version and the changes; empty unless it is proposed. */
             draft: string;
+            /**
+             * Format: double
+             * @description The share, 0..1, of good parts that this model may call.
+             */
+            reviewShare: number;
+            /**
+             * Format: int32
+             * @description The line's latest parts that capped the threshold. 0: they were too few, and the first version's images did.
+             */
+            lineParts: number;
+            /**
+             * Format: int32
+             * @description Frames that had passed, that the candidate calls, and that now wait in the review queue.
+             */
+            inReview: number;
         };
         /** @description How the active revision of a recipe and its model have done on their latest frames. */
         LineRates: {
             recipe: string;
             /**
              * Format: int32
-             * @description One passed frame in so many goes to review. 0: none.
+             * @description One passed frame in so many goes to review, on average. 0: none.
              */
             spotCheckEvery: number;
             called: components["schemas"]["ReviewedFrames"];
             /** @description Only decisions on spot checks count. */
             passed: components["schemas"]["ReviewedFrames"];
+            /** @description From the calls and the weighted spot checks. Unknown until operators have decided calls, and spot checks of both high and low scores. */
             rates: components["schemas"]["ErrorRates"];
+            /**
+             * Format: int32
+             * @description Parts that passed, and were found defective outside a spot check, as at a later station.
+             */
+            returned: number;
+            /**
+             * Format: double
+             * @description The escape rate, 0..1, if no further defect has passed and each undecided call is a defect.
+             */
+            escapesAtLeast: number;
         };
         ListAccountsResponse: {
             accounts: components["schemas"]["Account"][];
@@ -4847,6 +4944,10 @@ export interface components {
         };
         ListTestSetsResponse: {
             sets: components["schemas"]["TestSet"][];
+        };
+        ListUnprovenRecipesResponse: {
+            /** @description By name. */
+            recipes: components["schemas"]["UnprovenRecipe"][];
         };
         /** @description Shadow mode: the draft also sees live frames, and changes no verdict. */
         LiveReplay: {
@@ -5975,7 +6076,7 @@ export interface components {
         };
         /** @description The intervals are exact (Clopper-Pearson), at 95 %. */
         ReplayScore: {
-            /** @description PASS among the defective images, without the refused ones. */
+            /** @description PASS among the independent defects, without the refused ones. Those are a person's files that no model of either side has learned. */
             escapes: components["schemas"]["Rate"];
             /** @description Anything but PASS among the good images. */
             falseCalls: components["schemas"]["Rate"];
@@ -5989,6 +6090,11 @@ export interface components {
              * @description Images of any truth.
              */
             passed: number;
+            /**
+             * Format: int32
+             * @description All defective images that got PASS, independent or not. The gate counts these.
+             */
+            missed: number;
         };
         /** @description What judges on one side of a replay. */
         ReplaySide: {
@@ -6274,6 +6380,19 @@ export interface components {
              */
             p99: string | null;
         };
+        /** @description What a person knows of an image to teach from. An image without a label shows a good part. */
+        SampleLabel: {
+            /**
+             * Format: int32
+             * @description The image's index in the request, from 0, files before results.
+             */
+            image?: number;
+            defective?: boolean;
+            /** @description Around the defects, px of the image. Without any, a result keeps those that operators confirmed. */
+            boxes?: components["schemas"]["Box"][];
+            /** @description Of a file. Images with one serial are one part in cross-validation. */
+            serial?: string;
+        };
         SaveDraftRequest: {
             /** @description One with yaml begins a recipe, and one without adds templates to the last. Their by and reason are not used. */
             recipes?: components["schemas"]["ApplyRecipeRequest"][];
@@ -6357,6 +6476,16 @@ export interface components {
             heatmap: number[];
             /** Format: int32 */
             heatmapWidth: number;
+            /**
+             * Format: int32
+             * @description The index of its image in the request, from 0, files before results.
+             */
+            image: number;
+            defective: boolean;
+            /** @description It shows a bad part that was missed, or it makes a good part a false call. */
+            misjudged: boolean;
+            /** @description Of a bad part: where the model sees the defect, px of the request's image. */
+            guess: components["schemas"]["Box"] | null;
         };
         SelectProductRequest: {
             /** @description Both are required. */
@@ -6768,28 +6897,114 @@ export interface components {
             request?: components["schemas"]["TeachToolRequest"];
             /** @description New templates, as files named KEY.png or KEY.jpg. */
             template?: string[];
-            /** @description JPEG or PNG files of good parts. */
+            /** @description JPEG or PNG files. */
             image?: string[];
         };
         TeachToolRequest: {
             edited?: components["schemas"]["EditedRecipe"];
             /** @description The tool whose model is taught, from the crops of all regions with that model. Empty for a recipe without tools. */
             tool?: string;
-            /** @description The ids of results that show good parts, besides the form's images. */
+            /** @description The ids of results, besides the form's images. */
             results?: string[];
             /** @description Of the form's images, as in a frame. */
             view?: string;
             reference?: string;
-            /** @description standard or fine. Empty: that of the active version, or else standard. */
+            /** @description standard or fine. Without it and size, teaching chooses both. */
             grade?: string;
             /** @description The name of the caller's credential takes its place. */
             by?: string;
+            /** @description The bad parts. If the tool has several regions, their boxes say which are bad. The others are not learned. */
+            labels?: components["schemas"]["SampleLabel"][];
+            /**
+             * @description The time from one part to the next. Absent: one second is assumed.
+             * @example 1.5s
+             */
+            cycleTime?: string;
+            /**
+             * Format: int32
+             * @description The side of the model's input in px.
+             */
+            size?: number;
+            /** @description Only screen the images, and guess where the defects are. */
+            dryRun?: boolean;
         };
         TeachToolResponse: {
-            /** @description The new version. It is not active: name it in EditedRecipe.models, and in the draft. */
-            model: components["schemas"]["ModelRef"];
+            /** @description The new version. It is not active: name it in EditedRecipe.models, and in the draft. Absent after a dry run. */
+            model: components["schemas"]["ModelRef"] | null;
             /** @description One for each crop, named IMAGE/REGION, without a heatmap. */
             crops: components["schemas"]["ScreenedImage"][];
+            /** @description Absent after a dry run. */
+            report: components["schemas"]["TeachingReport"] | null;
+        };
+        /** @description A grade and an input size that teaching has considered. */
+        TeachingCandidate: {
+            grade: string;
+            /**
+             * Format: int32
+             * @description Of the input, px.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
+            /**
+             * @description For all views and regions of a part.
+             * @example 1.5s
+             */
+            partTime: string;
+            /** @description It needs more than half of the cycle time, and was not trained. */
+            tooSlow: boolean;
+            /**
+             * Format: double
+             * @description 0..1, by cross-validation. 0 without bad parts.
+             */
+            auroc: number;
+            chosen: boolean;
+        };
+        /** @description How a newly taught model does. Each part is scored by a model that has not seen it, and called from 0.5 on. */
+        TeachingReport: {
+            /**
+             * Format: int32
+             * @description Parts whose images were all left out do not count.
+             */
+            badParts: number;
+            /**
+             * Format: int32
+             * @description Of bad_parts.
+             */
+            found: number;
+            /**
+             * Format: int32
+             * @description Of bad_parts: those that a model had called on the line. They are the easy ones.
+             */
+            selected: number;
+            /** Format: int32 */
+            goodParts: number;
+            /**
+             * Format: int32
+             * @description Of good_parts.
+             */
+            falseCalls: number;
+            /**
+             * Format: int32
+             * @description Of the learned bad parts.
+             */
+            boxes: number;
+            /** @description In the order in which they were tried. */
+            candidates: components["schemas"]["TeachingCandidate"][];
+            /**
+             * Format: double
+             * @description What the model allows on one core of this node, without decoding and locating.
+             */
+            partsPerSecond: number;
+            /** @description Why grade fine could not be chosen: no_backbone or too_slow. Otherwise empty. */
+            fallback: string;
+            /**
+             * @description The budget that matches the model and the cycle time.
+             * @example 1.5s
+             */
+            budget: string;
+            /** @description The model has a classifier. Without one, boxes only say which region is bad. */
+            classifier: boolean;
         };
         /** @description A template image. Consecutive ones of the same name are pieces of one file. */
         TemplateFile: {
@@ -6953,6 +7168,8 @@ export interface components {
              * @description Undecided, called by the current thresholds, and PASS by these.
              */
             undecidedReleased: number;
+            /** @description The share of the defective frames that is missed, from calls and weighted spot checks, without parts that the model has learned. Unknown without decided spot checks. */
+            escapes: components["schemas"]["Rate"];
         };
         /** @description Scores, 0 to 1. */
         Thresholds: {
@@ -7079,6 +7296,12 @@ export interface components {
             /** @description Of the unit's called defects, without false calls. */
             classes: string[];
         };
+        /** @description A recipe that has never found an independent defect. */
+        UnprovenRecipe: {
+            name: string;
+            /** @description It uses a taught model. */
+            taught: boolean;
+        };
         /** @description A multipart form. */
         UploadModelForm: {
             /** @description model.onnx, model.yaml and the files that the manifest lists. A file name is the path within the version's folder, such as golden/a.png. External weights in model.onnx.data are merged into the graph. */
@@ -7133,9 +7356,14 @@ export interface components {
             passedCalled: number;
             /**
              * Format: double
-             * @description Estimated share, 0..1, of the line's frames that are called without a confirmed defect.
+             * @description Estimated share, 0..1, of the line's parts without a confirmed defect that are called.
              */
             callRate: number;
+            /**
+             * Format: int32
+             * @description The parts behind call_rate. 0: it is unknown.
+             */
+            parts: number;
         };
         WaitTime: {
             /** Format: int32 */
@@ -7416,6 +7644,7 @@ export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
 export type GetStatusResponse = components['schemas']['GetStatusResponse'];
+export type GetTeachingProgressResponse = components['schemas']['GetTeachingProgressResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type Handshake = components['schemas']['Handshake'];
 export type HandshakeRequest = components['schemas']['HandshakeRequest'];
@@ -7473,6 +7702,7 @@ export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsR
 export type ListSetupFramesResponse = components['schemas']['ListSetupFramesResponse'];
 export type ListStationsResponse = components['schemas']['ListStationsResponse'];
 export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
+export type ListUnprovenRecipesResponse = components['schemas']['ListUnprovenRecipesResponse'];
 export type LiveReplay = components['schemas']['LiveReplay'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
@@ -7579,6 +7809,7 @@ export type RollbackSettingsRequest = components['schemas']['RollbackSettingsReq
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
 export type RunEstimate = components['schemas']['RunEstimate'];
+export type SampleLabel = components['schemas']['SampleLabel'];
 export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
 export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
@@ -7619,6 +7850,8 @@ export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachToolForm = components['schemas']['TeachToolForm'];
 export type TeachToolRequest = components['schemas']['TeachToolRequest'];
 export type TeachToolResponse = components['schemas']['TeachToolResponse'];
+export type TeachingCandidate = components['schemas']['TeachingCandidate'];
+export type TeachingReport = components['schemas']['TeachingReport'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCounts = components['schemas']['TestCounts'];
 export type TestFilesForm = components['schemas']['TestFilesForm'];
@@ -7637,6 +7870,7 @@ export type TryImageRequest = components['schemas']['TryImageRequest'];
 export type TryImageResponse = components['schemas']['TryImageResponse'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
+export type UnprovenRecipe = components['schemas']['UnprovenRecipe'];
 export type UploadModelForm = components['schemas']['UploadModelForm'];
 export type Verdict = components['schemas']['Verdict'];
 export type VerifyAuditResponse = components['schemas']['VerifyAuditResponse'];
@@ -12547,7 +12781,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description The outcome of a dry run. */
+            /** @description The outcome of a dry run or an evaluation. */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12677,6 +12911,36 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    getTeachingProgress: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Of the model. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetTeachingProgressResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     findTaughtImage: {
@@ -13246,6 +13510,32 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listUnprovenRecipes: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListUnprovenRecipesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

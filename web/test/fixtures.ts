@@ -35,6 +35,7 @@ export const judgement = (defects: Defect[], overrides: Partial<Judgement> = {})
   node: '',
   device: '',
   spotCheck: false,
+  spotCheckChance: 0,
   timings: {
     receive: null,
     queue: null,

@@ -115,7 +115,8 @@ func checkMoreOften(file string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, bytes.Replace(text, []byte("spot_check: 1/50"), []byte("spot_check: all "), 1), 0o600)
+	text = bytes.Replace(text, []byte("spot_check: "+inspection.TaughtSpotCheck), []byte("spot_check: all "), 1)
+	return os.WriteFile(file, text, 0o600)
 }
 
 func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags string) error) error {

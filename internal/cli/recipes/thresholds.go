@@ -81,6 +81,7 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 		if err != nil {
 			return err
 		}
+		printEscapeRates(a.Out, c)
 		if c.GetProposal() == nil {
 			fmt.Fprintln(a.Out,
 				"No proposal: it needs 5 parts with a scored defect of this class. Decide more on the review page.")
@@ -101,6 +102,23 @@ func printScores(a *cli.App, r *assayv1.GetScoresResponse) error {
 		fmt.Fprintln(a.Out, "Changed:", cli.Sanitize(change))
 	}
 	return nil
+}
+
+func printEscapeRates(out io.Writer, c *assayv1.ClassScores) {
+	if c.GetCurrent().GetEscapes().GetOf() == 0 {
+		fmt.Fprintln(
+			out,
+			"Escape rate: unknown. Calls alone do not show it: set spot_check, and decide the spot checks.",
+		)
+	}
+	line := func(name string, r *assayv1.Rate) {
+		if r.GetOf() > 0 {
+			fmt.Fprintf(out, "Escape rate by spot checks, %s: %s %% (95 %% interval: %s to %s).\n", name,
+				cli.FormatPercent(r.GetValue()), cli.FormatPercent(r.GetLow()), cli.FormatPercent(r.GetHigh()))
+		}
+	}
+	line("current", c.GetCurrent().GetEscapes())
+	line("proposed", c.GetProposal().GetEscapes())
 }
 
 // writeScoreHistogram writes a histogram without its empty bins.

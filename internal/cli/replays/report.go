@@ -102,6 +102,10 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 	if err != nil {
 		return err
 	}
+	if p.GetAll().GetDraft().GetEscapes().GetOf() == 0 {
+		fmt.Fprintln(out, "\nThe escape rate is unknown: it needs defects that no model has selected or learned.\n"+
+			"Add a folder of bad samples with 'assay testsets add', and replay that set.")
+	}
 	if p.GetDraftLatency().GetImages() > 0 {
 		fmt.Fprintln(out)
 		err := s.app.PrintTable("LATENCY, MS\tP50\tP99\tMAX\tBUDGET\tOVER BUDGET", func(w io.Writer) {
@@ -184,7 +188,8 @@ func (s *session) printComparison(title string, c *assayv1.ReplayComparison, wit
 	}
 	fmt.Fprintf(s.app.Out, "\n%s: %d defective, %d good, %d without truth\n",
 		title, c.GetDefective(), c.GetGood(), c.GetUndecided())
-	header := "\tESCAPES (95 % INTERVAL)\tFALSE CALLS (95 % INTERVAL)\tDEFECTS UNDETERMINED\tPASS"
+	header := "\tDEFECTS PASSED\tINDEPENDENT ESCAPES (95 % INTERVAL)\tFALSE CALLS (95 % INTERVAL)" +
+		"\tDEFECTS UNDETERMINED\tPASS"
 	return s.app.PrintTable(header, func(w io.Writer) {
 		writeScore(w, "draft", c.GetDraft())
 		if withBaseline {
@@ -194,13 +199,13 @@ func (s *session) printComparison(title string, c *assayv1.ReplayComparison, wit
 }
 
 func writeScore(w io.Writer, side string, s *assayv1.ReplayScore) {
-	fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\n",
-		side, formatRate(s.GetEscapes()), formatRate(s.GetFalseCalls()), s.GetRefused(), s.GetPassed())
+	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%d\t%d\n",
+		side, s.GetMissed(), formatRate(s.GetEscapes()), formatRate(s.GetFalseCalls()), s.GetRefused(), s.GetPassed())
 }
 
 func formatRate(r *assayv1.Rate) string {
 	if r.GetOf() == 0 {
-		return "-"
+		return "unknown"
 	}
 	return fmt.Sprintf("%d of %d, %s %% (%s to %s)", r.GetCount(), r.GetOf(),
 		cli.FormatPercent(r.GetValue()), cli.FormatPercent(r.GetLow()), cli.FormatPercent(r.GetHigh()))

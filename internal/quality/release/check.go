@@ -205,7 +205,7 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 		}
 		// An image that is gone, or that the change refuses, does not show that its defect is found.
 		unproven := max(set.Defective()-all.Defective, 0) + refused
-		missed := all.Draft.Escapes.Count + unproven
+		missed := all.Draft.Missed + unproven
 		if onlyLost := set.Own() && missed == r.Report.Lost; missed > rule.MaxEscapes && !onlyLost {
 			note := ""
 			if unproven > 0 {

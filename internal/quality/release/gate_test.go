@@ -78,7 +78,7 @@ func (p *plant) Run(ctx context.Context, req replay.Request) (replay.Replay, err
 	}
 	o := p.sets[req.TestSet]
 	all := replay.Comparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
-	all.Draft.Escapes.Count = o.escapes
+	all.Draft.Missed = o.escapes
 	all.Draft.Refused = o.refused + o.blurred
 	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
 	r.State = replay.Done

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync"
 	"time"
 
 	pb "google.golang.org/protobuf/proto"
@@ -17,9 +18,15 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Feature serves replays, and does this node's share of them.
+// Feature serves replays, does this node's share of them, and warns of unproven recipes.
 func (s *Service) Feature() api.Feature {
-	return api.Feature{Mount: s.mount, Run: s.Work}
+	run := func(ctx context.Context) {
+		var wg sync.WaitGroup
+		wg.Go(func() { s.watchProofs(ctx) })
+		s.Work(ctx)
+		wg.Wait()
+	}
+	return api.Feature{Mount: s.mount, Run: run, Warnings: s.unprovenWarnings}
 }
 
 func (s *Service) mount(host *api.Host) {
@@ -220,4 +227,15 @@ func (s handlers) handleImage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.ServeImage(w, r, r.PathValue("result"), info, image.Data.Bytes())
+}
+
+func (s handlers) ListUnprovenRecipes(
+	context.Context,
+	*assayv1.ListUnprovenRecipesRequest,
+) (*assayv1.ListUnprovenRecipesResponse, error) {
+	resp := &assayv1.ListUnprovenRecipesResponse{}
+	for _, u := range s.replays.unproven() {
+		resp.Recipes = append(resp.Recipes, &assayv1.UnprovenRecipe{Name: u.Recipe.Name, Taught: u.taught})
+	}
+	return resp, nil
 }

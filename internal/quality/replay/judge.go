@@ -39,7 +39,7 @@ type sides struct {
 	draft, baseline inspection.ResolvedRecipe // baseline is zero if there is none, or with baselineErr
 	baselineErr     error
 	ofFilter        bool
-	learned         learnedImages
+	learned         LearnedImages
 	unload          []func()
 	turns           atomic.Int64 // images so far
 }
@@ -89,7 +89,7 @@ func (r *runner) loadSides(ctx context.Context, t *task) (*sides, error) {
 			s.baselineErr = err
 		}
 	}
-	if s.learned, err = learnedBy(r.deps.Models, s.draft.Model, s.baseline.Model); err != nil {
+	if s.learned, err = LearnedBy(r.deps.Models, s.draft.Model, s.baseline.Model); err != nil {
 		s.free()
 		return nil, err
 	}

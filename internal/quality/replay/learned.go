@@ -9,12 +9,12 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// learnedImages holds the result ids and part keys of the images that some models were taught from.
-type learnedImages map[string]bool
+// LearnedImages holds the result ids and part keys of the images that some models were taught from.
+type LearnedImages map[string]bool
 
-// learnedBy reads the manifests of loaded models. Each reference may be joined, or zero.
-func learnedBy(repo *models.Repository, refs ...inspection.ModelRef) (learnedImages, error) {
-	learned := learnedImages{}
+// LearnedBy reads the manifests of loaded models. Each reference may be joined, or zero.
+func LearnedBy(repo *models.Repository, refs ...inspection.ModelRef) (LearnedImages, error) {
+	learned := LearnedImages{}
 	for _, ref := range refs {
 		for _, one := range ref.Members() {
 			m, err := repo.Get(one.Name, one.Version)
@@ -33,8 +33,13 @@ func learnedBy(repo *models.Repository, refs ...inspection.ModelRef) (learnedIma
 	return learned, nil
 }
 
+// HasResult reports whether a model has learned from a recorded frame, or from another image of its part.
+func (l LearnedImages) HasResult(r *inspection.Result) bool {
+	return len(l) > 0 && l.hasFrame(r.ID, r.Frame, r.Image.SHA256)
+}
+
 // has reports whether a model has learned from an image, from a file with its bytes, or from another image of its part.
-func (l learnedImages) has(im *ReplayImage, image inspection.Image) bool {
+func (l LearnedImages) has(im *ReplayImage, image inspection.Image) bool {
 	if len(l) == 0 {
 		return false
 	}
@@ -48,6 +53,10 @@ func (l learnedImages) has(im *ReplayImage, image inspection.Image) bool {
 		Serial: im.Serial,
 		RunID:  im.RunID,
 	}
-	keys := append(models.PartKeys(f, digest), string(im.Result))
+	return l.hasFrame(im.Result, f, digest)
+}
+
+func (l LearnedImages) hasFrame(id inspection.ResultID, f inspection.Frame, imageSHA256 string) bool {
+	keys := append(models.PartKeys(f, imageSHA256), string(id))
 	return slices.ContainsFunc(keys, func(key string) bool { return l[key] })
 }

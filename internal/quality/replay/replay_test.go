@@ -28,6 +28,7 @@ var suite = map[string]func(*testing.T, *plant){
 	"DraftThatCannotLoadFailsItsReplay": draftThatCannotLoadFailsItsReplay,
 	"DeadlyDraftIsNotLoadedAgain":       deadlyDraftIsNotLoadedAgain,
 	"GateGoesOnWhereItStopped":          gateGoesOnWhereItStopped,
+	"OnlyAnIndependentDefectProves":     onlyAnIndependentDefectProves,
 	"OldReplaysGoUnlessCited":           oldReplaysGoUnlessCited,
 }
 
@@ -77,8 +78,9 @@ func reportComparesBothSides(t *testing.T, p *plant) {
 			FalseCalls: stats.RateOf(1, 2),
 			Refused:    1,
 			Passed:     4,
+			Missed:     2,
 		},
-		Baseline: Score{Escapes: stats.RateOf(1, 4), FalseCalls: stats.RateOf(0, 2), Passed: 4},
+		Baseline: Score{Escapes: stats.RateOf(1, 4), FalseCalls: stats.RateOf(0, 2), Passed: 4, Missed: 1},
 	}
 	none := Score{Escapes: stats.RateOf(0, 0), FalseCalls: stats.RateOf(0, 0)}
 	const took = 3 * time.Millisecond
@@ -411,7 +413,7 @@ func oldReplaysGoUnlessCited(t *testing.T, p *plant) {
 func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 	file := inspection.Image{Data: inspection.NewBuffer(nil, []byte("file"))}
 	other := inspection.Image{Data: inspection.NewBuffer(nil, []byte("other"))}
-	learned := learnedImages{"id": true, models.PartKey([]byte("file")): true}
+	learned := LearnedImages{"id": true, models.PartKey([]byte("file")): true}
 	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, "")[0]] = true
 	var sum tally
 	for i, c := range []struct {

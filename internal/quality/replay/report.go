@@ -84,11 +84,11 @@ func count(c *Comparison, im ReplayImage) {
 	case inspection.TruthUndecided:
 		c.Undecided++
 	}
-	score(&c.Draft, im.Truth, im.Draft)
-	score(&c.Baseline, im.Truth, im.Baseline)
+	score(&c.Draft, im, im.Draft)
+	score(&c.Baseline, im, im.Baseline)
 }
 
-func score(s *Score, truth inspection.Truth, j *inspection.Judgement) {
+func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 	if j == nil {
 		return
 	}
@@ -98,15 +98,18 @@ func score(s *Score, truth inspection.Truth, j *inspection.Judgement) {
 	}
 	s.Passed += passed
 	switch {
-	case truth == inspection.TruthUndecided:
-	case truth == inspection.TruthGood:
+	case im.Truth == inspection.TruthUndecided:
+	case im.Truth == inspection.TruthGood:
 		s.FalseCalls.Of++
 		s.FalseCalls.Count += 1 - passed
 	case j.Verdict == inspection.Undetermined: // or a draft that refuses every image would seem to find every defect
 		s.Refused++
 	default:
-		s.Escapes.Of++
-		s.Escapes.Count += passed
+		s.Missed += passed
+		if im.Independent && !im.Learned {
+			s.Escapes.Of++
+			s.Escapes.Count += passed
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ import (
 
 // Catalog knows drafts and revisions, and loads them. catalog.Catalog implements it, and documents the errors.
 type Catalog interface {
+	Recipes() []inspection.RecipeStatus
+	WithoutGoldenDefect() []inspection.ModelRef
 	Draft(ctx context.Context, id string) (inspection.Draft, error)
 	Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error)
 	ResolveActive(ctx context.Context, recipe string) (inspection.ResolvedRecipe, error)
@@ -79,6 +81,7 @@ type Service struct {
 
 	changed  syncutil.Broadcast // this node has written to a replay
 	starting sync.Map           // ids of the replays whose images Start is adding
+	proven   sync.Map           // by proofKey: the recipes for which findProofs has found one
 }
 
 // New returns a service. This node takes part in replays while Work runs.

@@ -109,7 +109,7 @@ func TestLiveReplaySurvivesRestartAndTakesLaterTruth(t *testing.T) {
 			must(t, err)
 			r, err = s.WithLiveReport(t.Context(), r)
 			must(t, err)
-			if all := r.Report.All; all.Baseline.Escapes.Count != 1 || all.Draft.Escapes.Count != 0 ||
+			if all := r.Report.All; all.Baseline.Missed != 1 || all.Draft.Missed != 0 || all.Draft.Escapes.Of != 0 ||
 				all.Defective != 1 {
 				t.Errorf("after a later decision: got %+v, want one escape of the active revision alone", all)
 			}

@@ -133,6 +133,7 @@ func imageOfItem(it inspection.TestItem) ReplayImage {
 	im.Item = it.ID
 	im.File = it.File
 	im.Truth = it.Kind.Truth()
+	im.Independent = it.Independent()
 	im.Class = it.Class
 	im.Boxes = it.Boxes
 	if it.Image.State == inspection.ImageLost {

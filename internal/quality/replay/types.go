@@ -173,11 +173,12 @@ type Comparison struct {
 
 // Score is how one side fared. The intervals are exact (Clopper-Pearson).
 type Score struct {
-	Escapes    inspection.Rate `json:"escapes"`     // PASS among the defective images, without Refused
+	Escapes    inspection.Rate `json:"escapes"`     // PASS among the independent, unlearned defects, without Refused
 	FalseCalls inspection.Rate `json:"false_calls"` // anything but PASS among the good images
 	// Refused counts the defective images that were UNDETERMINED. They did not pass, but no defect was found.
 	Refused int `json:"refused"`
 	Passed  int `json:"passed"` // images of any truth
+	Missed  int `json:"missed"` // all defective images that got PASS; the gate counts these
 }
 
 // Latency is the time that judging one image took, without any queue. Images is a sample, which was judged
@@ -230,6 +231,8 @@ type ReplayImage struct {
 	// small, a PASS of a frame that a filter selected has only its verdict, source and timings.
 	Draft    *inspection.Judgement `json:"draft,omitempty"`
 	Baseline *inspection.Judgement `json:"baseline,omitempty"`
+
+	Independent bool `json:"independent,omitempty"` // see TestItem
 
 	Recorded bool   `json:"recorded,omitempty"` // Baseline is the judgement that the line got
 	Learned  bool   `json:"learned,omitempty"`  // a model of either side has learned from this image or its part

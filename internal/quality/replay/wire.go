@@ -94,6 +94,7 @@ func fromReplayScore(s Score) *assayv1.ReplayScore {
 		FalseCalls: proto.FromRate(s.FalseCalls),
 		Refused:    proto.FromInt(s.Refused),
 		Passed:     proto.FromInt(s.Passed),
+		Missed:     proto.FromInt(s.Missed),
 	}
 }
 

@@ -120,6 +120,7 @@ func fromThresholdOutcome(o *Outcome) *assayv1.ThresholdOutcome {
 		FalseRejects:      int32(o.FalseRejects),
 		Saved:             int32(o.Saved),
 		UndecidedReleased: int32(o.UndecidedReleased),
+		Escapes:           proto.FromRate(o.Escapes),
 	}
 }
 

@@ -17,15 +17,17 @@ const (
 	minToRaise = 30
 )
 
-func summarize(r *inspection.Recipe, class string, samples []sample) ClassScores {
+func summarize(r *inspection.Recipe, class string, samples []sample, rated []ratedFrame) ClassScores {
 	out := ClassScores{Class: class}
 	current := thresholdsOf(r, class)
 	for _, s := range samples {
 		out.Parts = append(out.Parts, s.ScoredPart)
 	}
 	out.Current = outcome(out.Parts, current, current)
+	out.Current.rateEscapes(rated)
 	if to, ok := propose(samples, current, r.ReportAt); ok {
 		out.Proposal = new(outcome(out.Parts, current, to))
+		out.Proposal.rateEscapes(rated)
 	}
 	return out
 }

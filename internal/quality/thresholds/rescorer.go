@@ -6,6 +6,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/tools/model"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -75,6 +76,8 @@ type frame struct {
 	regions    []inspection.RegionResult
 	floor      float64  // scores below it were not recorded
 	defective  []string // keys of the classes in which operators found a defect
+
+	onLine *stats.LineFrame // nil: it counts in no escape rate
 }
 
 type candidate struct {

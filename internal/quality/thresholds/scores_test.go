@@ -233,6 +233,40 @@ func TestProposal(t *testing.T) {
 	}
 }
 
+func TestProposalForATaughtModelFollowsTheReviewShare(t *testing.T) {
+	many := func(score float64) []float64 { return slices.Repeat([]float64{score}, 30) }
+	for _, c := range []struct {
+		what, key            string
+		want                 float64
+		good, bad, undecided []float64
+	}{
+		{"the default", "", 0.39, nil, nil, nil},
+		{"a stated share", "review_share: 20%", 0.37, nil, nil, nil},
+		{"called defects do not lift it", "", 0.39, []float64{0.55}, many(0.9), nil},
+		{"false calls raise it", "", 0.6, many(0.6), nil, nil},
+		{"but not over a defect", "", 0.55, many(0.6), []float64{0.57}, nil},
+		{"an undecided burst does not", "", 0.5, nil, nil, many(0.9)},
+	} {
+		l := new(fakeLine).revise("report_at: 0.1\nclasses: {a: {review_at: 0.5}}\n%s", c.key)
+		add := func(scores []float64, decisions ...inspection.Disposition) {
+			for _, s := range scores {
+				l.add(l.judge(candidates{at("a", s, 0)}, decisions...))
+			}
+		}
+		for i := range 100 {
+			add([]float64{0.3 + float64(i)/1000})
+		}
+		add(c.good, good)
+		add(c.bad, bad)
+		add(c.undecided)
+		s := New(Deps{Parts: l, Catalog: l, IsTaught: func(inspection.ModelSelector) bool { return true }})
+		p := must(s.Scores(t.Context(), inspection.PartQuery{}, "a")).Classes[0].Proposal
+		if p == nil || p.ReviewAt != c.want {
+			t.Errorf("%s: got %+v, want review_at %g", c.what, p, c.want)
+		}
+	}
+}
+
 func TestOutcomes(t *testing.T) {
 	var file struct {
 		Parts    []inspection.ScoredPart
@@ -304,5 +338,25 @@ func TestScoresUnderAnotherTemplateOfALocatedPartDoNotCount(t *testing.T) {
 	}
 	if !sameInput(with("a"), with("a"), "") || sameInput(with("a"), with("b"), "") {
 		t.Error("a frame that names no template must be compared by the only one")
+	}
+}
+
+func TestEscapeRateNeedsSpotChecks(t *testing.T) {
+	l := new(fakeLine)
+	for _, share := range []string{"none", "1/4"} { // calls from a time without spot checks do not count
+		l.revise("classes: {a: {review_at: 0.5}}\nspot_check: %s", share)
+		for range 6 {
+			l.add(l.judge(candidates{at("a", 0.9, 0)}, bad))
+		}
+	}
+	if got := l.report("a", 0).Classes[0].Current.Escapes; got.Of != 0 {
+		t.Errorf("from calls alone: got %+v, want an unknown rate", got)
+	}
+	check := l.judge(nil, bad)
+	check.Judgements[0].SpotCheck = true
+	check.Judgements[0].SpotCheckChance = 0.25
+	l.add(check)
+	if got := l.report("a", 0).Classes[0].Current.Escapes; got.Value != 0.4 {
+		t.Errorf("got %+v, want 4 escapes beside 6 calls", got)
 	}
 }

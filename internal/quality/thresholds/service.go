@@ -11,6 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/models"
 )
 
 const (
@@ -40,6 +42,9 @@ type Catalog interface {
 type Deps struct {
 	Parts   Parts
 	Catalog Catalog
+	// IsTaught tells the models whose threshold follows the review share. nil: none.
+	IsTaught func(inspection.ModelSelector) bool
+	Models   *models.Repository // nil: no model has learned a part
 }
 
 // Service is safe for concurrent use.
@@ -91,6 +96,8 @@ func (s *Service) Scores(
 		report:    &out,
 		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: active.Recipe},
 	}
+	c.learned, c.err = s.learnedBy(active.Model)
+	rated := make([][]ratedFrame, len(names))
 	samples := make([][]sample, len(names))
 	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
 		if p.Master {
@@ -100,6 +107,7 @@ func (s *Service) Scores(
 			found := truth.OfPart(p, results)
 			for i, name := range names {
 				samples[i] = append(samples[i], r.sample(name, p, found, frames))
+				rated[i] = append(rated[i], r.rated(name, frames)...)
 			}
 		}
 		out.Parts++
@@ -110,11 +118,21 @@ func (s *Service) Scores(
 	}
 	weakest, err := s.weakestConfirmed(ctx, r)
 	for i, name := range names {
-		scores := summarize(active.Recipe, name, samples[i])
+		scores := summarize(active.Recipe, name, samples[i], rated[i])
 		scores.WeakestConfirmed = weakest[name]
+		if s.isTaught(active.Recipe, name) {
+			scores.Proposal = proposeByShare(active.Recipe, len(r.classes), scores, rated[i])
+		}
 		out.Classes = append(out.Classes, scores)
 	}
 	return out, err
+}
+
+func (s *Service) learnedBy(model inspection.ModelRef) (replay.LearnedImages, error) {
+	if s.deps.Models == nil {
+		return replay.LearnedImages{}, nil
+	}
+	return replay.LearnedBy(s.deps.Models, model)
 }
 
 func refOf(r *inspection.Recipe) inspection.RecipeRef {
@@ -131,6 +149,7 @@ type collector struct {
 	rescorer  *rescorer
 	report    *ScoreReport
 	revisions map[inspection.RecipeRef]*inspection.Recipe // nil: it cannot be read any more
+	learned   replay.LearnedImages
 	err       error
 }
 
@@ -156,6 +175,9 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 		if !ok {
 			c.report.NotJudged++
 			return nil
+		}
+		if judgedBy.SpotCheckEvery > 0 && !c.learned.HasResult(&r) {
+			f.onLine = lineFrame(r, j, results)
 		}
 		frames = append(frames, f)
 	}

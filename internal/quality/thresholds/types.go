@@ -12,6 +12,8 @@ type Outcome struct {
 	FalseRejects       int // good, and FAIL
 	Saved              int // good, called by the current thresholds, and PASS by these
 	UndecidedReleased  int // undecided, called by the current thresholds, and PASS by these
+
+	Escapes inspection.Rate // of frames, see stats.LineSample; parts that the model has learned are left out
 }
 
 // ClassScores shows how parts scored under one entry of a recipe's classes.

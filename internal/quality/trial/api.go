@@ -138,10 +138,14 @@ func (s handlers) teach(
 	files api.FormFiles,
 ) (*assayv1.TeachToolResponse, error) {
 	req := learn.NewProduct{
-		Grade: m.GetGrade(),
-		Files: files.Images,
-		By:    api.AuthorName(r.Context(), m.GetBy()),
-		Peer:  r.RemoteAddr,
+		Grade:     m.GetGrade(),
+		Size:      int(m.GetSize()),
+		CycleTime: m.GetCycleTime().AsDuration(),
+		DryRun:    m.GetDryRun(),
+		Files:     files.Images,
+		Labels:    proto.MapSlice(m.GetLabels(), learn.ToSampleLabel),
+		By:        api.AuthorName(r.Context(), m.GetBy()),
+		Peer:      r.RemoteAddr,
 	}
 	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
 	edited, err := editedDraft(files, m.GetEdited())
@@ -161,7 +165,7 @@ func (s handlers) teach(
 			crop.Heatmap = nil
 			crop.HeatmapWidth = 0
 		}
-		return &assayv1.TeachToolResponse{Model: all.GetModel(), Crops: all.GetImages()}, err
+		return &assayv1.TeachToolResponse{Model: all.GetModel(), Crops: all.GetImages(), Report: all.GetReport()}, err
 	})
 }
 

@@ -32,6 +32,9 @@ func RecordSpotChecks(t *testing.T, s Store) {
 	for i, f := range frames {
 		e := Entry(uint64(i+1), f.verdict)
 		e.Judgement.SpotCheck = f.sampled
+		if f.verdict == inspection.Pass {
+			e.Judgement.SpotCheckChance = 0.8
+		}
 		if f.change != nil {
 			f.change(&e)
 		}
@@ -50,7 +53,10 @@ func spotChecks(t *testing.T, s Store) {
 	open, err := s.List(t.Context(), inspection.Query{Open: true, Verdicts: []inspection.Verdict{inspection.Pass}})
 	check(t, err)
 	if len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() || !open.Results[0].Primary().SpotCheck {
-		t.Errorf("these passed frames are open: %+v; want the undecided spot check", open.Results)
+		t.Fatalf("these passed frames are open: %+v; want the undecided spot check", open.Results)
+	}
+	if got := open.Results[0].Primary().SpotCheckChance; got != 0.8 {
+		t.Errorf("got the chance %g, want 0.8", got)
 	}
 	flagged, err := s.List(t.Context(), inspection.Query{Flagged: true})
 	if check(t, err); len(flagged.Results) != 9 { // the page follows these

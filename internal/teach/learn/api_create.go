@@ -7,12 +7,19 @@ import (
 	"mime/multipart"
 	"net/http"
 	"strconv"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -47,7 +54,7 @@ func (s handlers) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case err != nil:
 		s.Errors.WriteHTTP(w, r, err)
-	case form.DryRun:
+	case form.DryRun, form.Evaluate:
 		httpjson.Write(s.Errors, w, r, http.StatusOK, FromTaughtProduct(created))
 	default:
 		if err := s.assignStation(r.Context(), form); err != nil {
@@ -121,6 +128,16 @@ func (f *productForm) set(key, value string) (err error) {
 		f.station.Station = value
 	case "dry_run":
 		f.DryRun, err = strconv.ParseBool(value)
+	case "evaluate":
+		f.Evaluate, err = strconv.ParseBool(value)
+	case "cycle_time":
+		f.CycleTime, err = time.ParseDuration(value)
+	case "review_share":
+		f.ReviewShare, err = strconv.ParseFloat(value, 64)
+	case "label":
+		l := &assayv1.SampleLabel{}
+		err = protojson.Unmarshal([]byte(value), l)
+		f.Labels = append(f.Labels, ToSampleLabel(l))
 	case "accept_warnings":
 		f.AcceptWarnings, err = strconv.ParseBool(value)
 	case "accept_hidden":
@@ -129,21 +146,103 @@ func (f *productForm) set(key, value string) (err error) {
 		f.Results = append(f.Results, inspection.ResultID(value))
 		err = api.ValidateID(inspection.ResultID(value))
 	case "ignore":
-		var x1, y1, x2, y2 uint32
-		if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {
-			return errors.New("want left,top,right,bottom in whole px, with left < right and top < bottom")
-		}
-		f.Ignore = append(f.Ignore, inspection.Box{
-			X1: float64(x1),
-			Y1: float64(y1),
-			X2: float64(x2),
-			Y2: float64(y2),
-		})
+		err = f.addIgnore(value)
 	default:
-		err = errors.New("use name, grade, size, by, line, station, result, ignore, dry_run, accept_warnings, " +
-			"accept_hidden, or image for files")
+		err = errors.New("use name, grade, size, cycle_time, review_share, by, line, station, result, label, ignore, " +
+			"dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
 	}
 	return err
+}
+
+func (f *productForm) addIgnore(value string) error {
+	var x1, y1, x2, y2 uint32
+	if _, err := fmt.Sscanf(value+"\n", "%d,%d,%d,%d\n", &x1, &y1, &x2, &y2); err != nil || x1 >= x2 || y1 >= y2 {
+		return errors.New("want left,top,right,bottom in whole px, with left < right and top < bottom")
+	}
+	f.Ignore = append(f.Ignore, inspection.Box{X1: float64(x1), Y1: float64(y1), X2: float64(x2), Y2: float64(y2)})
+	return nil
+}
+
+func (s handlers) GetTeachingProgress(
+	_ context.Context,
+	r *assayv1.GetTeachingProgressRequest,
+) (*assayv1.GetTeachingProgressResponse, error) {
+	p := s.learner.teaching.progressOf(r.GetName())
+	return &assayv1.GetTeachingProgressResponse{
+		Candidates: proto.MapSlice(p.Candidates, fromTeachingCandidate),
+		Done:       int32(p.Done),
+		Total:      int32(p.Total),
+	}, nil
+}
+
+// ToSampleLabel returns the label in a message.
+func ToSampleLabel(m *assayv1.SampleLabel) SampleLabel {
+	return SampleLabel{
+		Image:     int(m.GetImage()),
+		Defective: m.GetDefective(),
+		Boxes:     proto.MapSlice(m.GetBoxes(), proto.ToBox),
+		Serial:    m.GetSerial(),
+	}
+}
+
+// FromTaughtProduct converts the answer to a request for a new product.
+func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
+	m := &assayv1.CreateProductResponse{
+		Recipe:      p.Recipe,
+		Images:      proto.MapSlice(p.Images, fromScreenedImage),
+		Notes:       p.Notes,
+		HiddenShare: p.Hidden,
+	}
+	if p.Model.Name != "" {
+		m.Model = proto.FromModelRef(p.Model)
+	}
+	if r := p.Report; r != nil {
+		m.Report = &assayv1.TeachingReport{
+			BadParts:       int32(r.BadParts),
+			Found:          int32(r.Found),
+			Selected:       int32(r.Selected),
+			GoodParts:      int32(r.GoodParts),
+			FalseCalls:     int32(r.FalseCalls),
+			Boxes:          int32(r.Boxes),
+			Classifier:     r.Classifier,
+			Candidates:     proto.MapSlice(r.Choice.Candidates, fromTeachingCandidate),
+			PartsPerSecond: r.Choice.PartsPerSecond(),
+			Fallback:       string(r.Choice.Fallback),
+			Budget:         durationpb.New(r.Choice.Budget),
+		}
+	}
+	return m
+}
+
+func fromScreenedImage(im worker.ScreenedImage) *assayv1.ScreenedImage {
+	m := &assayv1.ScreenedImage{
+		Name:         im.Name,
+		Learned:      im.Learned,
+		Score:        im.Score,
+		Warnings:     proto.MapSlice(im.Warnings, proto.EnumByName[assayv1.ImageWarning, worker.ImageWarning]),
+		Detail:       im.Detail,
+		Heatmap:      im.Heat,
+		HeatmapWidth: int32(im.HeatWidth),
+		Image:        int32(im.Image),
+		Defective:    im.Defective,
+		Misjudged:    im.Misjudged,
+	}
+	if im.Guess.W() > 0 {
+		m.Guess = proto.FromBox(im.Guess)
+	}
+	return m
+}
+
+func fromTeachingCandidate(c teach.Candidate) *assayv1.TeachingCandidate {
+	return &assayv1.TeachingCandidate{
+		Grade:    string(c.Grade),
+		Width:    int32(c.Size.Width),
+		Height:   int32(c.Size.Height),
+		PartTime: durationpb.New(c.PartTime),
+		TooSlow:  c.TooSlow,
+		Auroc:    c.AUROC,
+		Chosen:   c.Chosen,
+	}
 }
 
 // handleSample serves a rendered part, with which a user who has no image can teach and try. Nothing is recorded.

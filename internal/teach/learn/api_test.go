@@ -30,7 +30,7 @@ func TestStringSetsMatchTheirEnums(t *testing.T) {
 	}
 	prototest.CheckEnum(t, outcome, OutcomeBetter, OutcomeCorrected, OutcomeNotBetter,
 		OutcomeLosesDefects, OutcomeTooFew, OutcomeTradeOff,
-		OutcomeExtended)
+		OutcomeExtended, OutcomeRecalibrated, OutcomeAwaitsReview)
 
 	warning := func(w worker.ImageWarning) assayv1.ImageWarning {
 		images := []worker.ScreenedImage{{Warnings: []worker.ImageWarning{w}}}

@@ -1,35 +1,24 @@
 package learn
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// maxCallRateRise is by how much the false-call rate may rise in order to miss fewer defects. Without a bound, a
-// version that calls every part would win.
-const maxCallRateRise = 0.05
-
-// controlSet is a sample of passed frames, which operators never see. Decisions are mostly on called frames, so they
-// alone cannot reveal a candidate that trades old false calls for new ones.
-type controlSet struct {
-	passed   []frame
-	callRate float64 // of the active version, on its recent frames without a confirmed defect
-	// falseCallRate is its share of the good frames. The decided calls say how many of the waiting ones are false.
-	falseCallRate float64
-}
-
 // comparison is all that is known before a candidate is trained.
 type comparison struct {
-	plan    *plan
-	control controlSet
+	plan *plan
+	line lineSample
 	// known are the confirmed defects, and the kept defective images whose frame is gone or that never had one.
 	known    []frame
-	active   calls    // on known, plan.heldOut and control.passed
+	active   calls    // on known and plan.heldOut
 	classes  []string // that the active version names
 	regraded bool
-	carried  float64 // see carriedThreshold
+	lifted   float64 // see product.lifted
+	tiled    bool    // the worker cannot score whole frames
 }
 
 func callAt(score, threshold float64) call {
@@ -80,44 +69,68 @@ func (c *comparison) tally(frames []frame, l label, candidate calls) (t tally) {
 	return t
 }
 
-// predict is what the threshold's choice expects of the comparison. It knows only scores, and no recipe.
-func (c *comparison) predict(d worker.Draft, threshold float64) Report {
-	return c.at(d, threshold, callsAt(d.Scores, threshold))
-}
-
-// at rules on a draft by its cross-validation at a threshold, and by its calls on the known defects and the passed
-// frames. A replay cannot replace cross-validation: the draft has learned the held-out frames.
+// at rules on a draft by its cross-validation at a threshold, by its scores of the line, and by its calls in the
+// replays. A replay cannot replace cross-validation: the draft has learned the held-out frames.
 func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r Report) {
 	folds := callsAt(outOfFold(d.Validation), threshold)
 	goodParts := c.tally(c.plan.heldOut, good, folds)
 	badParts := c.tally(c.plan.heldOut, defective, folds)
 	known := c.tally(c.known, defective, candidate)
-	passed := c.tally(c.control.passed, undecided, candidate)
 	r.HeldOut = FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
 	r.Confirmed = known.frames
-	r.Passed = passed.frames
 	r.Lost = known.lost
 	score := func(called func(tally) int) VersionScore {
-		s := VersionScore{
-			FalseCalls:   called(goodParts),
-			Missed:       badParts.frames - called(badParts),
-			Found:        called(known),
-			PassedCalled: called(passed),
+		return VersionScore{
+			FalseCalls: called(goodParts),
+			Missed:     badParts.frames - called(badParts),
+			Found:      called(known),
 		}
-		if passed.frames > 0 {
-			remain := 1.0
-			if goodParts.byActive > 0 {
-				remain = min(float64(s.FalseCalls)/float64(goodParts.byActive), 1)
-			}
-			rate := c.control.callRate
-			s.CallRate = rate*remain + (1-rate)*float64(s.PassedCalled)/float64(passed.frames)
-		}
-		return s
 	}
 	r.Active = score(func(t tally) int { return t.byActive })
 	r.Candidate = score(func(t tally) int { return t.byCandidate })
+	c.describeLine(&r, d, threshold, candidate)
 	r.Outcome = c.outcome(&r, c.extends(d), len(badParts.lost) > 0)
 	return r
+}
+
+// describeLine adds how both versions judge the line's latest parts.
+func (c *comparison) describeLine(r *Report, d worker.Draft, threshold float64, candidate calls) {
+	s := c.score(d)
+	r.ReviewShare = cmp.Or(c.line.stated, teach.DefaultReviewShare)
+	if s.fromLine {
+		r.ReviewShare = c.line.share()
+		r.LineParts = len(s.line)
+	}
+	r.Active.CallRate, _, r.Active.Parts = c.line.callRates()
+	r.Candidate.Parts = len(s.line)
+	r.Candidate.CallRate = min(float64(countFrom(s.line, threshold))/float64(max(len(s.line), 1))/s.coverage, 1)
+	for _, f := range s.passed {
+		if _, scored := d.Scores[f.Key()]; scored || candidate[f.Key()].judged {
+			r.Passed++
+		}
+		if c.active[f.Key()].called {
+			r.Active.PassedCalled++
+		}
+		if candidate[f.Key()].called {
+			r.Candidate.PassedCalled++
+		}
+	}
+	if c.tiled && r.Passed > 0 { // only the replay has judged whole frames
+		r.Candidate.Parts = r.Passed
+		r.Candidate.CallRate = float64(r.Candidate.PassedCalled) / float64(r.Passed)
+	}
+}
+
+// gains reports whether a candidate makes fewer errors, and whether it is nearer to the review share. It does neither
+// if it calls more of the line than both that share and the active version: else calling every part would win.
+func (c *comparison) gains(r *Report) (better, recalibrated bool) {
+	a := r.Active
+	b := r.Candidate
+	if b.CallRate > max(r.ReviewShare+c.line.tolerance(b.Parts), a.CallRate) {
+		return false, false
+	}
+	better = b.Missed < a.Missed || b.FalseCalls+b.Missed < a.FalseCalls+a.Missed
+	return better, r.LineParts > 0 && float64(c.line.drift())*(a.CallRate-b.CallRate) > 0
 }
 
 // extends reports whether a draft has something that a person asked for: a grade, a file, or the name of a class.
@@ -129,15 +142,11 @@ func (c *comparison) extends(d worker.Draft) bool {
 
 // outcome rules on a report. missesOthers means that a held-out defect is missed by the candidate alone.
 func (c *comparison) outcome(r *Report, extends, missesOthers bool) Outcome {
-	a := r.Active
-	b := r.Candidate
-	better := b.FalseCalls < a.FalseCalls && b.CallRate <= a.CallRate &&
-		b.FalseCalls+b.Missed < a.FalseCalls+a.Missed ||
-		b.Missed < a.Missed && b.FalseCalls <= a.FalseCalls && r.Passed > 0 && b.CallRate <= a.CallRate+maxCallRateRise
+	better, recalibrated := c.gains(r)
 	switch {
 	case len(r.Lost) > 0: // finding other defects does not compensate
 		return OutcomeLosesDefects
-	case !better && !extends && c.plan.retracted == 0:
+	case !better && !recalibrated && !extends && c.plan.retracted == 0:
 		return OutcomeNotBetter
 	case missesOthers:
 		return OutcomeTradeOff
@@ -145,6 +154,8 @@ func (c *comparison) outcome(r *Report, extends, missesOthers bool) Outcome {
 		return OutcomeBetter
 	case c.plan.retracted > 0:
 		return OutcomeCorrected
+	case recalibrated:
+		return OutcomeRecalibrated
 	}
 	return OutcomeExtended
 }

@@ -39,19 +39,20 @@ func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct
 	if err := s.checkNameFree(req.Name); err != nil {
 		return out, err
 	}
-	trained, err := s.trainFirst(ctx, req)
+	trained, err := s.trainProduct(ctx, req)
 	if err != nil {
 		return out, err
 	}
-	out.Images = trained.Screened
-	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore, trained.Alignment)
+	out = taughtProduct(req, trained)
+	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore, trained.Alignment, trained.Report.Choice)
 	if trained.Alignment.Rigid() {
 		out.Notes = append(out.Notes, trained.Alignment.Note)
 	}
 	if trained.Hidden > maxHidden {
 		out.Hidden = trained.Hidden
 	}
-	if _, err := recipe.Parse("the new recipe", []byte(out.Recipe), templatesOf(trained)); err != nil || req.DryRun {
+	_, err = recipe.Parse("the new recipe", []byte(out.Recipe), templatesOf(trained))
+	if err != nil || req.DryRun || req.Evaluate {
 		return out, err
 	}
 	if out.Hidden > 0 && !req.AcceptHidden {
@@ -66,6 +67,13 @@ func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct
 	}
 	out.Model, err = s.publish(ctx, req, trained, out.Recipe)
 	return out, err
+}
+
+func taughtProduct(req NewProduct, t worker.Trained) TaughtProduct {
+	if req.DryRun {
+		return TaughtProduct{Images: t.Screened}
+	}
+	return TaughtProduct{Images: t.Screened, Report: &t.Report}
 }
 
 // templatesOf returns the template images of a new product's recipe.
@@ -100,28 +108,6 @@ func (s *Service) checkNameFree(name string) error {
 		return fmt.Errorf("%w: a recipe or model is named %s: choose another name", inspection.ErrExists, name)
 	}
 	return nil
-}
-
-func (s *Service) trainFirst(ctx context.Context, req NewProduct) (none worker.Trained, _ error) {
-	backbone, err := s.backbone(taught.Grade(req.Grade))
-	if err != nil {
-		return none, err
-	}
-	task := worker.TrainTask{
-		Grade:      taught.Grade(req.Grade),
-		Backbone:   backbone,
-		Side:       req.Size,
-		ScreenOnly: req.DryRun,
-	}
-	task.Base.Ignore = models.CornersOf(req.Ignore)
-	frames, images, err := s.goodFrames(ctx, req, inspection.Frame{})
-	if err != nil {
-		return none, err
-	}
-	for _, f := range frames {
-		task.New = append(task.New, worker.Example{Frame: f.Frame, Origin: f.origin()})
-	}
-	return s.deps.Worker.Train(ctx, task, images, nil)
 }
 
 // backbone returns the file that a grade needs, or none.
@@ -163,6 +149,10 @@ func (s *Service) publish(
 		return ref, err
 	}
 	reason := fmt.Sprintf("new product, taught from %d images", len(t.Training.Images))
+	if r := t.Report; r.BadParts > 0 {
+		reason += fmt.Sprintf("; found %d of %d bad parts, called %d of %d good ones",
+			r.Found, r.BadParts, r.FalseCalls, r.GoodParts)
+	}
 	if t.Hidden > maxHidden {
 		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)
 	}

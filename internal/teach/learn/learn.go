@@ -17,7 +17,7 @@ const maxConsidered = 8000
 
 // Learn trains a candidate from a product's decisions and the request's files, chooses its threshold, and replays it as
 // a draft beside the active version. A candidate that wins replaces an earlier proposal; any other is removed again.
-// Nothing is activated.
+// Passed frames that it calls go to review. Nothing is activated.
 // Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrRefused, or ErrNotReady if an image or the database cannot be
 // reached.
 func (s *Service) Learn(ctx context.Context, req Request) (none Report, _ error) {
@@ -121,12 +121,16 @@ func (s *Service) tryCandidate(ctx context.Context, r round, p *plan) (c candida
 		return c, refusal("the version would have %d training images, and may have %d: give fewer files",
 			n, models.MaxTrainingImages)
 	}
-	if !p.hasNews() && !r.regraded {
+	line, err := s.sampleLine(ctx, r.product, p)
+	if err != nil {
+		return c, err
+	}
+	if !p.hasNews() && !r.regraded && line.drift() == 0 {
 		c.report.Outcome = OutcomeTooFew
 		p.describe(&c.report, r)
 		return c, nil
 	}
-	against, err := s.newComparison(ctx, r, p)
+	against, err := s.newComparison(ctx, r, p, line)
 	if err != nil {
 		return c, err
 	}
@@ -153,6 +157,7 @@ func (s *Service) compare(
 	t worker.Trained,
 ) (report Report, err error) {
 	t.Training.BaseDigest = r.model.Ref.Digest
+	t.Training.FoundHeldOut = max(t.Training.FoundHeldOut, countFrom(c.independent(t.Draft), teach.ProposedScore))
 	t.Training.Considered = considered(r.frames, t.Training.Images)
 	if c.plan.postponed {
 		t.Training.Considered = r.base.Considered
@@ -178,11 +183,26 @@ func (s *Service) compare(
 	if d, err = s.draftOf(ctx, r.product, ref.Version, changes, r.by); err != nil {
 		return report, err
 	}
-	found, err := s.replay(ctx, r, d.ID, slices.Concat(c.plan.confirmed, c.control.passed))
+	suspects := c.suspects(t.Draft)
+	found, err := s.replay(ctx, r, d.ID, slices.Concat(c.plan.confirmed, suspects))
 	if err != nil {
 		return report, err
 	}
+	var called []frame
+	for _, f := range suspects {
+		if replayed := found.draft[f.Key()]; replayed.called {
+			called = append(called, f)
+		} else if replayed.judged && !c.tiled {
+			t.Draft.Scores[f.Key()] = 0 // the recipe passes it, as for its size or place
+		}
+	}
 	report = c.report(t, c.include(found, r.frames, t.Draft))
+	if report.InReview, err = s.sendToReview(ctx, r.product, c.line, ref, called); err != nil {
+		return report, err
+	}
+	if report.Outcome == OutcomeNotBetter && report.InReview > 0 {
+		report.Outcome = OutcomeAwaitsReview
+	}
 	c.plan.describe(&report, r)
 	report.Grade = string(r.grade)
 	report.Changes = changes
@@ -200,22 +220,18 @@ func (s *Service) compare(
 }
 
 // newComparison lets the active version judge again: the recipe may have changed since the frames were recorded.
-func (s *Service) newComparison(ctx context.Context, r round, p *plan) (_ *comparison, err error) {
+func (s *Service) newComparison(ctx context.Context, r round, p *plan, line lineSample) (*comparison, error) {
 	c := &comparison{
 		plan:     p,
 		known:    slices.Clone(p.confirmed),
 		classes:  r.model.Manifest.Labels,
 		regraded: r.regraded,
-		carried:  teach.ProposedScore,
+		line:     line,
+		tiled:    r.tiled(),
+		lifted:   r.lifted(),
 	}
-	if !r.regraded {
-		c.carried = carriedThreshold(r.product, r.base)
-	}
-	if c.control, err = s.sampleControlSet(ctx, r.product, p); err != nil {
-		return nil, err
-	}
-	frames := slices.Concat(p.heldOut, p.confirmed, c.control.passed)
-	if err := s.checkImages(ctx, frames); err != nil {
+	frames := slices.Concat(p.heldOut, p.confirmed)
+	if err := s.checkImages(ctx, slices.Concat(frames, line.frames())); err != nil {
 		return nil, err
 	}
 	found, err := s.replay(ctx, r, "", frames)
@@ -259,7 +275,15 @@ func (r round) task(c *comparison) worker.TrainTask {
 		t.Parts[f.Key()] = p.partOf(f)
 		t.New = append(t.New, worker.Example{Frame: f.Frame, Origin: f.origin()})
 	}
-	for _, f := range slices.Concat(p.confirmed, c.control.passed) {
+	learned := map[place]bool{} // these get held-out scores
+	for _, im := range p.images() {
+		learned[place{string(im.Result), im.Region}] = true
+	}
+	unlearned := slices.DeleteFunc(
+		c.line.frames(),
+		func(f frame) bool { return learned[place{string(f.ID), f.Region}] },
+	)
+	for _, f := range slices.Concat(p.confirmed, unlearned) {
 		t.ForChooser = append(t.ForChooser, f.Frame)
 	}
 	return t

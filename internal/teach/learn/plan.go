@@ -2,6 +2,7 @@ package learn
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -31,34 +32,34 @@ type plan struct {
 	postponed                              bool // the new decisions are left out, and stay new
 
 	parts   partGroups
-	trained map[string]bool // by part: either version has an image of it
+	suspect map[place]bool // a decision says that it is defective
 }
 
 // newPlan selects from frames, which are sorted oldest first. A training image of base whose frame is not among them
 // was deleted from the database; the image is kept. So is one whose decision was lost.
 func newPlan(base models.Training, frames []frame) *plan {
-	p := &plan{parts: partGroups{}, trained: map[string]bool{}}
+	p := &plan{parts: partGroups{}, suspect: map[place]bool{}}
 	for _, im := range base.Images {
 		p.partOfImage(im)
 	}
 	for _, f := range frames {
 		p.partOf(f)
 	}
-	suspect := map[place]bool{}
+	trained := map[string]bool{} // by part
 	byKey := map[string]frame{}
 	for _, f := range frames {
 		byKey[f.Key()] = f
 		if f.label == defective || f.label == disputed {
-			suspect[place{p.partOf(f), f.Region}] = true
+			p.suspect[place{p.partOf(f), f.Region}] = true
 		}
 	}
 	learned := map[string]bool{}
 	for _, im := range base.Images {
 		part := p.partOfImage(im)
-		p.trained[part] = true
+		trained[part] = true
 		f, known := byKey[keyOf(im)]
 		known = known && !lostDecision(f, im)
-		if known && !supports(f, im) || !im.Defective() && suspect[place{part, im.Region}] {
+		if known && !supports(f, im) || !im.Defective() && p.suspect[place{part, im.Region}] {
 			p.retracted++
 			if !im.Defective() {
 				p.contradicted = append(p.contradicted, im)
@@ -75,15 +76,12 @@ func newPlan(base models.Training, frames []frame) *plan {
 		p.valid = append(p.valid, im)
 		learned[keyOf(im)] = true
 	}
-	p.selectEligible(frames, suspect, learned)
+	p.selectEligible(frames, learned)
 	p.applyLimits(frames, base.Considered)
 	for _, f := range p.add {
-		if !p.trained[p.partOf(f)] {
+		if !trained[p.partOf(f)] {
 			p.heldOut = append(p.heldOut, f)
 		}
-	}
-	for _, f := range p.add {
-		p.trained[p.partOf(f)] = true
 	}
 	return p
 }
@@ -95,6 +93,31 @@ func (p *plan) partOf(f frame) string { return p.parts.join(string(f.ID), f.part
 
 func (p *plan) partOfImage(im models.TrainingImage) string {
 	return p.parts.join(cmp.Or(string(im.Result), im.File), im.Part)
+}
+
+// mayBeDefective reports whether a decision on a frame, or on another one of its part, speaks against it.
+func (p *plan) mayBeDefective(f frame) bool {
+	return f.label == defective || f.label == disputed || f.rejected ||
+		slices.ContainsFunc(f.part, func(key string) bool { return p.suspect[place{p.parts.find(key), f.Region}] })
+}
+
+// images yields the candidate's training images by their names in a worker.Draft.
+func (p *plan) images() iter.Seq2[string, models.TrainingImage] {
+	return func(yield func(string, models.TrainingImage) bool) {
+		for _, im := range p.kept {
+			if !yield(im.File, im) {
+				return
+			}
+		}
+		for _, f := range p.add {
+			im := f.origin()
+			im.File = string(f.ID)
+			im.Added = true
+			if !yield(f.Key(), im) {
+				return
+			}
+		}
+	}
 }
 
 // lostDecision reports whether a frame lacks a disposition from which the image was learned, and no later one settles
@@ -109,21 +132,24 @@ func lostDecision(f frame, im models.TrainingImage) bool {
 
 // supports reports whether the frame's current decision still matches the training image's label.
 func supports(f frame, im models.TrainingImage) bool {
+	if len(im.Operators) == 0 { // an engineer chose the first images without a disposition
+		return !im.Defective() || f.label != good
+	}
 	if im.Defective() {
 		return f.label == defective && !f.presumed && len(f.boxes) >= len(im.Defects)
 	}
-	return f.label == good || len(im.Operators) == 0 // an engineer chose the first images without a disposition
+	return f.label == good
 }
 
 // selectEligible adds the frames that may be trained on, and counts the others.
-func (p *plan) selectEligible(frames []frame, suspect map[place]bool, learned map[string]bool) {
+func (p *plan) selectEligible(frames []frame, learned map[string]bool) {
 	for _, f := range frames {
 		if f.label == defective && f.usable {
 			p.confirmed = append(p.confirmed, f)
 		}
 		switch {
 		case f.label == undecided, f.presumed, learned[f.Key()]:
-		case f.label != defective && suspect[place{p.partOf(f), f.Region}]:
+		case f.label != defective && p.suspect[place{p.partOf(f), f.Region}]:
 			p.disputed++
 			if f.file != "" {
 				p.disputedFiles = append(p.disputedFiles, f.file)

@@ -20,9 +20,14 @@ func (c *comparison) report(t worker.Trained, candidate calls) Report {
 	r.Classifier = v.Classifier
 	r.Classes = t.Draft.Classes
 	r.Threshold = t.Threshold
-	falseCalls, escapes := v.At(teach.ProposedScore)
+	falseCalls, _ := v.At(teach.ProposedScore)
 	r.Expected.FalseCalls = stats.RateOf(falseCalls, v.Good)
-	r.Expected.Escapes = stats.RateOf(escapes, v.Defective)
+	independent := c.independent(t.Draft)
+	r.Expected.Escapes = stats.RateOf(len(independent)-countFrom(independent, teach.ProposedScore), len(independent))
+	if c.tiled {
+		r.Notes = append(r.Notes, "the review share does not set the threshold of a recipe with tiles: "+
+			"after activation, check it with 'assay thresholds'")
+	}
 	r.RejectAt = rejectAt(v)
 	c.countAdded(&r, t.Draft)
 
@@ -91,11 +96,12 @@ func (s *Service) LineRates(ctx context.Context, name string) (all []inspection.
 		if p.recipes[r.Name] == nil {
 			continue
 		}
-		rates := inspection.LineRates{Recipe: r.Name, SpotCheckEvery: r.SpotCheckEvery}
-		if rates.Called, rates.Passed, err = s.deps.Results.CountReviews(ctx, r.Ref(), status.Model); err != nil {
+		rates, err := s.deps.Results.CountReviews(ctx, r.Ref(), status.Model)
+		if err != nil {
 			return nil, err
 		}
-		rates.ErrorRates = stats.LineErrors(rates.Called, rates.Passed)
+		rates.Recipe = r.Name
+		rates.SpotCheckEvery = r.SpotCheckEvery
 		all = append(all, rates)
 	}
 	return all, nil

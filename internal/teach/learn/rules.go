@@ -29,8 +29,25 @@ func (p product) rules(r *inspection.Recipe) map[string]inspection.ClassRule {
 	return rules
 }
 
+// lifted returns the review_at to which an engineer has raised all rules, or 0. A review_at of 1 is no threshold.
+func (p product) lifted() float64 {
+	lowest := 1.0
+	for _, r := range p.recipes {
+		for _, rule := range p.rules(r) {
+			if !rule.Ignore {
+				lowest = min(lowest, rule.ReviewAt)
+			}
+		}
+	}
+	if lowest <= teach.ProposedScore || lowest == 1 {
+		return 0
+	}
+	return lowest
+}
+
 // ruleChanges returns what the recipes need for a new version. Its threshold is in its graph, so review_at goes back to
-// teach.ProposedScore. A rule that rejects keeps doing so, at rejectAt, or at review_at if it has no REVIEW band.
+// teach.ProposedScore. A rule that rejects does so from rejectAt on: the review share must not become scrap.
+// With tiles, learning cannot choose a threshold for parts, so those of the recipe stay.
 func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []inspection.RuleChange) {
 	for _, name := range p.recipeNames() {
 		rules := p.rules(p.recipes[name])
@@ -45,11 +62,11 @@ func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []ins
 				To:     inspection.Thresholds{ReviewAt: teach.ProposedScore, RejectAt: rejectAt},
 				Widen:  namesClasses && !coversAll && class == unnamedClass,
 			}
-			switch rule.RejectAt {
-			case inspection.NeverReject:
+			if rule.RejectAt == inspection.NeverReject {
 				c.To.RejectAt = inspection.NeverReject
-			case rule.ReviewAt:
-				c.To.RejectAt = teach.ProposedScore
+			}
+			if p.tiled() {
+				c.To = c.From
 			}
 			if !rule.Ignore && (c.From != c.To || c.Widen) {
 				changes = append(changes, c)
@@ -120,6 +137,7 @@ func (s *Service) staleThresholds() (warnings []string) {
 		for _, r := range statuses {
 			tuned := slices.ContainsFunc(changes,
 				func(c inspection.RuleChange) bool { return c.Recipe == r.Recipe.Name })
+			tuned = tuned || p.tiled() && p.lifted() > 0 && p.recipes[r.Recipe.Name] != nil // learning has kept them
 			if tuned && last.From != "" && r.Revision.Number > 0 && r.Revision.At.Before(last.At) {
 				warnings = append(warnings, fmt.Sprintf(
 					"the thresholds of recipe %[1]s were set before %[2]s@%[3]s became active, whose own is 0.5: "+

@@ -16,14 +16,15 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Results reads recorded frames, and keeps the reports of proposals. SQLStore implements it.
+// Results reads recorded frames, sends them to review, and keeps the reports of proposals. SQLStore implements it.
 type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
+	Commit(ctx context.Context, entries []inspection.Entry) error
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
 	CountReviews(
 		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
-	) (called, passed inspection.ReviewedFrames, err error)
+	) (inspection.LineRates, error)
 	SaveLearningReport(ctx context.Context, m inspection.ModelRef, r Report) error
 	LearningReport(ctx context.Context, m inspection.ModelRef) (*Report, error)
 }
@@ -72,6 +73,7 @@ type Deps struct {
 	Node      string
 	ModelsDir string          // where the backbone of grade fine may be
 	NoRead    func() []string // see inspection.IsNoRead; may be nil
+	Carriers  func() []string // the setting parts.carrier_stations; may be nil
 	Results   Results
 	Images    testset.Images
 	TestSets  TestSets
@@ -87,6 +89,7 @@ type Deps struct {
 type Service struct {
 	deps         Deps
 	trainingSlot chan struct{}
+	teaching     teaching
 
 	mu       sync.Mutex
 	warnings []string // from the last checkContradictions
@@ -153,6 +156,12 @@ func (s *Service) products() (all []product) {
 		}
 	}
 	return all
+}
+
+// IsTaught reports whether a model version has training images. One that cannot be read has none.
+func (s *Service) IsTaught(sel inspection.ModelSelector) bool {
+	m, err := s.deps.Models.Get(sel.Name, sel.Version)
+	return err == nil && len(m.TrainingImages()) > 0
 }
 
 // Products lists the products of this node by name.

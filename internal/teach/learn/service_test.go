@@ -35,6 +35,7 @@ type serviceFixture struct {
 	*Service
 	t       *testing.T
 	results []inspection.Result
+	line    []inspection.Result // the latest
 	catalog *fakeCatalog
 	reports map[string]*Report // by digest
 	ownSet  []inspection.TestItem
@@ -119,8 +120,12 @@ func (p *serviceFixture) Get(_ context.Context, id inspection.ResultID) (inspect
 	return p.results[slices.IndexFunc(p.results, func(r inspection.Result) bool { return r.ID == id })], nil
 }
 
-func (*serviceFixture) List(context.Context, inspection.Query) (inspection.Page, error) {
-	return inspection.Page{}, nil
+func (p *serviceFixture) List(context.Context, inspection.Query) (inspection.Page, error) {
+	return inspection.Page{Results: p.line}, nil
+}
+
+func (*serviceFixture) Commit(context.Context, []inspection.Entry) error {
+	return errors.ErrUnsupported
 }
 
 func (p *serviceFixture) DecidedResults(
@@ -135,8 +140,8 @@ func (p *serviceFixture) DecidedResults(
 
 func (*serviceFixture) CountReviews(
 	context.Context, inspection.RecipeRef, inspection.ModelRef,
-) (called, passed inspection.ReviewedFrames, _ error) {
-	return called, passed, errors.ErrUnsupported
+) (inspection.LineRates, error) {
+	return inspection.LineRates{}, errors.ErrUnsupported
 }
 
 func (*serviceFixture) Train(
@@ -367,6 +372,31 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 	p.check(err)
 	if images := m.TrainingImages(); len(images) != 1 || images[0].File != "good/first.png" {
 		t.Errorf("got %+v, want only the engineer's image", images)
+	}
+}
+
+func TestLineThatCallsTooFewPartsGetsACandidateWithoutNewDecisions(t *testing.T) {
+	p := newServiceFixture(t)
+	m, err := p.deps.Models.Get("part", "")
+	p.check(err)
+	for i := range 100 {
+		if i == 60 { // chance still explains that none is called
+			p.learn(OutcomeTooFew)
+		}
+		r := decided("a-passed-"+strconv.Itoa(i), "")
+		r.Frame.Recipe = "part"
+		r.Judgements[0] = inspection.Judgement{
+			Verdict: inspection.Pass,
+			Source:  inspection.SourceModel,
+			Model:   m.Ref,
+			Recipe:  p.catalog.status.Recipe.Ref(),
+		}
+		r.Effective = inspection.Effective(r.Judgements, nil, nil)
+		p.line = append(p.line, r)
+	}
+	// All score 0.2, so the lower threshold calls no more of them.
+	if r := p.learn(OutcomeNotBetter); r.LineParts != 100 || r.Threshold > 0.21 {
+		t.Errorf("got %+v, want a threshold from the 100 parts", r)
 	}
 }
 

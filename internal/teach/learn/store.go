@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -48,7 +49,7 @@ func (s SQLStore) LearningReport(ctx context.Context, m inspection.ModelRef) (*R
 	return r, nil
 }
 
-// ratedFrames bounds the cost of CountReviews. At one spot check in fifty, it leaves a thousand of them.
+// ratedFrames bounds the cost of CountReviews. At one spot check in twenty, it leaves 2,500 of them.
 const ratedFrames = 50_000
 
 // reviewGroup counts frames that are alike in the model's verdict and in the operators' decision.
@@ -56,7 +57,20 @@ type reviewGroup struct {
 	verdict, effective        inspection.Verdict
 	source                    inspection.Source
 	spotCheck, labelled, open bool
+	chance                    float64 // of becoming a spot check
+	part                      int64   // only of frames that an operator has failed; 0: none
 	frames                    int
+}
+
+func (g reviewGroup) truth() inspection.Truth {
+	switch {
+	case !g.labelled || g.source != inspection.SourceOperator:
+	case g.effective == inspection.Pass:
+		return inspection.TruthGood
+	case g.effective == inspection.Fail:
+		return inspection.TruthDefective
+	}
+	return inspection.TruthUndecided
 }
 
 // CountReviews counts the frames that a recipe revision and a model called and passed, among the latest 50,000 of the
@@ -64,40 +78,81 @@ type reviewGroup struct {
 // counter for it.
 func (s SQLStore) CountReviews(
 	ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
-) (called, passed inspection.ReviewedFrames, err error) {
+) (inspection.LineRates, error) {
 	var groups []reviewGroup
-	err = s.DB().Search(ctx, func(ctx context.Context, q store.Querier) (err error) {
+	err := s.DB().Search(ctx, func(ctx context.Context, q store.Querier) (err error) {
 		groups, err = readReviewGroups(ctx, q, recipe, model)
 		return err
 	})
 	if err != nil {
-		return called, passed, fmt.Errorf("store: count reviewed frames: %w", err)
+		return inspection.LineRates{}, fmt.Errorf("store: count reviewed frames: %w", err)
 	}
+	return lineRatesOf(groups), nil
+}
+
+func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
+	// A decision on a whole part also fails its good views. They are no escapes if another view was called.
+	caught := map[int64]bool{}
 	for _, g := range groups {
-		stratum := &called
-		if g.verdict == inspection.Pass {
-			stratum = &passed
-		}
-		stratum.Frames += g.frames
-		decided := g.labelled && g.source == inspection.SourceOperator
-		switch {
-		case g.verdict == inspection.Pass && !g.spotCheck:
-		case decided && g.effective == inspection.Pass:
-			stratum.Good += g.frames
-		case decided && g.effective == inspection.Fail:
-			stratum.Defective += g.frames
-		case g.open:
-			stratum.Waiting += g.frames
+		if g.part != 0 && g.verdict != inspection.Pass && g.truth() == inspection.TruthDefective {
+			caught[g.part] = true
 		}
 	}
-	return called, passed, nil
+	var sample stats.LineSample
+	var escapes []reviewGroup
+	for _, g := range groups {
+		f := stats.LineFrame{SpotCheck: g.spotCheck, Chance: g.chance, Truth: g.truth()}
+		frames := &r.Called
+		if f.Passed = g.verdict == inspection.Pass; f.Passed {
+			frames = &r.Passed
+			if caught[g.part] {
+				f.Truth = inspection.TruthGood
+			}
+		}
+		if f.Missed = f.Passed && f.Truth == inspection.TruthDefective; f.Missed {
+			escapes = append(escapes, g)
+		}
+		sample.Add(f, g.frames)
+		frames.Frames += g.frames
+		switch {
+		case f.Passed && !g.spotCheck:
+		case f.Truth == inspection.TruthGood:
+			frames.Good += g.frames
+		case f.Truth == inspection.TruthDefective:
+			frames.Defective += g.frames
+		case g.open:
+			frames.Waiting += g.frames
+		}
+	}
+	known := countParts(escapes)
+	r.Returned = known - countParts(slices.DeleteFunc(escapes, func(g reviewGroup) bool { return !g.spotCheck }))
+	r.EscapesAtLeast = float64(known) / float64(max(known+r.Called.Frames-r.Called.Good, 1))
+	r.FalseCalls = sample.FalseCalls()
+	if r.Escapes = sample.Escapes(); r.Escapes.Of > 0 { // an estimate must not deny what is known
+		r.Escapes.Value = max(r.Escapes.Value, r.EscapesAtLeast)
+		r.Escapes.High = max(r.Escapes.High, r.EscapesAtLeast)
+	}
+	return r
+}
+
+// countParts counts the parts of failed frames. A frame without a part is one.
+func countParts(groups []reviewGroup) (single int) {
+	parts := map[int64]bool{}
+	for _, g := range groups {
+		if g.part == 0 {
+			single += g.frames
+		} else {
+			parts[g.part] = true
+		}
+	}
+	return single + len(parts)
 }
 
 func readReviewGroups(
 	ctx context.Context, q store.Querier, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) ([]reviewGroup, error) {
 	d := q.Dialect()
-	const columns = "r.effective_verdict, r.effective_source, r.labelled, r.open, r.duplicate"
+	const columns = "r.effective_verdict, r.effective_source, r.labelled, r.open, r.duplicate, r.part"
 	filter := inspection.Query{Recipe: recipe.Name, Products: true}
 	latest, err := store.LatestResults(ctx, q, filter, columns, ratedFrames)
 	if err != nil {
@@ -108,7 +163,7 @@ func readReviewGroups(
 		d.LookupJoin("judgements", "j", "j.n = "+store.FirstJudgement("f.n")) +
 		" WHERE f.duplicate = 0 AND j.source = 'model'" +
 		fmt.Sprintf(" AND j.recipe_digest = $%d AND j.model_digest = $%d", len(args)-1, len(args)) +
-		" GROUP BY 1, 2, 3, 4, 5, 6"
+		" GROUP BY 1, 2, 3, 4, 5, 6, 7, 8"
 	return store.SelectRows(func(g *reviewGroup) []store.Column {
 		return []store.Column{
 			{"j.verdict", store.TextColumn{&g.verdict}},
@@ -117,6 +172,8 @@ func readReviewGroups(
 			{"f.effective_source", store.TextColumn{&g.source}},
 			{"f.labelled", &g.labelled},
 			{"f.open", &g.open},
+			{"j.spot_chance", store.ShareColumn{&g.chance}},
+			{"CASE WHEN f.labelled = 1 AND f.effective_verdict = 'FAIL' THEN f.part ELSE 0 END", &g.part},
 			{"count(*)", &g.frames},
 		}
 	}, from, args...).Cancellable(d).All(ctx, q)

@@ -1,6 +1,7 @@
 package learn
 
 import (
+	"math"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -18,13 +19,38 @@ func TestIntegrationCountReviews(t *testing.T) {
 func testCountReviews(t *testing.T, s *store.Store) {
 	storetest.RecordSpotChecks(t, s)
 	j := storetest.Entry(1, inspection.Pass).Judgement
-	called, passed, err := SQLStore{s}.CountReviews(t.Context(), j.Recipe, j.Model)
+	got, err := SQLStore{s}.CountReviews(t.Context(), j.Recipe, j.Model)
 	if err != nil {
 		t.Fatal(err)
 	}
 	wantCalled := inspection.ReviewedFrames{Frames: 4, Good: 2, Defective: 1, Waiting: 1}
 	wantPassed := inspection.ReviewedFrames{Frames: 6, Good: 1, Defective: 1, Waiting: 1}
-	if called != wantCalled || passed != wantPassed {
-		t.Errorf("got %+v and %+v, want %+v and %+v", called, passed, wantCalled, wantPassed)
+	if got.Called != wantCalled || got.Passed != wantPassed {
+		t.Errorf("got %+v and %+v, want %+v and %+v", got.Called, got.Passed, wantCalled, wantPassed)
+	}
+	const missed, found = 4.0 / 2 / 0.8, 4.0 / 3 // 2 of 4 spot checks are decided, and 3 of 4 calls
+	if math.Abs(got.Escapes.Value-missed/(missed+found)) > 1e-9 || got.Returned != 1 || got.EscapesAtLeast != 0.5 {
+		t.Errorf("got %+v, want the weighted rate, one returned part, and at least 2 escapes of 4", got)
+	}
+}
+
+func TestReturnedPartsGiveOnlyALowerBound(t *testing.T) {
+	failed := func(part int64, verdict inspection.Verdict, frames int) reviewGroup {
+		return reviewGroup{
+			verdict:   verdict,
+			effective: inspection.Fail,
+			source:    inspection.SourceOperator,
+			labelled:  true,
+			part:      part,
+			frames:    frames,
+		}
+	}
+	got := lineRatesOf([]reviewGroup{
+		failed(1, inspection.Pass, 3), // the other views of a part that was called
+		failed(1, inspection.Review, 1),
+		failed(2, inspection.Pass, 4),
+	})
+	if got.Returned != 1 || got.EscapesAtLeast != 0.5 || got.Escapes.Of != 0 {
+		t.Errorf("got %+v, want one returned part of two, and an unknown rate", got)
 	}
 }

@@ -7,14 +7,12 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
-// TeachTool teaches the model req.Name of a recipe anew, from good parts that are cut as the recipe says. The recipe
+// TeachTool teaches the model req.Name of a recipe anew, from images that are cut as the recipe says. The recipe
 // need not be saved. files has the view and reference of req.Files. The version is added, and not activated. Errors
 // wrap inspection.ErrInvalid, or ErrRefused if the model is not this recipe's to teach.
 func (s *Service) TeachTool(
@@ -38,26 +36,22 @@ func (s *Service) TeachTool(
 	if err != nil {
 		return out, err
 	}
-	frames, images, err := s.goodFrames(ctx, req, files)
+	frames, images, err := s.samples(ctx, req, files)
 	if err != nil {
 		return out, err
 	}
-	for _, f := range frames {
-		f.Recipe = r.Name
-		for _, f.Region = range regionsOf(r, req.Name, f.View) {
-			task.Parts[f.Key()] = string(f.ID)
-			task.New = append(task.New, worker.Example{Frame: f.Frame, Origin: f.origin()})
-		}
-	}
+	addSamples(&task, frames)
 	if n := len(task.New); n == 0 || n > models.MaxTrainingImages {
 		return out, fmt.Errorf("%w: the images give %d crops: give 3 to %d, of a view that the tool's regions are in",
 			inspection.ErrInvalid, n, models.MaxTrainingImages)
 	}
-	trained, err := s.deps.Worker.Train(ctx, task, images, nil)
+	trained, err := s.trainFirst(ctx, task, images)
 	if err != nil {
 		return out, err
 	}
-	out.Images = trained.Screened
+	if out = taughtProduct(req, trained); req.DryRun {
+		return out, nil
+	}
 	out.Model, err = s.install(ctx, inspection.Activation{
 		Model:  req.Name,
 		To:     s.deps.Versions.NextVersion(req.Name),
@@ -87,26 +81,15 @@ func (s *Service) checkTeachable(r *inspection.Recipe, name string) error {
 
 // toolTask returns a task without its examples.
 func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.TrainTask, err error) {
-	t.Grade = taught.Grade(req.Grade)
-	t.For = r
-	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
-	t.Parts = map[string]string{}
-	if t.Backbone, err = s.backbone(t.Grade); err != nil {
+	if t, err = s.firstTask(req); err != nil {
 		return t, err
 	}
-	active, err := s.deps.Models.Get(req.Name, "")
-	if err == nil && t.Grade == "" { // as accurate and as fast as before
-		files, err := active.Contents()
-		if err != nil {
+	t.For = r
+	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
+	if active, err := s.deps.Models.Get(req.Name, ""); err == nil && req.choosesGrade() {
+		if err := inherit(&t, active, req); err != nil {
 			return t, err
 		}
-		t.Backbone = files[models.GraphFile]
-		t.Grade = taught.GradeOf(t.Backbone)
-		in := active.Manifest.Inputs[0]
-		t.Side = min(max(int(math.Sqrt(float64(in.Width*in.Height))), taught.MinSide), taught.MaxSide)
-	}
-	if len(r.Tools) > 0 {
-		t.Side = teach.ToolSide(r, req.Name, t.Grade)
 	}
 	// What differs from part to part would raise the threshold, so the model is blind where the recipe calls nothing.
 	if size, ok := r.SizeOf(""); ok && len(r.Tools) == 0 && r.Reference.Align == inspection.AlignNone {
@@ -117,6 +100,27 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 		}
 	}
 	return t, nil
+}
+
+// inherit gives a task the backbone that the active version contains. Without a cycle time or bad parts to choose by, the
+// model also stays as accurate and as fast as it was.
+func inherit(t *worker.TrainTask, active *models.Model, req NewProduct) error {
+	files, err := active.Contents()
+	if err != nil {
+		return err
+	}
+	grade := taught.GradeOf(files[models.GraphFile])
+	if grade == taught.Fine {
+		t.Backbone = files[models.GraphFile]
+	}
+	if req.CycleTime != 0 || len(req.Labels) > 0 {
+		return nil
+	}
+	t.Grade = grade
+	if in := active.Manifest.Inputs[0]; len(t.For.Tools) == 0 { // a tool's size follows its regions
+		t.Side = min(max(int(math.Sqrt(float64(in.Width*in.Height))), taught.MinSide), taught.MaxSide)
+	}
+	return nil
 }
 
 // regionsOf names the regions of a view that a model checks. A recipe without tools has one, without a name.
@@ -130,49 +134,4 @@ func regionsOf(r *inspection.Recipe, model, view string) (names []string) {
 		}
 	}
 	return names
-}
-
-// goodFrames returns the files and then the results of a request, and a source of their images. The id of a file is its
-// name. It refuses a result in which an operator has found a defect.
-func (s *Service) goodFrames(
-	ctx context.Context,
-	req NewProduct,
-	like inspection.Frame,
-) (frames []frame, _ worker.Source, _ error) {
-	files := map[string]inspection.ImageFile{}
-	for _, f := range req.Files {
-		data, err := f.Read()
-		if err != nil {
-			return nil, nil, err
-		}
-		key := f.Name
-		for n := 2; files[key].Read != nil; n++ { // files of different folders may share a name
-			key = fmt.Sprintf("%s (%d)", f.Name, n)
-		}
-		files[key] = f
-		frames = append(frames, frame{
-			Frame: worker.Frame{ID: inspection.ResultID(key), View: like.View, Reference: like.Reference},
-			file:  key,
-			part:  []string{models.PartKey(data)},
-		})
-	}
-	for _, id := range req.Results {
-		r, err := s.deps.Results.Get(ctx, id)
-		if err != nil {
-			return nil, nil, err
-		}
-		f := newFrame(r, s.noRead())
-		if f.label == defective || f.label == disputed || f.rejected {
-			return nil, nil, refusal("an operator found a defect in result %s (serial %q): leave it out",
-				id, r.Frame.Serial)
-		}
-		frames = append(frames, frame{Frame: f.Frame, part: f.part})
-	}
-	return frames, func(ctx context.Context, key string) (inspection.Image, error) {
-		f, uploaded := files[key]
-		if !uploaded {
-			return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
-		}
-		return f.Image()
-	}, nil
 }

@@ -1,149 +1,210 @@
 package learn
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
-	"github.com/assay-vision/assay/models"
 )
 
 const (
 	// margin keeps a threshold away from the scores that it separates: the int8 graph scores slightly differently.
 	margin = 0.02
-
-	// These apply while defects are too few to weigh escapes. See raise.
-	targetFalseCalls = 0.1
-	minFalseCalls    = 10  // held out; fewer say too little about the line
-	maxRaised        = 0.6 // 1.5 times the good images' distance, which also bounds a balanced threshold
+	// aboveTies lets the parts pass that score exactly the quantile. Imputed scores make many of them.
+	aboveTies = 1e-6
+	// maxShareForDefect is the share of good parts that may be called to keep a confirmed defect. A defect that needs
+	// more looks like a good part, and a person should check its label.
+	maxShareForDefect = 0.25
 )
 
-// threshold is the worker.Chooser of a candidate. It starts from what training proposes, and goes down as far as
-// needed to keep the defects that the active version finds. See docs/explanation/taught-models.md.
+// threshold is the worker.Chooser of a candidate. It is the cap, lowered as far as needed to keep the confirmed defects
+// that the active version calls. See ADR 0094.
 func (c *comparison) threshold(d worker.Draft) float64 {
-	v := d.Validation
-	start := teach.ProposedScore
-	if !v.Balanced {
-		start = c.raise(d)
+	if c.tiled { // the recipe keeps its thresholds, so the scale must stay
+		return teach.ProposedScore
 	}
-	floor := c.floor(v)
-	lower := func(threshold float64, defects []frame, scores map[string]float64) float64 {
-		for _, f := range defects {
-			score, scored := scores[f.Key()]
-			if f.label == defective && c.active[f.Key()].called && scored && score-margin > floor {
-				threshold = min(threshold, score-margin)
-			}
-		}
-		return threshold
+	s := c.score(d)
+	limit := teach.Threshold(s.good, c.independent(d), s.share) + aboveTies
+	if !s.fromLine && !c.regraded && !d.Validation.Classifier { // the scale is the same, and the line knows no better
+		limit = max(limit, c.lifted)
 	}
-	keepsKnown := lower(start, c.known, d.Scores)
-	folds := outOfFold(v)
-	for _, s := range v.Contradicted { // one wrong label must not set the threshold
-		delete(folds, s.Name)
-	}
-	keepsHeldOut := lower(keepsKnown, c.plan.heldOut, folds)
-
-	before, _ := v.At(keepsKnown)
-	after, _ := v.At(keepsHeldOut)
-	switch {
-	case float64(after-before) <= maxCallRateRise*float64(v.Good) && c.predict(d, keepsHeldOut).Outcome.Proposed():
-		return keepsHeldOut
-	case c.predict(d, keepsKnown).Outcome.Proposed():
-		return keepsKnown
-	}
-	return start // so that the report names the defects that stand in the way
-}
-
-// raise returns the lowest threshold, from the one in force upwards, that calls targetFalseCalls of the line's good
-// parts. It stays below each known defect that the threshold in force would call.
-//
-// Training cannot do this, because it takes its images for equals. Here the false calls stand for the good parts that
-// the active version calls, and the spot checks and the control set for those that it passes.
-func (c *comparison) raise(d worker.Draft) float64 {
-	const step = 0.002
-	folds := outOfFold(d.Validation)
-	byActive := map[bool][]float64{} // the draft's scores of good parts, by whether the active version calls them
-	sample := func(frames []frame, scores map[string]float64) {
-		for _, f := range frames {
-			active := c.active[f.Key()]
-			if score, scored := scores[f.Key()]; f.label != defective && f.file == "" && active.judged && scored {
-				byActive[active.called] = append(byActive[active.called], score)
-			}
-		}
-	}
-	sample(c.plan.heldOut, folds)
-	sample(c.control.passed, d.Scores)
-	called := byActive[true]
-	passed := byActive[false]
-	if len(called) < minFalseCalls {
-		return c.carried
-	}
-	falseCalls := func(threshold float64) float64 {
-		count := func(scores []float64) (n float64) {
-			for _, score := range scores {
-				if score >= threshold {
-					n++
-				}
-			}
-			return n
-		}
-		// The next false call counts as called, as in the rank ceil(0.9 (n + 1)) of a conformal quantile.
-		share := c.control.falseCallRate
-		return share*(count(called)+1)/float64(len(called)+1) + (1-share)*count(passed)/float64(max(len(passed), 1))
-	}
-	ceiling := maxRaised
+	lowered := limit
 	for _, f := range c.known {
-		for _, score := range []float64{d.Scores[f.Key()], folds[f.Key()]} {
-			if score >= c.carried {
-				ceiling = min(ceiling, score-margin)
-			}
+		if score, scored := d.Scores[f.Key()]; scored && c.active[f.Key()].called {
+			lowered = min(lowered, score-margin)
 		}
 	}
-	threshold := c.carried
-	for threshold < ceiling && falseCalls(threshold) > targetFalseCalls {
-		threshold = min(threshold+step, ceiling)
+	if lowered < teach.Threshold(s.good, nil, max(s.share, maxShareForDefect)) {
+		return limit // so that the report names the defects that stand in the way
 	}
-	return threshold
+	return lowered
 }
 
-// floor returns the score below which more than a quarter of the first version's good images would be called. Later
-// images are no guide: most were added because they score high.
-func (c *comparison) floor(v teach.Validation) float64 {
-	folds := outOfFold(v)
+// partScores is how a draft scores parts that it has not learned.
+type partScores struct {
+	good     []float64 // that cap the threshold; never empty
+	share    float64   // of good, that may be called
+	fromLine bool      // else good has the first version's images
+
+	line     []float64 // of each part of the line, also where it is undecided
+	coverage float64   // the share of a part's views and regions that stand behind its score
+	passed   []frame   // of the line: undecided, and of parts that the draft has not learned
+}
+
+// score collects a draft's scores of good parts.
+//
+// A part without a kept image takes the score of the passed part that was recorded next below it (sequential hot-deck
+// imputation). Else calls and spot checks, whose images are always kept, would outweigh the rest.
+//
+// An undecided part may be defective, and must not raise the cap. If it was called, its score is imputed too. If it
+// passed, it counts at most with the cap that the first version's images give, or like the typical false call that
+// the active version has learned. So a threshold that decisions have raised does not fall back.
+func (c *comparison) score(d worker.Draft) partScores {
+	first, heldOut := c.plan.goodScores(outOfFold(d.Validation))
+	s := partScores{
+		good:     first,
+		share:    cmp.Or(c.line.stated, teach.DefaultReviewShare) / float64(max(c.line.runs, 1)),
+		coverage: 1,
+	}
+	ceiling := max(teach.Threshold(first, nil, s.share), c.plan.medianOfAdded(outOfFold(d.Validation)))
+	var capping []float64
+	var below partScore
+	scored, frames := 0, 0
+	for i, part := range c.line.parts {
+		if below.frames == 0 {
+			below.all = min(first[i%len(first)], ceiling)
+			below.capping = below.all
+		}
+		own := scorePart(part, d.Scores, heldOut, ceiling)
+		s.passed = append(s.passed, own.passed...)
+		if own.frames > 0 {
+			scored += own.frames
+			frames += len(part.frames)
+		}
+		switch {
+		case own.frames == 0:
+			own.all = below.all
+			own.capping = min(below.capping, ceiling)
+		case own.waits:
+			own.capping = min(own.capping, below.capping, ceiling)
+		case !part.called:
+			below = own
+		}
+		s.line = append(s.line, own.all)
+		capping = append(capping, own.capping)
+	}
+	if scored == 0 {
+		s.line = nil
+		return s
+	}
+	s.coverage = float64(scored) / float64(frames)
+	if s.fromLine = len(capping) >= teach.MinLineParts; s.fromLine {
+		s.good = capping
+		s.share = c.line.share() * s.coverage // the missing views are further chances of a call (Bonferroni)
+	}
+	return s
+}
+
+// partScore has the highest scores among the frames of a part.
+type partScore struct {
+	all, capping float64
+	frames       int  // that have a score
+	waits        bool // a call is undecided
+	passed       []frame
+}
+
+func scorePart(part linePart, scores map[string]float64, heldOut map[place]float64, ceiling float64) (p partScore) {
+	for _, f := range part.frames {
+		score, scored := scores[f.Key()]
+		learned := false
+		for _, key := range append(slices.Clone(f.part), string(f.ID)) { // the most specific one is last
+			if fold, ok := heldOut[place{key, f.Region}]; ok {
+				score = fold
+				learned = true
+			}
+		}
+		isGood := learned || f.label == good
+		if !isGood && !f.called && f.usable && !part.skipped {
+			p.passed = append(p.passed, f)
+		}
+		if !learned && !scored {
+			continue
+		}
+		p.frames++
+		p.waits = p.waits || f.called && f.label != good
+		p.all = max(p.all, score)
+		if !isGood {
+			score = min(score, ceiling)
+		}
+		p.capping = max(p.capping, score)
+	}
+	return p
+}
+
+// goodScores returns the held-out scores of the first version's good images, and those of all good images by result id
+// and by part key.
+func (p *plan) goodScores(folds map[string]float64) (first []float64, heldOut map[place]float64) {
+	heldOut = map[place]float64{}
+	for name, im := range p.images() {
+		score, scored := folds[name]
+		if !scored || im.Defective() {
+			continue
+		}
+		for _, key := range append(slices.Clone(im.Part), string(im.Result)) {
+			heldOut[place{key, im.Region}] = score
+		}
+		if !im.Added {
+			first = append(first, score)
+		}
+	}
+	if len(first) == 0 { // all were retracted
+		first = []float64{teach.ProposedScore}
+	}
+	return first, heldOut
+}
+
+// medianOfAdded returns the median held-out score of the good images that earlier versions have added, or 0 if they are
+// so few that a wrong label or two could set it.
+func (p *plan) medianOfAdded(folds map[string]float64) float64 {
+	const minImages = 10
 	var scores []float64
-	for _, im := range c.plan.kept {
-		if score, scored := folds[im.File]; scored && !im.Defective() && !im.Added {
+	for _, im := range p.kept {
+		if score, scored := folds[im.File]; scored && im.Added {
 			scores = append(scores, score)
 		}
 	}
-	if len(scores) == 0 {
-		return teach.ProposedScore
+	if len(scores) < minImages {
+		return 0
 	}
-	slices.Sort(scores)
-	return scores[(3*len(scores)-1)/4]
+	return slices.Sorted(slices.Values(scores))[len(scores)/2]
 }
 
-// carriedThreshold returns the threshold in force, on the scale that training gives a model with too few defects. That
-// scale follows from the first images alone, so a threshold that was chosen earlier keeps its meaning.
-func carriedThreshold(p product, base models.Training) float64 {
-	inGraph := base.Threshold
-	if inGraph == 0 {
-		return teach.ProposedScore
-	}
-	const highest = 0.95
-	inRecipes := highest
-	for _, r := range p.recipes {
-		for _, rule := range p.rules(r) {
-			if !rule.Ignore {
-				inRecipes = min(inRecipes, rule.ReviewAt)
-			}
+// independent returns the lowest held-out score of each defective part that no model has selected: of the files, as for
+// inspection.TestItem.Independent, and of the first version's samples.
+func (c *comparison) independent(d worker.Draft) []float64 {
+	folds := outOfFold(d.Validation)
+	byPart := map[string]float64{}
+	for name, im := range c.plan.images() {
+		if score, scored := folds[name]; scored && im.Defective() && (im.Result == "" || im.Independent) {
+			part := c.plan.partOfImage(im)
+			byPart[part] = min(score, cmp.Or(byPart[part], 1))
 		}
 	}
-	// A score is d/(d+t), so the odds of the two thresholds multiply.
-	both := inRecipes * inGraph
-	return min(max(both/(both+(1-inRecipes)*(1-inGraph)), 1-highest), highest)
+	return slices.Collect(maps.Values(byPart))
+}
+
+// countFrom counts the scores that a threshold calls.
+func countFrom(scores []float64, threshold float64) (n int) {
+	for _, score := range scores {
+		if score >= threshold {
+			n++
+		}
+	}
+	return n
 }
 
 // rejectAt returns the lowest reject_at that fails no held-out good part, or inspection.NeverReject.
@@ -155,7 +216,7 @@ func rejectAt(v teach.Validation) float64 {
 		}
 	}
 	at = math.Ceil((at+margin)*100-1e-6) / 100
-	if _, below := v.At(at); !v.Balanced || below == v.Defective {
+	if _, below := v.At(at); !v.Labelled || below == v.Defective {
 		return inspection.NeverReject
 	}
 	return at

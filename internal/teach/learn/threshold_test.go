@@ -2,10 +2,7 @@ package learn
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,145 +11,187 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// scene has 20 first images that score 0.21 to 0.40, the false calls a, b and c, the defects u to z, and 10 passed
-// parts. The active version calls all that were decided, except y. The candidate is right on all, but for the scores
-// that are given. A name that ends in ' is a defect's out-of-fold score.
-func scene(scores map[string]float64, contradicted string) (*comparison, worker.Draft) {
-	c := &comparison{plan: &plan{}, active: calls{}, carried: teach.ProposedScore}
-	d := worker.Draft{Scores: map[string]float64{}}
-	v := &d.Validation
-	score := func(name string, usual float64) float64 {
-		if s, ok := scores[name]; ok {
-			return s
-		}
-		return usual
-	}
-	for i := range 20 {
-		c.plan.kept = append(c.plan.kept, models.TrainingImage{File: fmt.Sprint("first", i)})
-		v.Scores = append(v.Scores, teach.HeldOutScore{Name: c.plan.kept[i].File, Score: 0.21 + float64(i)/100})
-	}
-	for name := range strings.SplitSeq("abcuvwxyz0123456789", "") {
-		f := frame{Frame: worker.Frame{ID: inspection.ResultID(name)}}
-		c.active[name] = callAt(0.7, 0.5)
-		switch {
-		case name < "a":
-			c.control.passed = append(c.control.passed, f)
-			c.active[name] = callAt(0.3, 0.5)
-			d.Scores[name] = score(name, 0.3)
-			continue
-		case name < "u":
-			f.label = good
-			v.Scores = append(v.Scores, teach.HeldOutScore{Name: name, Score: score(name, 0.3)})
-		default:
-			f.label = defective
-			c.known = append(c.known, f)
-			d.Scores[name] = score(name, 0.8)
-			v.Scores = append(v.Scores,
-				teach.HeldOutScore{Name: name, Defective: true, Score: score(name+"'", score(name, 0.8))})
-		}
-		c.plan.heldOut = append(c.plan.heldOut, f)
-	}
-	c.active["y"] = callAt(0.3, 0.5)
-	c.control.callRate = 0.1
-	v.Good = 23
-	v.Defective = 6
-	v.Balanced = true
-	v.Contradicted = []teach.HeldOutScore{{Name: contradicted}}
-	return c, d
+// scene is a candidate's scores. The first version's 21 images score 0.32 to 0.52, which caps at 0.5. The line has 201
+// passed parts that score 0.2 to 0.4, which caps at 0.39.
+type scene struct {
+	comparison
+	worker.Draft
+	frames int
 }
+
+func newScene() *scene {
+	s := &scene{comparison: comparison{plan: newPlan(models.Training{}, nil), active: calls{}}}
+	s.Scores = map[string]float64{}
+	for i := range 21 {
+		s.plan.kept = append(s.plan.kept, models.TrainingImage{File: fmt.Sprint("first", i)})
+		score := teach.HeldOutScore{Name: s.plan.kept[i].File, Score: 0.32 + float64(i)/100}
+		s.Validation.Scores = append(s.Validation.Scores, score)
+	}
+	for i := range 201 {
+		s.add(1, frame{}, 0.2+float64(i)/1000)
+	}
+	return s
+}
+
+// add adds n parts like f. The decided ones are learned, and score is their held-out score.
+func (s *scene) add(n int, f frame, score float64) {
+	for range n {
+		s.frames++
+		f.ID = inspection.ResultID(fmt.Sprint(s.frames))
+		f.usable = true
+		s.Scores[f.Key()] = score
+		s.active[f.Key()] = call{judged: true, called: f.called}
+		if f.label != undecided {
+			s.plan.add = append(s.plan.add, f)
+			s.plan.heldOut = append(s.plan.heldOut, f)
+			fold := teach.HeldOutScore{Name: f.Key(), Defective: f.label == defective, Score: score}
+			s.Validation.Scores = append(s.Validation.Scores, fold)
+		}
+		if f.label == good {
+			s.Scores[f.Key()] = 0 // it is its own nearest neighbour
+		}
+		if f.label == defective {
+			s.known = append(s.known, f)
+		} else {
+			s.line.parts = append(s.line.parts, linePart{frames: []frame{f}, runs: 1, called: f.called, current: true})
+		}
+	}
+}
+
+var (
+	falseCall    = frame{label: good, called: true}
+	calledDefect = frame{label: defective, called: true}
+	escape       = frame{label: defective}
+	badSample    = frame{label: defective, file: "sample"}
+)
 
 func TestThresholdAndOutcome(t *testing.T) {
-	type scores = map[string]float64
-	same := scores{"a": 0.7, "b": 0.7, "c": 0.7, "y": 0.3}
-	callsAll := maps.Clone(same)
-	for _, name := range "y0123456789" {
-		callsAll[string(name)] = 0.7
-	}
 	for _, tc := range []struct {
-		name         string
-		scores       scores
-		contradicted string
-		threshold    float64
-		outcome      Outcome
+		name             string
+		n                int
+		like             frame
+		score, threshold float64
+		outcome          Outcome
 	}{
-		{"right on all", nil, "", 0.5, OutcomeBetter},
-		{"no different", same, "", 0.5, OutcomeNotBetter},
-		{"calls everything", callsAll, "", 0.5, OutcomeNotBetter},
-		{"other false calls", scores{"0": 0.7, "1": 0.7}, "", 0.5, OutcomeNotBetter},
-		{"a lower threshold keeps a defect", scores{"x": 0.49}, "", 0.47, OutcomeBetter},
-		{"and one that is missed out of fold", scores{"x'": 0.45}, "", 0.43, OutcomeBetter},
-		{"a defect that nobody found sets none", scores{"y": 0.45}, "", 0.5, OutcomeBetter},
-		{"nor does a doubtful label", scores{"x'": 0.45}, "x", 0.5, OutcomeTradeOff},
-		{"an out-of-fold defect costs too much", scores{"x'": 0.39}, "", 0.5, OutcomeTradeOff},
-		{"a defect among the good parts", scores{"x": 0.3}, "", 0.5, OutcomeLosesDefects},
-		{"keeping it calls passed parts", scores{"x": 0.45, "0": 0.46, "1": 0.46}, "", 0.5, OutcomeLosesDefects},
+		{"nothing is new", 0, frame{}, 0, 0.39, OutcomeRecalibrated},
+		{"false calls are learned", 20, falseCall, 0.3, 0.389, OutcomeBetter},
+		{"confirmed ones raise it", 20, falseCall, 0.6, 0.6, OutcomeBetter},
+		{"an undecided burst does not", 60, frame{called: true}, 0.9, 0.4, OutcomeNotBetter},
+		{"nor one that had passed", 60, frame{}, 0.9, 0.5, OutcomeNotBetter},
+		{"more calls find an escape", 1, escape, 0.395, 0.39, OutcomeBetter},
+		{"an escape does not lower it", 1, escape, 0.38, 0.39, OutcomeRecalibrated},
+		{"a called defect does", 1, calledDefect, 0.407, 0.387, OutcomeRecalibrated},
+		{"which may call too many", 1, calledDefect, 0.38, 0.36, OutcomeNotBetter},
+		{"a defect among the good parts", 1, calledDefect, 0.3, 0.39, OutcomeLosesDefects},
+		{"called defects do not lift it", 30, calledDefect, 0.55, 0.39, OutcomeRecalibrated},
+		{"nor do 29 samples", 29, badSample, 0.55, 0.39, OutcomeBetter},
+		{"30 do", 30, badSample, 0.55, 0.47, OutcomeBetter},
 	} {
-		c, d := scene(tc.scores, tc.contradicted)
-		got := c.threshold(d)
-		r := c.predict(d, got)
-		if math.Abs(got-tc.threshold) > 1e-9 || r.Outcome != tc.outcome {
+		s := newScene()
+		s.add(tc.n, tc.like, tc.score)
+		got := s.threshold(s.Draft)
+		r := s.at(s.Draft, got, callsAt(s.Scores, got))
+		if math.Abs(got-tc.threshold) > 1e-4 || r.Outcome != tc.outcome {
 			t.Errorf("%s: got %g and %+v, want %g and %s", tc.name, got, r, tc.threshold, tc.outcome)
 		}
-		if lost := slices.ContainsFunc(r.Lost, func(l ImageLabel) bool { return l.Result == "x" }); lost !=
-			(tc.outcome == OutcomeLosesDefects) {
-			t.Errorf("%s: the report names %v as lost", tc.name, r.Lost)
+	}
+}
+
+func TestThresholdThatDecisionsRaisedStays(t *testing.T) {
+	s := newScene()
+	s.add(60, frame{}, 0.58)
+	for i := range 10 {
+		name := fmt.Sprint("added", i)
+		s.plan.kept = append(s.plan.kept, models.TrainingImage{File: name, Added: true})
+		s.Validation.Scores = append(s.Validation.Scores, teach.HeldOutScore{Name: name, Score: 0.6})
+	}
+	if got := s.threshold(s.Draft); math.Abs(got-0.58) > 1e-4 {
+		t.Errorf("got %g, want 0.58", got)
+	}
+}
+
+func TestDefectThatIsMissedOutOfFoldIsATradeOff(t *testing.T) {
+	s := newScene()
+	s.add(1, calledDefect, 0.3)
+	s.Scores[s.known[0].Key()] = 0.8
+	at := s.threshold(s.Draft)
+	if r := s.at(s.Draft, at, callsAt(s.Scores, at)); r.Outcome != OutcomeTradeOff {
+		t.Errorf("got %+v, want a trade-off", r)
+	}
+}
+
+func TestCapIsAShareOfParts(t *testing.T) {
+	secondView := func(kept bool) func(*scene, int, *linePart) {
+		return func(s *scene, i int, p *linePart) {
+			f := frame{Frame: worker.Frame{ID: p.frames[0].ID + "b"}, usable: kept}
+			p.frames = append(p.frames, f)
+			p.runs = 2
+			if kept {
+				s.Scores[f.Key()] = 0.4 - float64(i)/1000
+			}
 		}
 	}
-}
-
-func TestThresholdInForceCarriesOverUntilDefectsAreKnown(t *testing.T) {
-	p := product{recipes: map[string]*inspection.Recipe{
-		"part": {Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.6}, "dust": {Ignore: true}}},
-	}}
-	c, d := scene(nil, "")
-	c.carried = carriedThreshold(p, models.Training{Threshold: 0.6})
-	if got := c.threshold(d); got != 0.5 {
-		t.Errorf("with six defects: got %g, want that of training", got)
-	}
-	d.Validation.Balanced = false // the six images show fewer parts
-	if got := c.threshold(d); math.Abs(got-2.25/3.25) > 1e-9 {
-		t.Errorf("with too few: got %g, want 1.5 times 1.5 times the first distance", got)
-	}
-}
-
-func TestThresholdRisesToHoldTheLinesFalseCallRate(t *testing.T) {
-	for _, tc := range []struct {
-		name          string
-		falseCalls    int // score 0.501, 0.505, 0.509 and so on
-		rate          float64
-		passed        float64 // the score of one of the ten passed parts
-		defect, shift float64
-		want          float64
+	for name, tc := range map[string]struct {
+		change func(s *scene, i int, p *linePart)
+		want   float64
 	}{
-		{"a quarter is called", 20, 0.25, 0.3, 0.8, 0, 0.55}, // 7 remain: 0.25 * 8/21 is below 0.1
-		{"a passed part is called now", 20, 0.25, 0.56, 0.8, 0, 0.562},
-		{"the rate holds already", 20, 0.08, 0.3, 0.8, 0, 0.5},
-		{"too few false calls", 9, 0.25, 0.3, 0.8, 0, 0.5},
-		{"a known defect is in the way", 20, 0.25, 0.3, 0.55, 0, 0.53},
-		{"unknown defects bound it", 20, 0.25, 0.3, 0.8, 0.2, maxRaised},
+		"a stated share":         {func(s *scene, _ int, _ *linePart) { s.line.stated = 0.2 }, 0.36},
+		"too few parts":          {func(s *scene, _ int, _ *linePart) { s.line.parts = s.line.parts[:49] }, 0.5},
+		"no image is kept":       {func(s *scene, _ int, _ *linePart) { clear(s.Scores) }, 0.5},
+		"another model's region": {func(_ *scene, _ int, p *linePart) { p.runs = 2 }, 0.395},
+		"two views":              {secondView(true), 0.395},
+		"one is not kept":        {secondView(false), 0.395},
+		"mostly high scores are kept": {func(s *scene, i int, p *linePart) {
+			if i < 160 && i%40 != 0 {
+				delete(s.Scores, p.frames[0].Key())
+			}
+		}, 0.39},
 	} {
-		c, d := scene(map[string]float64{"0": tc.passed, "y": tc.defect}, "") // the active version misses y
-		d.Validation.Balanced = false
-		c.control.callRate = tc.rate
-		c.control.falseCallRate = tc.rate
-		c.plan.heldOut = slices.DeleteFunc(c.plan.heldOut, func(f frame) bool { return f.label == good })
-		for i := range tc.falseCalls {
-			f := frame{Frame: worker.Frame{ID: inspection.ResultID(fmt.Sprint("false", i))}, label: good}
-			c.plan.heldOut = append(c.plan.heldOut, f)
-			c.active[f.Key()] = call{judged: true, called: true}
-			s := teach.HeldOutScore{Name: f.Key(), Score: 0.501 + 0.004*float64(i) + tc.shift}
-			d.Validation.Scores = append(d.Validation.Scores, s)
+		s := newScene()
+		parts := s.line.parts
+		for i := range parts {
+			tc.change(s, i, &parts[i])
 		}
-		if got := c.threshold(d); math.Abs(got-tc.want) > 1e-9 {
-			t.Errorf("%s: got %g, want %g", tc.name, got, tc.want)
+		if got := s.threshold(s.Draft); math.Abs(got-tc.want) > 1e-4 {
+			t.Errorf("%s: got %g, want %g", name, got, tc.want)
 		}
+	}
+}
+
+func TestLineGroupsViewsAndLeavesOutDefects(t *testing.T) {
+	var results []inspection.Result
+	for i, serial := range []string{"carrier", "carrier", "carrier", "carrier", "bad", "bad"} {
+		results = append(results, decided(fmt.Sprint(i), serial))
+		results[i].Frame.View = fmt.Sprint(i % 2)
+	}
+	earlier := newFrame(decided("earlier", "bad", inspection.RealDefect), nil)
+	p := product{model: &models.Model{}, recipes: map[string]*inspection.Recipe{"": {}}}
+	pl := newPlan(models.Training{}, []frame{earlier})
+	if got := p.lineParts(results, pl, []string{"/"}); len(got) != 3 {
+		t.Errorf("at a station with carriers: got %d parts, want all three", len(got))
+	}
+	got := p.lineParts(results, pl, nil)
+	if len(got) != 2 || len(got[0].frames) != 2 || len(got[1].frames) != 2 {
+		t.Errorf("got %+v, want two parts with two views each", got)
+	}
+}
+
+func TestEscapesCountOnlyIndependentDefects(t *testing.T) {
+	s := newScene()
+	s.add(9, calledDefect, 0.8)
+	s.add(1, escape, 0.3)
+	s.add(3, badSample, 0.8)
+	s.add(1, badSample, 0.3)
+	if got := s.report(worker.Trained{Draft: s.Draft}, nil).Expected.Escapes; got.Count != 1 || got.Of != 4 {
+		t.Errorf("got %+v, want 1 of the 4 samples", got)
 	}
 }
 
 func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
 	for highestGood, want := range map[float64]float64{0.3: 0.52, 0.611: 0.64, 0.79: inspection.NeverReject} {
-		if _, d := scene(map[string]float64{"a": highestGood}, ""); rejectAt(d.Validation) != want {
-			t.Errorf("good parts up to %g: got %g, want %g", highestGood, rejectAt(d.Validation), want)
+		scores := []teach.HeldOutScore{{Score: highestGood}, {Score: 0.8, Defective: true}}
+		if got := rejectAt(teach.Validation{Labelled: true, Defective: 1, Scores: scores}); got != want {
+			t.Errorf("good parts up to %g: got %g, want %g", highestGood, got, want)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package learn
 
 import (
+	"time"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
@@ -30,9 +32,11 @@ type Outcome string
 // The outcomes. Only those that are Proposed leave a version in the repository.
 const (
 	OutcomeBetter       Outcome = "better"
-	OutcomeTradeOff     Outcome = "trade_off" // fewer held-out errors, but it misses defects that are found today
-	OutcomeExtended     Outcome = "extended"  // not better, but it has new files, classes or another grade
-	OutcomeCorrected    Outcome = "corrected" // not better, but free of images whose decision was retracted
+	OutcomeTradeOff     Outcome = "trade_off"     // fewer held-out errors, but it misses defects that are found today
+	OutcomeExtended     Outcome = "extended"      // not better, but it has new files, classes or another grade
+	OutcomeCorrected    Outcome = "corrected"     // not better, but free of images whose decision was retracted
+	OutcomeRecalibrated Outcome = "recalibrated"  // not better, but nearer to the review share
+	OutcomeAwaitsReview Outcome = "awaits_review" // not better so far; it calls passed parts that wait for review
 	OutcomeNotBetter    Outcome = "not_better"
 	OutcomeLosesDefects Outcome = "loses_defects"
 	OutcomeTooFew       Outcome = "too_few"
@@ -40,7 +44,8 @@ const (
 
 // Proposed reports whether the candidate may be activated.
 func (o Outcome) Proposed() bool {
-	return o == OutcomeBetter || o == OutcomeTradeOff || o == OutcomeExtended || o == OutcomeCorrected
+	return o == OutcomeBetter || o == OutcomeTradeOff || o == OutcomeExtended || o == OutcomeCorrected ||
+		o == OutcomeRecalibrated
 }
 
 // Report describes one attempt to learn from operator decisions.
@@ -72,7 +77,12 @@ type Report struct {
 	Classes    []string `json:"classes,omitempty"` // that it names
 	// Threshold is the score, on the scale that training proposed, that the candidate's graph maps to 0.5.
 	Threshold float64 `json:"threshold"`
-	// Expected are the errors at that threshold on all training images, each scored out of fold.
+	// ReviewShare, 0..1, of the line's latest LineParts caps it. Without those, it applies to the first version's images.
+	ReviewShare float64 `json:"review_share"`
+	LineParts   int     `json:"line_parts"`
+	InReview    int     `json:"in_review"` // frames that had passed, that it calls, and that wait for review
+	// Expected are the errors at that threshold on all training images, each scored out of fold. Escapes count only
+	// defective parts that no model has selected.
 	Expected inspection.ErrorRates `json:"expected"`
 	// RejectAt is above the scores of all held-out good parts, or NeverReject if too few defects are known.
 	RejectAt float64                 `json:"reject_at"`
@@ -103,19 +113,24 @@ type VersionScore struct {
 	Missed       int `json:"missed"`        // of HeldOut.Defective
 	Found        int `json:"found"`         // of Confirmed
 	PassedCalled int `json:"passed_called"` // of Passed
-	// CallRate estimates the share, 0..1, of the line's frames that are called without a confirmed defect.
+	// CallRate estimates the share, 0..1, of the line's parts without a confirmed defect that are called.
 	CallRate float64 `json:"call_rate"`
+	Parts    int     `json:"parts"` // behind CallRate; 0: it is unknown
 }
 
-// NewProduct asks for a model and a recipe from images of good parts.
+// NewProduct asks for a model and a recipe from images of good and bad parts.
 type NewProduct struct {
 	Name           string
-	Grade          string // standard or fine; empty: standard
+	Grade          string // standard or fine; empty, and no Size: teaching chooses both
 	Size           int    // side of the model's input, px; 0: the grade's default
 	Files          []inspection.ImageFile
 	Results        []inspection.ResultID // recorded frames, taken after Files
+	Labels         []SampleLabel         // an image without one shows a good part
+	CycleTime      time.Duration         // see teach.Request
+	ReviewShare    float64               // see teach.Request
 	Ignore         []inspection.Box      // px of the frame
 	DryRun         bool                  // only screen the images
+	Evaluate       bool                  // teach and report, but save nothing
 	AcceptWarnings bool
 	AcceptHidden   bool   // Ignore may hide most of the images, see TaughtProduct.Hidden
 	By, Peer       string // the requester's name and network address
@@ -123,7 +138,8 @@ type NewProduct struct {
 
 // TaughtProduct is the response to NewProduct.
 type TaughtProduct struct {
-	Model  inspection.ModelRef    // zero after a dry run
+	Model  inspection.ModelRef    // zero if nothing was saved
+	Report *worker.Report         // nil after a dry run
 	Recipe string                 // its YAML
 	Images []worker.ScreenedImage // in the order of the request
 	Notes  []string               // remaining steps for the user

@@ -2,7 +2,6 @@ package learn
 
 import (
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -23,30 +22,33 @@ func fromProduct(p Product) *assayv1.Product {
 
 func fromLearningReport(r Report) *assayv1.LearningReport {
 	m := &assayv1.LearningReport{
-		Outcome:    proto.EnumByName[assayv1.LearningOutcome](r.Outcome),
-		Base:       r.Base,
-		Version:    r.Version,
-		Operators:  r.Operators,
-		Added:      fromFrameCounts(r.Added),
-		HeldOut:    fromFrameCounts(r.HeldOut),
-		Retracted:  int32(r.Retracted),
-		Disputed:   int32(r.Disputed),
-		Unusable:   int32(r.Unusable),
-		Confirmed:  int32(r.Confirmed),
-		Passed:     int32(r.Passed),
-		Active:     fromVersionScore(r.Active),
-		Candidate:  fromVersionScore(r.Candidate),
-		Lost:       proto.MapSlice(r.Lost, fromImageLabel),
-		Outliers:   proto.MapSlice(r.Outliers, fromImageLabel),
-		Doubtful:   proto.MapSlice(r.Doubtful, fromImageLabel),
-		Notes:      r.Notes,
-		Grade:      r.Grade,
-		Classifier: r.Classifier,
-		Classes:    r.Classes,
-		Threshold:  r.Threshold,
-		Changes:    proto.MapSlice(r.Changes, fromRuleChange),
-		Replays:    r.Replays,
-		Draft:      r.Draft,
+		Outcome:     proto.EnumByName[assayv1.LearningOutcome](r.Outcome),
+		Base:        r.Base,
+		Version:     r.Version,
+		Operators:   r.Operators,
+		Added:       fromFrameCounts(r.Added),
+		HeldOut:     fromFrameCounts(r.HeldOut),
+		Retracted:   int32(r.Retracted),
+		Disputed:    int32(r.Disputed),
+		Unusable:    int32(r.Unusable),
+		Confirmed:   int32(r.Confirmed),
+		Passed:      int32(r.Passed),
+		Active:      fromVersionScore(r.Active),
+		Candidate:   fromVersionScore(r.Candidate),
+		Lost:        proto.MapSlice(r.Lost, fromImageLabel),
+		Outliers:    proto.MapSlice(r.Outliers, fromImageLabel),
+		Doubtful:    proto.MapSlice(r.Doubtful, fromImageLabel),
+		Notes:       r.Notes,
+		Grade:       r.Grade,
+		Classifier:  r.Classifier,
+		Classes:     r.Classes,
+		Threshold:   r.Threshold,
+		Changes:     proto.MapSlice(r.Changes, fromRuleChange),
+		Replays:     r.Replays,
+		Draft:       r.Draft,
+		ReviewShare: r.ReviewShare,
+		LineParts:   int32(r.LineParts),
+		InReview:    int32(r.InReview),
 	}
 	if r.Outcome != OutcomeTooFew {
 		m.Expected = fromErrorRates(r.Expected)
@@ -61,6 +63,8 @@ func fromLineRates(r inspection.LineRates) *assayv1.LineRates {
 		Called:         fromReviewedFrames(r.Called),
 		Passed:         fromReviewedFrames(r.Passed),
 		Rates:          fromErrorRates(r.ErrorRates),
+		Returned:       int32(r.Returned),
+		EscapesAtLeast: r.EscapesAtLeast,
 	}
 }
 
@@ -96,30 +100,6 @@ func fromRuleChange(c inspection.RuleChange) *assayv1.RuleChange {
 	}
 }
 
-// FromTaughtProduct converts the answer to a request for a new product.
-func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
-	m := &assayv1.CreateProductResponse{
-		Recipe:      p.Recipe,
-		Notes:       p.Notes,
-		HiddenShare: p.Hidden,
-	}
-	if p.Model.Name != "" {
-		m.Model = proto.FromModelRef(p.Model)
-	}
-	for _, im := range p.Images {
-		m.Images = append(m.Images, &assayv1.ScreenedImage{
-			Name:         im.Name,
-			Learned:      im.Learned,
-			Score:        im.Score,
-			Warnings:     proto.MapSlice(im.Warnings, proto.EnumByName[assayv1.ImageWarning, worker.ImageWarning]),
-			Detail:       im.Detail,
-			Heatmap:      im.Heat,
-			HeatmapWidth: int32(im.HeatWidth),
-		})
-	}
-	return m
-}
-
 func fromFrameCounts(c FrameCounts) *assayv1.FrameCounts {
 	return &assayv1.FrameCounts{Good: int32(c.Good), Defective: int32(c.Defective)}
 }
@@ -131,5 +111,6 @@ func fromVersionScore(s VersionScore) *assayv1.VersionScore {
 		Found:        int32(s.Found),
 		PassedCalled: int32(s.PassedCalled),
 		CallRate:     s.CallRate,
+		Parts:        int32(s.Parts),
 	}
 }

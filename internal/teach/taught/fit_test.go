@@ -95,20 +95,3 @@ func logitOf(n Network, x []float32) float64 {
 	}
 	return float64(logit)
 }
-
-func TestBalancedThreshold(t *testing.T) {
-	good := []float64{0.9, 0.95, 1, 1, 1, 1.05, 1.05, 1.1, 1.1, 1.2}
-	for name, c := range map[string]struct {
-		defective []float64
-		low, high float64
-	}{
-		"in the gap":             {[]float64{1.4, 1.5, 1.6, 1.7, 1.8}, 1.2, 1.4},
-		"faint defects lower it": {[]float64{1.06, 1.08, 1.1, 1.12, 1.14}, 1, 1.06},
-		"one wrong label":        {[]float64{0.9, 1.5, 1.6, 1.7, 1.8, 1.9}, 1.2, 1.5},
-		"gross defects":          {[]float64{50, 50, 50, 50, 50}, 1.2, 1.5 * 1.111},
-	} {
-		if got := BalancedThreshold(good, c.defective, 1.5); got < c.low || got > c.high {
-			t.Errorf("%s: %v, want %v to %v", name, got, c.low, c.high)
-		}
-	}
-}

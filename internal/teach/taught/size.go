@@ -2,6 +2,7 @@ package taught
 
 import (
 	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -14,11 +15,14 @@ const (
 
 // DefaultSide returns the side of a grade's input, px. The small backbone alone loses accuracy below 384, and DINOv2
 // would take too long at that size.
-func (g Grade) DefaultSide() int {
+func (g Grade) DefaultSide() int { return g.Sides()[0] }
+
+// Sides returns the sides, px, that teaching tries with bad parts, ascending.
+func (g Grade) Sides() []int {
 	if g == Fine {
-		return 256
+		return []int{256, 384, 512}
 	}
-	return 384
+	return []int{384, 512}
 }
 
 // Size is a graph's input, px. Both sides are multiples of Stride.
@@ -61,4 +65,33 @@ func (s Size) PatchesIn(b inspection.Box) (patches []int) {
 		}
 	}
 	return patches
+}
+
+// PeakBox returns the box around the highest of an image's patch values, and around the patches that join it at half of
+// its height above the median. The box is in px of an image of the given size.
+func (s Size) PeakBox(values []float64, image inspection.Size) inspection.Box {
+	peak := slices.Max(values)
+	level := (peak + median(values)) / 2
+	w := float64(image.Width) / float64(s.columns())
+	h := float64(image.Height) / float64(s.rows())
+	box := inspection.Box{X1: math.Inf(1), Y1: math.Inf(1)}
+	seen := make([]bool, len(values))
+	var fill func(x, y int)
+	fill = func(x, y int) {
+		at := y*s.columns() + x
+		if x < 0 || y < 0 || x >= s.columns() || y >= s.rows() || seen[at] || values[at] < level {
+			return
+		}
+		seen[at] = true
+		box.X1 = min(box.X1, float64(x)*w)
+		box.Y1 = min(box.Y1, float64(y)*h)
+		box.X2 = max(box.X2, float64(x+1)*w)
+		box.Y2 = max(box.Y2, float64(y+1)*h)
+		for neighbour := range 9 {
+			fill(x+neighbour%3-1, y+neighbour/3-1)
+		}
+	}
+	at := slices.Index(values, peak)
+	fill(at%s.columns(), at/s.columns())
+	return box
 }

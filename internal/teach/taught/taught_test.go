@@ -51,7 +51,7 @@ func TestDistancesLeaveOutOwnImage(t *testing.T) {
 
 func TestThresholdIsThe90thPercentile(t *testing.T) {
 	distances := []float64{10, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1000} // the last is a bad part among the good ones
-	limit := Threshold(distances)
+	limit := Quantile(distances, 0.9)
 	if limit != 10 {
 		t.Errorf("threshold %v, want 10", limit)
 	}
@@ -89,5 +89,17 @@ func TestGraphFitsItsManifest(t *testing.T) {
 		if _, err := e.Graph(s); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: %v, want ErrInvalid", name, err)
 		}
+	}
+}
+
+func TestPeakBoxHoldsOnlyTheHighestBlob(t *testing.T) {
+	values := []float64{
+		8, 1, 1, 1,
+		1, 1, 9, 1,
+		1, 4, 1, 6,
+	}
+	got := Size{4 * Stride, 3 * Stride}.PeakBox(values, inspection.Size{Width: 400, Height: 30})
+	if want := (inspection.Box{X1: 200, Y1: 10, X2: 400, Y2: 30}); got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -6,10 +6,6 @@ import (
 	"slices"
 )
 
-// thresholdQuantile is the share of good images that score below 0.5. It is below 1, because a single outlier would
-// otherwise raise the threshold above most defects.
-const thresholdQuantile = 0.9
-
 // Distances returns the leave-one-out nearest-neighbour cosine distance of each patch of an image. nearest is [patches,
 // images]: each patch's highest cosine with each training image. own is the index of this image, which is skipped.
 func Distances(nearest []float32, images, own int) []float64 {
@@ -36,10 +32,10 @@ func Distance(patches []float64) float64 {
 	return sum / float64(len(worst))
 }
 
-// Threshold returns the 90th percentile of the good images' distances, with linear interpolation.
-func Threshold(distances []float64) float64 {
-	sorted := slices.Sorted(slices.Values(distances))
-	at := thresholdQuantile * float64(len(sorted)-1)
+// Quantile returns the q-quantile, 0..1, of at least one value, with linear interpolation.
+func Quantile(values []float64, q float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	at := q * float64(len(sorted)-1)
 	low := int(math.Floor(at))
 	high := min(low+1, len(sorted)-1)
 	return sorted[low] + (at-float64(low))*(sorted[high]-sorted[low])
@@ -56,43 +52,6 @@ func TopK(patches int) int { return max((patches+50)/100, 1) }
 // BankWeight scales a bank's distances so that the median good image has 1. Banks can then be averaged.
 func BankWeight(distances []float64) float64 {
 	return 1 / max(median(distances), minThreshold)
-}
-
-// BalancedThreshold returns the distance at which false calls and escapes have the lowest sum of rates. Both lists hold
-// held-out distances.
-//
-// The rates are kernel estimates, since a count over a few parts would put the threshold beside a single one of them.
-// The result is at most maxRatio times the Threshold of the good images, however far off the known defects are: an
-// unknown defect may be much fainter.
-func BalancedThreshold(good, defective []float64, maxRatio float64) float64 {
-	const steps = 200
-	low := median(good)
-	high := maxRatio * Threshold(good)
-	goodWidth := bandwidth(good)
-	defectiveWidth := bandwidth(defective)
-	best := high
-	lowest := math.Inf(1)
-	for step := range steps + 1 {
-		at := low + (high-low)*float64(step)/steps
-		errors := 0.0
-		for _, d := range good {
-			errors += math.Erfc((at-d)/goodWidth/math.Sqrt2) / float64(len(good))
-		}
-		for _, d := range defective {
-			errors += math.Erfc((d-at)/defectiveWidth/math.Sqrt2) / float64(len(defective))
-		}
-		if errors <= lowest {
-			best = at
-			lowest = errors
-		}
-	}
-	return best
-}
-
-// bandwidth is that of a Gaussian kernel, by Silverman's rule.
-func bandwidth(values []float64) float64 {
-	_, deviation := Spread(values)
-	return max(deviation*math.Pow(float64(len(values)), -0.2), minThreshold)
 }
 
 // Spread returns the median, and the standard deviation as the median absolute deviation estimates it. A few wrong

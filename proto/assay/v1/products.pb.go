@@ -10,6 +10,7 @@ import (
 	_ "google.golang.org/genproto/googleapis/api/annotations"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -39,6 +40,10 @@ const (
 	LearningOutcome_LEARNING_OUTCOME_TRADE_OFF LearningOutcome = 6
 	// Not better, but it has new files, new classes or another grade.
 	LearningOutcome_LEARNING_OUTCOME_EXTENDED LearningOutcome = 7
+	// Not measurably better, but its threshold is nearer to the review share.
+	LearningOutcome_LEARNING_OUTCOME_RECALIBRATED LearningOutcome = 8
+	// It calls parts that had passed, and may be right. Decide those in the review queue, and learn again.
+	LearningOutcome_LEARNING_OUTCOME_AWAITS_REVIEW LearningOutcome = 9
 )
 
 // Enum value maps for LearningOutcome.
@@ -52,6 +57,8 @@ var (
 		5: "LEARNING_OUTCOME_TOO_FEW",
 		6: "LEARNING_OUTCOME_TRADE_OFF",
 		7: "LEARNING_OUTCOME_EXTENDED",
+		8: "LEARNING_OUTCOME_RECALIBRATED",
+		9: "LEARNING_OUTCOME_AWAITS_REVIEW",
 	}
 	LearningOutcome_value = map[string]int32{
 		"LEARNING_OUTCOME_UNSPECIFIED":   0,
@@ -62,6 +69,8 @@ var (
 		"LEARNING_OUTCOME_TOO_FEW":       5,
 		"LEARNING_OUTCOME_TRADE_OFF":     6,
 		"LEARNING_OUTCOME_EXTENDED":      7,
+		"LEARNING_OUTCOME_RECALIBRATED":  8,
+		"LEARNING_OUTCOME_AWAITS_REVIEW": 9,
 	}
 )
 
@@ -348,85 +357,6 @@ func (x *Product) GetLineRates() []*LineRates {
 	return nil
 }
 
-// An estimated share with its 95 % confidence interval, all 0..1.
-type Rate struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Value float64                `protobuf:"fixed64,1,opt,name=value,proto3" json:"value,omitempty"`
-	Low   float64                `protobuf:"fixed64,2,opt,name=low,proto3" json:"low,omitempty"`
-	High  float64                `protobuf:"fixed64,3,opt,name=high,proto3" json:"high,omitempty"`
-	// The errors that were seen. value is count / of only in a simple random sample.
-	Count int32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	// The frames that were looked at. 0: the rate is unknown.
-	Of            int32 `protobuf:"varint,5,opt,name=of,proto3" json:"of,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Rate) Reset() {
-	*x = Rate{}
-	mi := &file_assay_v1_products_proto_msgTypes[3]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Rate) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Rate) ProtoMessage() {}
-
-func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[3]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Rate.ProtoReflect.Descriptor instead.
-func (*Rate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
-}
-
-func (x *Rate) GetValue() float64 {
-	if x != nil {
-		return x.Value
-	}
-	return 0
-}
-
-func (x *Rate) GetLow() float64 {
-	if x != nil {
-		return x.Low
-	}
-	return 0
-}
-
-func (x *Rate) GetHigh() float64 {
-	if x != nil {
-		return x.High
-	}
-	return 0
-}
-
-func (x *Rate) GetCount() int32 {
-	if x != nil {
-		return x.Count
-	}
-	return 0
-}
-
-func (x *Rate) GetOf() int32 {
-	if x != nil {
-		return x.Of
-	}
-	return 0
-}
-
 type ErrorRates struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The share of the good frames that is called.
@@ -439,7 +369,7 @@ type ErrorRates struct {
 
 func (x *ErrorRates) Reset() {
 	*x = ErrorRates{}
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -451,7 +381,7 @@ func (x *ErrorRates) String() string {
 func (*ErrorRates) ProtoMessage() {}
 
 func (x *ErrorRates) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -464,7 +394,7 @@ func (x *ErrorRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorRates.ProtoReflect.Descriptor instead.
 func (*ErrorRates) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ErrorRates) GetFalseCalls() *Rate {
@@ -485,19 +415,25 @@ func (x *ErrorRates) GetEscapes() *Rate {
 type LineRates struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// One passed frame in so many goes to review. 0: none.
+	// One passed frame in so many goes to review, on average. 0: none.
 	SpotCheckEvery int32           `protobuf:"varint,2,opt,name=spot_check_every,json=spotCheckEvery,proto3" json:"spot_check_every,omitempty"`
 	Called         *ReviewedFrames `protobuf:"bytes,3,opt,name=called,proto3" json:"called,omitempty"`
 	// Only decisions on spot checks count.
-	Passed        *ReviewedFrames `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"`
-	Rates         *ErrorRates     `protobuf:"bytes,5,opt,name=rates,proto3" json:"rates,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Passed *ReviewedFrames `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"`
+	// From the calls and the weighted spot checks. Unknown until operators have decided calls, and spot checks of both
+	// high and low scores.
+	Rates *ErrorRates `protobuf:"bytes,5,opt,name=rates,proto3" json:"rates,omitempty"`
+	// Parts that passed, and were found defective outside a spot check, as at a later station.
+	Returned int32 `protobuf:"varint,6,opt,name=returned,proto3" json:"returned,omitempty"`
+	// The escape rate, 0..1, if no further defect has passed and each undecided call is a defect.
+	EscapesAtLeast float64 `protobuf:"fixed64,7,opt,name=escapes_at_least,json=escapesAtLeast,proto3" json:"escapes_at_least,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LineRates) Reset() {
 	*x = LineRates{}
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +445,7 @@ func (x *LineRates) String() string {
 func (*LineRates) ProtoMessage() {}
 
 func (x *LineRates) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +458,7 @@ func (x *LineRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineRates.ProtoReflect.Descriptor instead.
 func (*LineRates) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LineRates) GetRecipe() string {
@@ -560,6 +496,20 @@ func (x *LineRates) GetRates() *ErrorRates {
 	return nil
 }
 
+func (x *LineRates) GetReturned() int32 {
+	if x != nil {
+		return x.Returned
+	}
+	return 0
+}
+
+func (x *LineRates) GetEscapesAtLeast() float64 {
+	if x != nil {
+		return x.EscapesAtLeast
+	}
+	return 0
+}
+
 // Frames with one kind of verdict, and what operators found in those that they were asked about.
 type ReviewedFrames struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -574,7 +524,7 @@ type ReviewedFrames struct {
 
 func (x *ReviewedFrames) Reset() {
 	*x = ReviewedFrames{}
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +536,7 @@ func (x *ReviewedFrames) String() string {
 func (*ReviewedFrames) ProtoMessage() {}
 
 func (x *ReviewedFrames) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +549,7 @@ func (x *ReviewedFrames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReviewedFrames.ProtoReflect.Descriptor instead.
 func (*ReviewedFrames) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReviewedFrames) GetFrames() int32 {
@@ -640,7 +590,7 @@ type FrameCounts struct {
 
 func (x *FrameCounts) Reset() {
 	*x = FrameCounts{}
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -652,7 +602,7 @@ func (x *FrameCounts) String() string {
 func (*FrameCounts) ProtoMessage() {}
 
 func (x *FrameCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -665,7 +615,7 @@ func (x *FrameCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameCounts.ProtoReflect.Descriptor instead.
 func (*FrameCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *FrameCounts) GetGood() int32 {
@@ -724,21 +674,28 @@ type LearningReport struct {
 	Classes []string `protobuf:"bytes,20,rep,name=classes,proto3" json:"classes,omitempty"`
 	// The score, on the scale that training proposed, that the candidate's graph maps to 0.5.
 	Threshold float64 `protobuf:"fixed64,21,opt,name=threshold,proto3" json:"threshold,omitempty"`
-	// The errors at that threshold on all training images, each scored out of fold. Absent without a candidate.
+	// The errors at that threshold on all training images, each scored out of fold. Escapes count only defective parts
+	// that no model has selected. Absent without a candidate.
 	Expected *ErrorRates `protobuf:"bytes,22,opt,name=expected,proto3" json:"expected,omitempty"`
 	// What activation changes in recipes.
 	Changes []*RuleChange `protobuf:"bytes,23,rep,name=changes,proto3" json:"changes,omitempty"`
 	// The ids of the replays that compared the candidate with the active version.
 	Replays []string `protobuf:"bytes,24,rep,name=replays,proto3" json:"replays,omitempty"`
 	// The id of the draft with the version and the changes; empty unless it is proposed.
-	Draft         string `protobuf:"bytes,25,opt,name=draft,proto3" json:"draft,omitempty"`
+	Draft string `protobuf:"bytes,25,opt,name=draft,proto3" json:"draft,omitempty"`
+	// The share, 0..1, of good parts that this model may call.
+	ReviewShare float64 `protobuf:"fixed64,26,opt,name=review_share,json=reviewShare,proto3" json:"review_share,omitempty"`
+	// The line's latest parts that capped the threshold. 0: they were too few, and the first version's images did.
+	LineParts int32 `protobuf:"varint,27,opt,name=line_parts,json=lineParts,proto3" json:"line_parts,omitempty"`
+	// Frames that had passed, that the candidate calls, and that now wait in the review queue.
+	InReview      int32 `protobuf:"varint,28,opt,name=in_review,json=inReview,proto3" json:"in_review,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LearningReport) Reset() {
 	*x = LearningReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +707,7 @@ func (x *LearningReport) String() string {
 func (*LearningReport) ProtoMessage() {}
 
 func (x *LearningReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +720,7 @@ func (x *LearningReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearningReport.ProtoReflect.Descriptor instead.
 func (*LearningReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LearningReport) GetOutcome() LearningOutcome {
@@ -941,6 +898,27 @@ func (x *LearningReport) GetDraft() string {
 	return ""
 }
 
+func (x *LearningReport) GetReviewShare() float64 {
+	if x != nil {
+		return x.ReviewShare
+	}
+	return 0
+}
+
+func (x *LearningReport) GetLineParts() int32 {
+	if x != nil {
+		return x.LineParts
+	}
+	return 0
+}
+
+func (x *LearningReport) GetInReview() int32 {
+	if x != nil {
+		return x.InReview
+	}
+	return 0
+}
+
 // A labelled image for a person to look at.
 type ImageLabel struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -957,7 +935,7 @@ type ImageLabel struct {
 
 func (x *ImageLabel) Reset() {
 	*x = ImageLabel{}
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +947,7 @@ func (x *ImageLabel) String() string {
 func (*ImageLabel) ProtoMessage() {}
 
 func (x *ImageLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,7 +960,7 @@ func (x *ImageLabel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageLabel.ProtoReflect.Descriptor instead.
 func (*ImageLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ImageLabel) GetResult() string {
@@ -1028,7 +1006,7 @@ type RuleChange struct {
 
 func (x *RuleChange) Reset() {
 	*x = RuleChange{}
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1018,7 @@ func (x *RuleChange) String() string {
 func (*RuleChange) ProtoMessage() {}
 
 func (x *RuleChange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1031,7 @@ func (x *RuleChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleChange.ProtoReflect.Descriptor instead.
 func (*RuleChange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RuleChange) GetRecipe() string {
@@ -1101,15 +1079,17 @@ type VersionScore struct {
 	Found int32 `protobuf:"varint,3,opt,name=found,proto3" json:"found,omitempty"`
 	// Of passed.
 	PassedCalled int32 `protobuf:"varint,4,opt,name=passed_called,json=passedCalled,proto3" json:"passed_called,omitempty"`
-	// Estimated share, 0..1, of the line's frames that are called without a confirmed defect.
-	CallRate      float64 `protobuf:"fixed64,5,opt,name=call_rate,json=callRate,proto3" json:"call_rate,omitempty"`
+	// Estimated share, 0..1, of the line's parts without a confirmed defect that are called.
+	CallRate float64 `protobuf:"fixed64,5,opt,name=call_rate,json=callRate,proto3" json:"call_rate,omitempty"`
+	// The parts behind call_rate. 0: it is unknown.
+	Parts         int32 `protobuf:"varint,6,opt,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VersionScore) Reset() {
 	*x = VersionScore{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1101,7 @@ func (x *VersionScore) String() string {
 func (*VersionScore) ProtoMessage() {}
 
 func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1114,7 @@ func (x *VersionScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
 func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *VersionScore) GetFalseCalls() int32 {
@@ -1172,6 +1152,13 @@ func (x *VersionScore) GetCallRate() float64 {
 	return 0
 }
 
+func (x *VersionScore) GetParts() int32 {
+	if x != nil {
+		return x.Parts
+	}
+	return 0
+}
+
 type LearnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1185,7 +1172,7 @@ type LearnRequest struct {
 
 func (x *LearnRequest) Reset() {
 	*x = LearnRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1184,7 @@ func (x *LearnRequest) String() string {
 func (*LearnRequest) ProtoMessage() {}
 
 func (x *LearnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1197,7 @@ func (x *LearnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnRequest.ProtoReflect.Descriptor instead.
 func (*LearnRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *LearnRequest) GetName() string {
@@ -1243,7 +1230,7 @@ type LearnResponse struct {
 
 func (x *LearnResponse) Reset() {
 	*x = LearnResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1255,7 +1242,7 @@ func (x *LearnResponse) String() string {
 func (*LearnResponse) ProtoMessage() {}
 
 func (x *LearnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1268,7 +1255,7 @@ func (x *LearnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnResponse.ProtoReflect.Descriptor instead.
 func (*LearnResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LearnResponse) GetReport() *LearningReport {
@@ -1293,7 +1280,7 @@ type LearnFromFilesRequest struct {
 
 func (x *LearnFromFilesRequest) Reset() {
 	*x = LearnFromFilesRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1305,7 +1292,7 @@ func (x *LearnFromFilesRequest) String() string {
 func (*LearnFromFilesRequest) ProtoMessage() {}
 
 func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1318,7 +1305,7 @@ func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnFromFilesRequest.ProtoReflect.Descriptor instead.
 func (*LearnFromFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LearnFromFilesRequest) GetMessage() isLearnFromFilesRequest_Message {
@@ -1397,7 +1384,7 @@ type LabelledFile struct {
 
 func (x *LabelledFile) Reset() {
 	*x = LabelledFile{}
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1409,7 +1396,7 @@ func (x *LabelledFile) String() string {
 func (*LabelledFile) ProtoMessage() {}
 
 func (x *LabelledFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1422,7 +1409,7 @@ func (x *LabelledFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelledFile.ProtoReflect.Descriptor instead.
 func (*LabelledFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LabelledFile) GetName() string {
@@ -1497,7 +1484,7 @@ type LearnFromFilesResponse struct {
 
 func (x *LearnFromFilesResponse) Reset() {
 	*x = LearnFromFilesResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1496,7 @@ func (x *LearnFromFilesResponse) String() string {
 func (*LearnFromFilesResponse) ProtoMessage() {}
 
 func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1509,7 @@ func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnFromFilesResponse.ProtoReflect.Descriptor instead.
 func (*LearnFromFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LearnFromFilesResponse) GetReport() *LearningReport {
@@ -1548,7 +1535,7 @@ type ActivateProposalRequest struct {
 
 func (x *ActivateProposalRequest) Reset() {
 	*x = ActivateProposalRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1560,7 +1547,7 @@ func (x *ActivateProposalRequest) String() string {
 func (*ActivateProposalRequest) ProtoMessage() {}
 
 func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1573,7 +1560,7 @@ func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalRequest.ProtoReflect.Descriptor instead.
 func (*ActivateProposalRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ActivateProposalRequest) GetName() string {
@@ -1620,7 +1607,7 @@ type ActivateProposalResponse struct {
 
 func (x *ActivateProposalResponse) Reset() {
 	*x = ActivateProposalResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1619,7 @@ func (x *ActivateProposalResponse) String() string {
 func (*ActivateProposalResponse) ProtoMessage() {}
 
 func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1632,7 @@ func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalResponse.ProtoReflect.Descriptor instead.
 func (*ActivateProposalResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ActivateProposalResponse) GetActivation() *Activation {
@@ -1658,7 +1645,7 @@ func (x *ActivateProposalResponse) GetActivation() *Activation {
 // The response of POST /v1/products. The request is a multipart form.
 type CreateProductResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Absent after a dry run.
+	// Absent after a dry run or an evaluation.
 	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
 	// The recipe's YAML.
 	Recipe string `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
@@ -1667,14 +1654,16 @@ type CreateProductResponse struct {
 	// Remaining steps for the user.
 	Notes []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	// The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
-	HiddenShare   float64 `protobuf:"fixed64,5,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
+	HiddenShare float64 `protobuf:"fixed64,5,opt,name=hidden_share,json=hiddenShare,proto3" json:"hidden_share,omitempty"`
+	// Absent after a dry run.
+	Report        *TeachingReport `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateProductResponse) Reset() {
 	*x = CreateProductResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1675,7 @@ func (x *CreateProductResponse) String() string {
 func (*CreateProductResponse) ProtoMessage() {}
 
 func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1688,7 @@ func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProductResponse.ProtoReflect.Descriptor instead.
 func (*CreateProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CreateProductResponse) GetModel() *ModelRef {
@@ -1737,6 +1726,424 @@ func (x *CreateProductResponse) GetHiddenShare() float64 {
 	return 0
 }
 
+func (x *CreateProductResponse) GetReport() *TeachingReport {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+// What a person knows of an image to teach from. An image without a label shows a good part.
+type SampleLabel struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The image's index in the request, from 0, files before results.
+	Image     int32 `protobuf:"varint,1,opt,name=image,proto3" json:"image,omitempty"`
+	Defective bool  `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
+	// Around the defects, px of the image. Without any, a result keeps those that operators confirmed.
+	Boxes []*Box `protobuf:"bytes,3,rep,name=boxes,proto3" json:"boxes,omitempty"`
+	// Of a file. Images with one serial are one part in cross-validation.
+	Serial        string `protobuf:"bytes,4,opt,name=serial,proto3" json:"serial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SampleLabel) Reset() {
+	*x = SampleLabel{}
+	mi := &file_assay_v1_products_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SampleLabel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SampleLabel) ProtoMessage() {}
+
+func (x *SampleLabel) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SampleLabel.ProtoReflect.Descriptor instead.
+func (*SampleLabel) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *SampleLabel) GetImage() int32 {
+	if x != nil {
+		return x.Image
+	}
+	return 0
+}
+
+func (x *SampleLabel) GetDefective() bool {
+	if x != nil {
+		return x.Defective
+	}
+	return false
+}
+
+func (x *SampleLabel) GetBoxes() []*Box {
+	if x != nil {
+		return x.Boxes
+	}
+	return nil
+}
+
+func (x *SampleLabel) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
+}
+
+// How a newly taught model does. Each part is scored by a model that has not seen it, and called from 0.5 on.
+type TeachingReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Parts whose images were all left out do not count.
+	BadParts int32 `protobuf:"varint,1,opt,name=bad_parts,json=badParts,proto3" json:"bad_parts,omitempty"`
+	// Of bad_parts.
+	Found int32 `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
+	// Of bad_parts: those that a model had called on the line. They are the easy ones.
+	Selected  int32 `protobuf:"varint,3,opt,name=selected,proto3" json:"selected,omitempty"`
+	GoodParts int32 `protobuf:"varint,4,opt,name=good_parts,json=goodParts,proto3" json:"good_parts,omitempty"`
+	// Of good_parts.
+	FalseCalls int32 `protobuf:"varint,5,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// Of the learned bad parts.
+	Boxes int32 `protobuf:"varint,6,opt,name=boxes,proto3" json:"boxes,omitempty"`
+	// In the order in which they were tried.
+	Candidates []*TeachingCandidate `protobuf:"bytes,7,rep,name=candidates,proto3" json:"candidates,omitempty"`
+	// What the model allows on one core of this node, without decoding and locating.
+	PartsPerSecond float64 `protobuf:"fixed64,8,opt,name=parts_per_second,json=partsPerSecond,proto3" json:"parts_per_second,omitempty"`
+	// Why grade fine could not be chosen: no_backbone or too_slow. Otherwise empty.
+	Fallback string `protobuf:"bytes,9,opt,name=fallback,proto3" json:"fallback,omitempty"`
+	// The budget that matches the model and the cycle time.
+	Budget *durationpb.Duration `protobuf:"bytes,10,opt,name=budget,proto3" json:"budget,omitempty"`
+	// The model has a classifier. Without one, boxes only say which region is bad.
+	Classifier    bool `protobuf:"varint,11,opt,name=classifier,proto3" json:"classifier,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TeachingReport) Reset() {
+	*x = TeachingReport{}
+	mi := &file_assay_v1_products_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TeachingReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TeachingReport) ProtoMessage() {}
+
+func (x *TeachingReport) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TeachingReport.ProtoReflect.Descriptor instead.
+func (*TeachingReport) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *TeachingReport) GetBadParts() int32 {
+	if x != nil {
+		return x.BadParts
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetFound() int32 {
+	if x != nil {
+		return x.Found
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetSelected() int32 {
+	if x != nil {
+		return x.Selected
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetGoodParts() int32 {
+	if x != nil {
+		return x.GoodParts
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetFalseCalls() int32 {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetBoxes() int32 {
+	if x != nil {
+		return x.Boxes
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetCandidates() []*TeachingCandidate {
+	if x != nil {
+		return x.Candidates
+	}
+	return nil
+}
+
+func (x *TeachingReport) GetPartsPerSecond() float64 {
+	if x != nil {
+		return x.PartsPerSecond
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetFallback() string {
+	if x != nil {
+		return x.Fallback
+	}
+	return ""
+}
+
+func (x *TeachingReport) GetBudget() *durationpb.Duration {
+	if x != nil {
+		return x.Budget
+	}
+	return nil
+}
+
+func (x *TeachingReport) GetClassifier() bool {
+	if x != nil {
+		return x.Classifier
+	}
+	return false
+}
+
+// A grade and an input size that teaching has considered.
+type TeachingCandidate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Grade string                 `protobuf:"bytes,1,opt,name=grade,proto3" json:"grade,omitempty"`
+	// Of the input, px.
+	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
+	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
+	// For all views and regions of a part.
+	PartTime *durationpb.Duration `protobuf:"bytes,4,opt,name=part_time,json=partTime,proto3" json:"part_time,omitempty"`
+	// It needs more than half of the cycle time, and was not trained.
+	TooSlow bool `protobuf:"varint,5,opt,name=too_slow,json=tooSlow,proto3" json:"too_slow,omitempty"`
+	// 0..1, by cross-validation. 0 without bad parts.
+	Auroc         float64 `protobuf:"fixed64,6,opt,name=auroc,proto3" json:"auroc,omitempty"`
+	Chosen        bool    `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TeachingCandidate) Reset() {
+	*x = TeachingCandidate{}
+	mi := &file_assay_v1_products_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TeachingCandidate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TeachingCandidate) ProtoMessage() {}
+
+func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
+func (*TeachingCandidate) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *TeachingCandidate) GetGrade() string {
+	if x != nil {
+		return x.Grade
+	}
+	return ""
+}
+
+func (x *TeachingCandidate) GetWidth() int32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *TeachingCandidate) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *TeachingCandidate) GetPartTime() *durationpb.Duration {
+	if x != nil {
+		return x.PartTime
+	}
+	return nil
+}
+
+func (x *TeachingCandidate) GetTooSlow() bool {
+	if x != nil {
+		return x.TooSlow
+	}
+	return false
+}
+
+func (x *TeachingCandidate) GetAuroc() float64 {
+	if x != nil {
+		return x.Auroc
+	}
+	return 0
+}
+
+func (x *TeachingCandidate) GetChosen() bool {
+	if x != nil {
+		return x.Chosen
+	}
+	return false
+}
+
+type GetTeachingProgressRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the model.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetTeachingProgressRequest) Reset() {
+	*x = GetTeachingProgressRequest{}
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetTeachingProgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetTeachingProgressRequest) ProtoMessage() {}
+
+func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
+func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *GetTeachingProgressRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type GetTeachingProgressResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Those that are finished.
+	Candidates []*TeachingCandidate `protobuf:"bytes,1,rep,name=candidates,proto3" json:"candidates,omitempty"`
+	// Steps of the present one.
+	Done          int32 `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	Total         int32 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetTeachingProgressResponse) Reset() {
+	*x = GetTeachingProgressResponse{}
+	mi := &file_assay_v1_products_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetTeachingProgressResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetTeachingProgressResponse) ProtoMessage() {}
+
+func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
+func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
+	if x != nil {
+		return x.Candidates
+	}
+	return nil
+}
+
+func (x *GetTeachingProgressResponse) GetDone() int32 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *GetTeachingProgressResponse) GetTotal() int32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
 // A training image, compared with the others.
 type ScreenedImage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1748,15 +2155,22 @@ type ScreenedImage struct {
 	// Why it is unusable.
 	Detail string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
 	// Scores over the whole image, row by row.
-	Heatmap       []float32 `protobuf:"fixed32,6,rep,packed,name=heatmap,proto3" json:"heatmap,omitempty"`
-	HeatmapWidth  int32     `protobuf:"varint,7,opt,name=heatmap_width,json=heatmapWidth,proto3" json:"heatmap_width,omitempty"`
+	Heatmap      []float32 `protobuf:"fixed32,6,rep,packed,name=heatmap,proto3" json:"heatmap,omitempty"`
+	HeatmapWidth int32     `protobuf:"varint,7,opt,name=heatmap_width,json=heatmapWidth,proto3" json:"heatmap_width,omitempty"`
+	// The index of its image in the request, from 0, files before results.
+	Image     int32 `protobuf:"varint,8,opt,name=image,proto3" json:"image,omitempty"`
+	Defective bool  `protobuf:"varint,9,opt,name=defective,proto3" json:"defective,omitempty"`
+	// It shows a bad part that was missed, or it makes a good part a false call.
+	Misjudged bool `protobuf:"varint,10,opt,name=misjudged,proto3" json:"misjudged,omitempty"`
+	// Of a bad part: where the model sees the defect, px of the request's image.
+	Guess         *Box `protobuf:"bytes,11,opt,name=guess,proto3" json:"guess,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +2182,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +2195,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -1833,6 +2247,34 @@ func (x *ScreenedImage) GetHeatmapWidth() int32 {
 	return 0
 }
 
+func (x *ScreenedImage) GetImage() int32 {
+	if x != nil {
+		return x.Image
+	}
+	return 0
+}
+
+func (x *ScreenedImage) GetDefective() bool {
+	if x != nil {
+		return x.Defective
+	}
+	return false
+}
+
+func (x *ScreenedImage) GetMisjudged() bool {
+	if x != nil {
+		return x.Misjudged
+	}
+	return false
+}
+
+func (x *ScreenedImage) GetGuess() *Box {
+	if x != nil {
+		return x.Guess
+	}
+	return nil
+}
+
 type FindTaughtImageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id: 32 hexadecimal digits.
@@ -1843,7 +2285,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1855,7 +2297,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1868,7 +2310,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -1894,7 +2336,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2348,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2361,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -1954,7 +2396,7 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\"0\n" +
+	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\"0\n" +
 	"\x13ListProductsRequest\x12\x19\n" +
 	"\brates_of\x18\x01 \x01(\tR\aratesOf\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
@@ -1967,24 +2409,20 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\tretracted\x18\x05 \x01(\x05R\tretracted\x124\n" +
 	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\x122\n" +
 	"\n" +
-	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\"h\n" +
-	"\x04Rate\x12\x14\n" +
-	"\x05value\x18\x01 \x01(\x01R\x05value\x12\x10\n" +
-	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x03 \x01(\x01R\x04high\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x05R\x05count\x12\x0e\n" +
-	"\x02of\x18\x05 \x01(\x05R\x02of\"g\n" +
+	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\"g\n" +
 	"\n" +
 	"ErrorRates\x12/\n" +
 	"\vfalse_calls\x18\x01 \x01(\v2\x0e.assay.v1.RateR\n" +
 	"falseCalls\x12(\n" +
-	"\aescapes\x18\x02 \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xdd\x01\n" +
+	"\aescapes\x18\x02 \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xa3\x02\n" +
 	"\tLineRates\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12(\n" +
 	"\x10spot_check_every\x18\x02 \x01(\x05R\x0espotCheckEvery\x120\n" +
 	"\x06called\x18\x03 \x01(\v2\x18.assay.v1.ReviewedFramesR\x06called\x120\n" +
 	"\x06passed\x18\x04 \x01(\v2\x18.assay.v1.ReviewedFramesR\x06passed\x12*\n" +
-	"\x05rates\x18\x05 \x01(\v2\x14.assay.v1.ErrorRatesR\x05rates\"t\n" +
+	"\x05rates\x18\x05 \x01(\v2\x14.assay.v1.ErrorRatesR\x05rates\x12\x1a\n" +
+	"\breturned\x18\x06 \x01(\x05R\breturned\x12(\n" +
+	"\x10escapes_at_least\x18\a \x01(\x01R\x0eescapesAtLeast\"t\n" +
 	"\x0eReviewedFrames\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\x05R\x06frames\x12\x12\n" +
 	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x1c\n" +
@@ -1992,7 +2430,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\awaiting\x18\x04 \x01(\x05R\awaiting\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\x86\a\n" +
+	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xe5\a\n" +
 	"\x0eLearningReport\x123\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x19.assay.v1.LearningOutcomeR\aoutcome\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
@@ -2021,7 +2459,11 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\bexpected\x18\x16 \x01(\v2\x14.assay.v1.ErrorRatesR\bexpected\x12.\n" +
 	"\achanges\x18\x17 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x12\x18\n" +
 	"\areplays\x18\x18 \x03(\tR\areplays\x12\x14\n" +
-	"\x05draft\x18\x19 \x01(\tR\x05draft\"l\n" +
+	"\x05draft\x18\x19 \x01(\tR\x05draft\x12!\n" +
+	"\freview_share\x18\x1a \x01(\x01R\vreviewShare\x12\x1d\n" +
+	"\n" +
+	"line_parts\x18\x1b \x01(\x05R\tlineParts\x12\x1b\n" +
+	"\tin_review\x18\x1c \x01(\x05R\binReview\"l\n" +
 	"\n" +
 	"ImageLabel\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x12\n" +
@@ -2034,14 +2476,15 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
 	"\x04from\x18\x03 \x01(\v2\x14.assay.v1.ThresholdsR\x04from\x12$\n" +
 	"\x02to\x18\x04 \x01(\v2\x14.assay.v1.ThresholdsR\x02to\x12\x14\n" +
-	"\x05widen\x18\x05 \x01(\bR\x05widen\"\x9f\x01\n" +
+	"\x05widen\x18\x05 \x01(\bR\x05widen\"\xb5\x01\n" +
 	"\fVersionScore\x12\x1f\n" +
 	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
 	"falseCalls\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x14\n" +
 	"\x05found\x18\x03 \x01(\x05R\x05found\x12#\n" +
 	"\rpassed_called\x18\x04 \x01(\x05R\fpassedCalled\x12\x1b\n" +
-	"\tcall_rate\x18\x05 \x01(\x01R\bcallRate\"H\n" +
+	"\tcall_rate\x18\x05 \x01(\x01R\bcallRate\x12\x14\n" +
+	"\x05parts\x18\x06 \x01(\x05R\x05parts\"H\n" +
 	"\fLearnRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x14\n" +
@@ -2074,13 +2517,54 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18ActivateProposalResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"\xc3\x01\n" +
+	"activation\"\xf5\x01\n" +
 	"\x15CreateProductResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12/\n" +
 	"\x06images\x18\x03 \x03(\v2\x17.assay.v1.ScreenedImageR\x06images\x12\x14\n" +
 	"\x05notes\x18\x04 \x03(\tR\x05notes\x12!\n" +
-	"\fhidden_share\x18\x05 \x01(\x01R\vhiddenShare\"\xde\x01\n" +
+	"\fhidden_share\x18\x05 \x01(\x01R\vhiddenShare\x120\n" +
+	"\x06report\x18\x06 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\"~\n" +
+	"\vSampleLabel\x12\x14\n" +
+	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
+	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
+	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x8b\x03\n" +
+	"\x0eTeachingReport\x12\x1b\n" +
+	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
+	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
+	"\bselected\x18\x03 \x01(\x05R\bselected\x12\x1d\n" +
+	"\n" +
+	"good_parts\x18\x04 \x01(\x05R\tgoodParts\x12\x1f\n" +
+	"\vfalse_calls\x18\x05 \x01(\x05R\n" +
+	"falseCalls\x12\x14\n" +
+	"\x05boxes\x18\x06 \x01(\x05R\x05boxes\x12;\n" +
+	"\n" +
+	"candidates\x18\a \x03(\v2\x1b.assay.v1.TeachingCandidateR\n" +
+	"candidates\x12(\n" +
+	"\x10parts_per_second\x18\b \x01(\x01R\x0epartsPerSecond\x12\x1a\n" +
+	"\bfallback\x18\t \x01(\tR\bfallback\x121\n" +
+	"\x06budget\x18\n" +
+	" \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1e\n" +
+	"\n" +
+	"classifier\x18\v \x01(\bR\n" +
+	"classifier\"\xd8\x01\n" +
+	"\x11TeachingCandidate\x12\x14\n" +
+	"\x05grade\x18\x01 \x01(\tR\x05grade\x12\x14\n" +
+	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18\x03 \x01(\x05R\x06height\x126\n" +
+	"\tpart_time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\bpartTime\x12\x19\n" +
+	"\btoo_slow\x18\x05 \x01(\bR\atooSlow\x12\x14\n" +
+	"\x05auroc\x18\x06 \x01(\x01R\x05auroc\x12\x16\n" +
+	"\x06chosen\x18\a \x01(\bR\x06chosen\"0\n" +
+	"\x1aGetTeachingProgressRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x84\x01\n" +
+	"\x1bGetTeachingProgressResponse\x12;\n" +
+	"\n" +
+	"candidates\x18\x01 \x03(\v2\x1b.assay.v1.TeachingCandidateR\n" +
+	"candidates\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\x05R\x04done\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x05R\x05total\"\xd5\x02\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +
@@ -2088,14 +2572,19 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\bwarnings\x18\x04 \x03(\x0e2\x16.assay.v1.ImageWarningR\bwarnings\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x18\n" +
 	"\aheatmap\x18\x06 \x03(\x02R\aheatmap\x12#\n" +
-	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth\"(\n" +
+	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth\x12\x14\n" +
+	"\x05image\x18\b \x01(\x05R\x05image\x12\x1c\n" +
+	"\tdefective\x18\t \x01(\bR\tdefective\x12\x1c\n" +
+	"\tmisjudged\x18\n" +
+	" \x01(\bR\tmisjudged\x12#\n" +
+	"\x05guess\x18\v \x01(\v2\r.assay.v1.BoxR\x05guess\"(\n" +
 	"\x16FindTaughtImageRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
 	"\x13TaughtImageResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
-	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose*\x92\x02\n" +
+	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose*\xd9\x02\n" +
 	"\x0fLearningOutcome\x12 \n" +
 	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
@@ -2104,7 +2593,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x1eLEARNING_OUTCOME_LOSES_DEFECTS\x10\x04\x12\x1c\n" +
 	"\x18LEARNING_OUTCOME_TOO_FEW\x10\x05\x12\x1e\n" +
 	"\x1aLEARNING_OUTCOME_TRADE_OFF\x10\x06\x12\x1d\n" +
-	"\x19LEARNING_OUTCOME_EXTENDED\x10\a*\xde\x01\n" +
+	"\x19LEARNING_OUTCOME_EXTENDED\x10\a\x12!\n" +
+	"\x1dLEARNING_OUTCOME_RECALIBRATED\x10\b\x12\"\n" +
+	"\x1eLEARNING_OUTCOME_AWAITS_REVIEW\x10\t*\xde\x01\n" +
 	"\fImageWarning\x12\x1d\n" +
 	"\x19IMAGE_WARNING_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16IMAGE_WARNING_UNUSABLE\x10\x01\x12\x19\n" +
@@ -2112,12 +2603,13 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcc\x04\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xdd\x05\n" +
 	"\x0eProductService\x12i\n" +
 	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12f\n" +
 	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/products/{name}/learn\x12]\n" +
 	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x8a\x01\n" +
-	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activate\x12{\n" +
+	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activate\x12\x8e\x01\n" +
+	"\x13GetTeachingProgress\x12$.assay.v1.GetTeachingProgressRequest\x1a%.assay.v1.GetTeachingProgressResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/products/{name}/progress\x12{\n" +
 	"\x0fFindTaughtImage\x12 .assay.v1.FindTaughtImageRequest\x1a\x1d.assay.v1.TaughtImageResponse\"'\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/results/{id}/taughtB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -2133,89 +2625,104 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_assay_v1_products_proto_goTypes = []any{
-	(LearningOutcome)(0),             // 0: assay.v1.LearningOutcome
-	(ImageWarning)(0),                // 1: assay.v1.ImageWarning
-	(*ListProductsRequest)(nil),      // 2: assay.v1.ListProductsRequest
-	(*ListProductsResponse)(nil),     // 3: assay.v1.ListProductsResponse
-	(*Product)(nil),                  // 4: assay.v1.Product
-	(*Rate)(nil),                     // 5: assay.v1.Rate
-	(*ErrorRates)(nil),               // 6: assay.v1.ErrorRates
-	(*LineRates)(nil),                // 7: assay.v1.LineRates
-	(*ReviewedFrames)(nil),           // 8: assay.v1.ReviewedFrames
-	(*FrameCounts)(nil),              // 9: assay.v1.FrameCounts
-	(*LearningReport)(nil),           // 10: assay.v1.LearningReport
-	(*ImageLabel)(nil),               // 11: assay.v1.ImageLabel
-	(*RuleChange)(nil),               // 12: assay.v1.RuleChange
-	(*VersionScore)(nil),             // 13: assay.v1.VersionScore
-	(*LearnRequest)(nil),             // 14: assay.v1.LearnRequest
-	(*LearnResponse)(nil),            // 15: assay.v1.LearnResponse
-	(*LearnFromFilesRequest)(nil),    // 16: assay.v1.LearnFromFilesRequest
-	(*LabelledFile)(nil),             // 17: assay.v1.LabelledFile
-	(*LearnFromFilesResponse)(nil),   // 18: assay.v1.LearnFromFilesResponse
-	(*ActivateProposalRequest)(nil),  // 19: assay.v1.ActivateProposalRequest
-	(*ActivateProposalResponse)(nil), // 20: assay.v1.ActivateProposalResponse
-	(*CreateProductResponse)(nil),    // 21: assay.v1.CreateProductResponse
-	(*ScreenedImage)(nil),            // 22: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),   // 23: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),      // 24: assay.v1.TaughtImageResponse
-	(*ModelRef)(nil),                 // 25: assay.v1.ModelRef
-	(*Thresholds)(nil),               // 26: assay.v1.Thresholds
-	(*Box)(nil),                      // 27: assay.v1.Box
-	(ImageFormat)(0),                 // 28: assay.v1.ImageFormat
-	(*Activation)(nil),               // 29: assay.v1.Activation
-	(*Pose)(nil),                     // 30: assay.v1.Pose
+	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
+	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
+	(*ListProductsRequest)(nil),         // 2: assay.v1.ListProductsRequest
+	(*ListProductsResponse)(nil),        // 3: assay.v1.ListProductsResponse
+	(*Product)(nil),                     // 4: assay.v1.Product
+	(*ErrorRates)(nil),                  // 5: assay.v1.ErrorRates
+	(*LineRates)(nil),                   // 6: assay.v1.LineRates
+	(*ReviewedFrames)(nil),              // 7: assay.v1.ReviewedFrames
+	(*FrameCounts)(nil),                 // 8: assay.v1.FrameCounts
+	(*LearningReport)(nil),              // 9: assay.v1.LearningReport
+	(*ImageLabel)(nil),                  // 10: assay.v1.ImageLabel
+	(*RuleChange)(nil),                  // 11: assay.v1.RuleChange
+	(*VersionScore)(nil),                // 12: assay.v1.VersionScore
+	(*LearnRequest)(nil),                // 13: assay.v1.LearnRequest
+	(*LearnResponse)(nil),               // 14: assay.v1.LearnResponse
+	(*LearnFromFilesRequest)(nil),       // 15: assay.v1.LearnFromFilesRequest
+	(*LabelledFile)(nil),                // 16: assay.v1.LabelledFile
+	(*LearnFromFilesResponse)(nil),      // 17: assay.v1.LearnFromFilesResponse
+	(*ActivateProposalRequest)(nil),     // 18: assay.v1.ActivateProposalRequest
+	(*ActivateProposalResponse)(nil),    // 19: assay.v1.ActivateProposalResponse
+	(*CreateProductResponse)(nil),       // 20: assay.v1.CreateProductResponse
+	(*SampleLabel)(nil),                 // 21: assay.v1.SampleLabel
+	(*TeachingReport)(nil),              // 22: assay.v1.TeachingReport
+	(*TeachingCandidate)(nil),           // 23: assay.v1.TeachingCandidate
+	(*GetTeachingProgressRequest)(nil),  // 24: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 25: assay.v1.GetTeachingProgressResponse
+	(*ScreenedImage)(nil),               // 26: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 27: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 28: assay.v1.TaughtImageResponse
+	(*ModelRef)(nil),                    // 29: assay.v1.ModelRef
+	(*Rate)(nil),                        // 30: assay.v1.Rate
+	(*Thresholds)(nil),                  // 31: assay.v1.Thresholds
+	(*Box)(nil),                         // 32: assay.v1.Box
+	(ImageFormat)(0),                    // 33: assay.v1.ImageFormat
+	(*Activation)(nil),                  // 34: assay.v1.Activation
+	(*durationpb.Duration)(nil),         // 35: google.protobuf.Duration
+	(*Pose)(nil),                        // 36: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	25, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
-	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
-	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
-	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
-	5,  // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	5,  // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
-	8,  // 7: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
-	8,  // 8: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
-	6,  // 9: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
+	29, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	8,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
+	9,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
+	6,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
+	30, // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	30, // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	7,  // 7: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
+	7,  // 8: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
+	5,  // 9: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
 	0,  // 10: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
-	9,  // 11: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
-	9,  // 12: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
-	13, // 13: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
-	13, // 14: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
-	11, // 15: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
-	11, // 16: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
-	11, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
-	6,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
-	12, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	26, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	26, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
-	10, // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
-	14, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
-	17, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	27, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	28, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
-	10, // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	29, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	25, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	22, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
-	1,  // 31: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	30, // 32: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 33: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 34: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 35: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 36: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	23, // 37: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 38: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 39: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 40: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 41: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	24, // 42: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	38, // [38:43] is the sub-list for method output_type
-	33, // [33:38] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	8,  // 11: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
+	8,  // 12: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
+	12, // 13: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
+	12, // 14: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
+	10, // 15: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
+	10, // 16: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
+	10, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
+	5,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
+	11, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
+	31, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	31, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	9,  // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
+	13, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
+	16, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
+	32, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	33, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	9,  // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
+	34, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	29, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	26, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
+	22, // 31: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
+	32, // 32: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
+	23, // 33: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
+	35, // 34: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	35, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	23, // 36: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	1,  // 37: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	32, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	36, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 40: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	13, // 41: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	15, // 42: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	18, // 43: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	24, // 44: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	27, // 45: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 46: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	14, // 47: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	17, // 48: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	19, // 49: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	25, // 50: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	28, // 51: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	46, // [46:52] is the sub-list for method output_type
+	40, // [40:46] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -2227,7 +2734,7 @@ func file_assay_v1_products_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_products_proto_msgTypes[14].OneofWrappers = []any{
+	file_assay_v1_products_proto_msgTypes[13].OneofWrappers = []any{
 		(*LearnFromFilesRequest_Header)(nil),
 		(*LearnFromFilesRequest_File)(nil),
 		(*LearnFromFilesRequest_Chunk)(nil),
@@ -2238,7 +2745,7 @@ func file_assay_v1_products_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   23,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

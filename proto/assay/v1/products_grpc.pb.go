@@ -19,11 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ProductService_ListProducts_FullMethodName     = "/assay.v1.ProductService/ListProducts"
-	ProductService_Learn_FullMethodName            = "/assay.v1.ProductService/Learn"
-	ProductService_LearnFromFiles_FullMethodName   = "/assay.v1.ProductService/LearnFromFiles"
-	ProductService_ActivateProposal_FullMethodName = "/assay.v1.ProductService/ActivateProposal"
-	ProductService_FindTaughtImage_FullMethodName  = "/assay.v1.ProductService/FindTaughtImage"
+	ProductService_ListProducts_FullMethodName        = "/assay.v1.ProductService/ListProducts"
+	ProductService_Learn_FullMethodName               = "/assay.v1.ProductService/Learn"
+	ProductService_LearnFromFiles_FullMethodName      = "/assay.v1.ProductService/LearnFromFiles"
+	ProductService_ActivateProposal_FullMethodName    = "/assay.v1.ProductService/ActivateProposal"
+	ProductService_GetTeachingProgress_FullMethodName = "/assay.v1.ProductService/GetTeachingProgress"
+	ProductService_FindTaughtImage_FullMethodName     = "/assay.v1.ProductService/FindTaughtImage"
 )
 
 // ProductServiceClient is the client API for ProductService service.
@@ -42,6 +43,8 @@ type ProductServiceClient interface {
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
 	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
+	// Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
+	GetTeachingProgress(ctx context.Context, in *GetTeachingProgressRequest, opts ...grpc.CallOption) (*GetTeachingProgressResponse, error)
 	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
 	FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error)
 }
@@ -97,6 +100,16 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 	return out, nil
 }
 
+func (c *productServiceClient) GetTeachingProgress(ctx context.Context, in *GetTeachingProgressRequest, opts ...grpc.CallOption) (*GetTeachingProgressResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetTeachingProgressResponse)
+	err := c.cc.Invoke(ctx, ProductService_GetTeachingProgress_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *productServiceClient) FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TaughtImageResponse)
@@ -123,6 +136,8 @@ type ProductServiceServer interface {
 	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
 	// with its changes to recipes. FAILED_PRECONDITION if it is out of date.
 	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
+	// Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
+	GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error)
 	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
 	FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error)
 	mustEmbedUnimplementedProductServiceServer()
@@ -146,6 +161,9 @@ func (UnimplementedProductServiceServer) LearnFromFiles(grpc.ClientStreamingServ
 }
 func (UnimplementedProductServiceServer) ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ActivateProposal not implemented")
+}
+func (UnimplementedProductServiceServer) GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetTeachingProgress not implemented")
 }
 func (UnimplementedProductServiceServer) FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FindTaughtImage not implemented")
@@ -232,6 +250,24 @@ func _ProductService_ActivateProposal_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ProductService_GetTeachingProgress_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetTeachingProgressRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProductServiceServer).GetTeachingProgress(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProductService_GetTeachingProgress_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProductServiceServer).GetTeachingProgress(ctx, req.(*GetTeachingProgressRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ProductService_FindTaughtImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FindTaughtImageRequest)
 	if err := dec(in); err != nil {
@@ -268,6 +304,10 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ActivateProposal",
 			Handler:    _ProductService_ActivateProposal_Handler,
+		},
+		{
+			MethodName: "GetTeachingProgress",
+			Handler:    _ProductService_GetTeachingProgress_Handler,
 		},
 		{
 			MethodName: "FindTaughtImage",

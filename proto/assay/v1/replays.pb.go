@@ -141,6 +141,141 @@ func (ReplayImageState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_replays_proto_rawDescGZIP(), []int{1}
 }
 
+type ListUnprovenRecipesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUnprovenRecipesRequest) Reset() {
+	*x = ListUnprovenRecipesRequest{}
+	mi := &file_assay_v1_replays_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUnprovenRecipesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUnprovenRecipesRequest) ProtoMessage() {}
+
+func (x *ListUnprovenRecipesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUnprovenRecipesRequest.ProtoReflect.Descriptor instead.
+func (*ListUnprovenRecipesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{0}
+}
+
+type ListUnprovenRecipesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// By name.
+	Recipes       []*UnprovenRecipe `protobuf:"bytes,1,rep,name=recipes,proto3" json:"recipes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUnprovenRecipesResponse) Reset() {
+	*x = ListUnprovenRecipesResponse{}
+	mi := &file_assay_v1_replays_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUnprovenRecipesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUnprovenRecipesResponse) ProtoMessage() {}
+
+func (x *ListUnprovenRecipesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUnprovenRecipesResponse.ProtoReflect.Descriptor instead.
+func (*ListUnprovenRecipesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListUnprovenRecipesResponse) GetRecipes() []*UnprovenRecipe {
+	if x != nil {
+		return x.Recipes
+	}
+	return nil
+}
+
+// A recipe that has never found an independent defect.
+type UnprovenRecipe struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// It uses a taught model.
+	Taught        bool `protobuf:"varint,2,opt,name=taught,proto3" json:"taught,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnprovenRecipe) Reset() {
+	*x = UnprovenRecipe{}
+	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnprovenRecipe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnprovenRecipe) ProtoMessage() {}
+
+func (x *UnprovenRecipe) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnprovenRecipe.ProtoReflect.Descriptor instead.
+func (*UnprovenRecipe) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *UnprovenRecipe) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UnprovenRecipe) GetTaught() bool {
+	if x != nil {
+		return x.Taught
+	}
+	return false
+}
+
 // Selects recorded frames of the replayed recipe. All fields that are set must match.
 type ReplayFilter struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -157,7 +292,7 @@ type ReplayFilter struct {
 
 func (x *ReplayFilter) Reset() {
 	*x = ReplayFilter{}
-	mi := &file_assay_v1_replays_proto_msgTypes[0]
+	mi := &file_assay_v1_replays_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -169,7 +304,7 @@ func (x *ReplayFilter) String() string {
 func (*ReplayFilter) ProtoMessage() {}
 
 func (x *ReplayFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[0]
+	mi := &file_assay_v1_replays_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -182,7 +317,7 @@ func (x *ReplayFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayFilter.ProtoReflect.Descriptor instead.
 func (*ReplayFilter) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReplayFilter) GetLine() string {
@@ -239,7 +374,7 @@ type StartReplayRequest struct {
 
 func (x *StartReplayRequest) Reset() {
 	*x = StartReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[1]
+	mi := &file_assay_v1_replays_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -251,7 +386,7 @@ func (x *StartReplayRequest) String() string {
 func (*StartReplayRequest) ProtoMessage() {}
 
 func (x *StartReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[1]
+	mi := &file_assay_v1_replays_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -264,7 +399,7 @@ func (x *StartReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplayRequest.ProtoReflect.Descriptor instead.
 func (*StartReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StartReplayRequest) GetDraft() string {
@@ -322,7 +457,7 @@ type LiveReplay struct {
 
 func (x *LiveReplay) Reset() {
 	*x = LiveReplay{}
-	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	mi := &file_assay_v1_replays_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -334,7 +469,7 @@ func (x *LiveReplay) String() string {
 func (*LiveReplay) ProtoMessage() {}
 
 func (x *LiveReplay) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	mi := &file_assay_v1_replays_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -347,7 +482,7 @@ func (x *LiveReplay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LiveReplay.ProtoReflect.Descriptor instead.
 func (*LiveReplay) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LiveReplay) GetShare() float64 {
@@ -374,7 +509,7 @@ type StartReplayResponse struct {
 
 func (x *StartReplayResponse) Reset() {
 	*x = StartReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[3]
+	mi := &file_assay_v1_replays_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -386,7 +521,7 @@ func (x *StartReplayResponse) String() string {
 func (*StartReplayResponse) ProtoMessage() {}
 
 func (x *StartReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[3]
+	mi := &file_assay_v1_replays_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -399,7 +534,7 @@ func (x *StartReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplayResponse.ProtoReflect.Descriptor instead.
 func (*StartReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *StartReplayResponse) GetReplays() []*Replay {
@@ -420,7 +555,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[4]
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -432,7 +567,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[4]
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -445,7 +580,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetReplayRequest) GetId() string {
@@ -471,7 +606,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[5]
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +618,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[5]
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +631,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -521,7 +656,7 @@ type ListReplaysRequest struct {
 
 func (x *ListReplaysRequest) Reset() {
 	*x = ListReplaysRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[6]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -533,7 +668,7 @@ func (x *ListReplaysRequest) String() string {
 func (*ListReplaysRequest) ProtoMessage() {}
 
 func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[6]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -546,7 +681,7 @@ func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysRequest.ProtoReflect.Descriptor instead.
 func (*ListReplaysRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListReplaysRequest) GetRecipe() string {
@@ -588,7 +723,7 @@ type ListReplaysResponse struct {
 
 func (x *ListReplaysResponse) Reset() {
 	*x = ListReplaysResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -600,7 +735,7 @@ func (x *ListReplaysResponse) String() string {
 func (*ListReplaysResponse) ProtoMessage() {}
 
 func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -613,7 +748,7 @@ func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysResponse.ProtoReflect.Descriptor instead.
 func (*ListReplaysResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListReplaysResponse) GetReplays() []*Replay {
@@ -641,7 +776,7 @@ type CancelReplayRequest struct {
 
 func (x *CancelReplayRequest) Reset() {
 	*x = CancelReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -653,7 +788,7 @@ func (x *CancelReplayRequest) String() string {
 func (*CancelReplayRequest) ProtoMessage() {}
 
 func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -666,7 +801,7 @@ func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayRequest.ProtoReflect.Descriptor instead.
 func (*CancelReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CancelReplayRequest) GetId() string {
@@ -692,7 +827,7 @@ type CancelReplayResponse struct {
 
 func (x *CancelReplayResponse) Reset() {
 	*x = CancelReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -704,7 +839,7 @@ func (x *CancelReplayResponse) String() string {
 func (*CancelReplayResponse) ProtoMessage() {}
 
 func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -717,7 +852,7 @@ func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayResponse.ProtoReflect.Descriptor instead.
 func (*CancelReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CancelReplayResponse) GetReplay() *Replay {
@@ -742,7 +877,7 @@ type ListReplayImagesRequest struct {
 
 func (x *ListReplayImagesRequest) Reset() {
 	*x = ListReplayImagesRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -754,7 +889,7 @@ func (x *ListReplayImagesRequest) String() string {
 func (*ListReplayImagesRequest) ProtoMessage() {}
 
 func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -767,7 +902,7 @@ func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListReplayImagesRequest) GetId() string {
@@ -810,7 +945,7 @@ type ListReplayImagesResponse struct {
 
 func (x *ListReplayImagesResponse) Reset() {
 	*x = ListReplayImagesResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -822,7 +957,7 @@ func (x *ListReplayImagesResponse) String() string {
 func (*ListReplayImagesResponse) ProtoMessage() {}
 
 func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -835,7 +970,7 @@ func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesResponse.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListReplayImagesResponse) GetImages() []*ReplayImage {
@@ -864,7 +999,7 @@ type ReplaySide struct {
 
 func (x *ReplaySide) Reset() {
 	*x = ReplaySide{}
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -876,7 +1011,7 @@ func (x *ReplaySide) String() string {
 func (*ReplaySide) ProtoMessage() {}
 
 func (x *ReplaySide) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -889,7 +1024,7 @@ func (x *ReplaySide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaySide.ProtoReflect.Descriptor instead.
 func (*ReplaySide) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReplaySide) GetRecipe() *RecipeRef {
@@ -948,7 +1083,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -960,7 +1095,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -973,7 +1108,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Replay) GetId() string {
@@ -1146,7 +1281,7 @@ type ReplayReport struct {
 
 func (x *ReplayReport) Reset() {
 	*x = ReplayReport{}
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1158,7 +1293,7 @@ func (x *ReplayReport) String() string {
 func (*ReplayReport) ProtoMessage() {}
 
 func (x *ReplayReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1171,7 +1306,7 @@ func (x *ReplayReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayReport.ProtoReflect.Descriptor instead.
 func (*ReplayReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReplayReport) GetImages() int32 {
@@ -1258,7 +1393,7 @@ type ReplayComparison struct {
 
 func (x *ReplayComparison) Reset() {
 	*x = ReplayComparison{}
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1405,7 @@ func (x *ReplayComparison) String() string {
 func (*ReplayComparison) ProtoMessage() {}
 
 func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1418,7 @@ func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayComparison.ProtoReflect.Descriptor instead.
 func (*ReplayComparison) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReplayComparison) GetGood() int32 {
@@ -1324,21 +1459,24 @@ func (x *ReplayComparison) GetBaseline() *ReplayScore {
 // The intervals are exact (Clopper-Pearson), at 95 %.
 type ReplayScore struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// PASS among the defective images, without the refused ones.
+	// PASS among the independent defects, without the refused ones. Those are a person's files that no model of either
+	// side has learned.
 	Escapes *Rate `protobuf:"bytes,1,opt,name=escapes,proto3" json:"escapes,omitempty"`
 	// Anything but PASS among the good images.
 	FalseCalls *Rate `protobuf:"bytes,2,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
 	// Defective images that were UNDETERMINED.
 	Refused int32 `protobuf:"varint,3,opt,name=refused,proto3" json:"refused,omitempty"`
 	// Images of any truth.
-	Passed        int32 `protobuf:"varint,4,opt,name=passed,proto3" json:"passed,omitempty"`
+	Passed int32 `protobuf:"varint,4,opt,name=passed,proto3" json:"passed,omitempty"`
+	// All defective images that got PASS, independent or not. The gate counts these.
+	Missed        int32 `protobuf:"varint,5,opt,name=missed,proto3" json:"missed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReplayScore) Reset() {
 	*x = ReplayScore{}
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1488,7 @@ func (x *ReplayScore) String() string {
 func (*ReplayScore) ProtoMessage() {}
 
 func (x *ReplayScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1501,7 @@ func (x *ReplayScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayScore.ProtoReflect.Descriptor instead.
 func (*ReplayScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReplayScore) GetEscapes() *Rate {
@@ -1394,6 +1532,13 @@ func (x *ReplayScore) GetPassed() int32 {
 	return 0
 }
 
+func (x *ReplayScore) GetMissed() int32 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
 // The time that judging one image took, without any queue.
 type ReplayLatency struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1411,7 +1556,7 @@ type ReplayLatency struct {
 
 func (x *ReplayLatency) Reset() {
 	*x = ReplayLatency{}
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1568,7 @@ func (x *ReplayLatency) String() string {
 func (*ReplayLatency) ProtoMessage() {}
 
 func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1581,7 @@ func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayLatency.ProtoReflect.Descriptor instead.
 func (*ReplayLatency) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReplayLatency) GetImages() int32 {
@@ -1513,7 +1658,7 @@ type ReplayImage struct {
 
 func (x *ReplayImage) Reset() {
 	*x = ReplayImage{}
-	mi := &file_assay_v1_replays_proto_msgTypes[18]
+	mi := &file_assay_v1_replays_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1670,7 @@ func (x *ReplayImage) String() string {
 func (*ReplayImage) ProtoMessage() {}
 
 func (x *ReplayImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[18]
+	mi := &file_assay_v1_replays_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1683,7 @@ func (x *ReplayImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayImage.ProtoReflect.Descriptor instead.
 func (*ReplayImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReplayImage) GetName() string {
@@ -1643,7 +1788,13 @@ var File_assay_v1_replays_proto protoreflect.FileDescriptor
 
 const file_assay_v1_replays_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/replays.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x17assay/v1/products.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaa\x01\n" +
+	"\x16assay/v1/replays.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x1c\n" +
+	"\x1aListUnprovenRecipesRequest\"Q\n" +
+	"\x1bListUnprovenRecipesResponse\x122\n" +
+	"\arecipes\x18\x01 \x03(\v2\x18.assay.v1.UnprovenRecipeR\arecipes\"<\n" +
+	"\x0eUnprovenRecipe\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06taught\x18\x02 \x01(\bR\x06taught\"\xaa\x01\n" +
 	"\fReplayFilter\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
@@ -1736,13 +1887,14 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\tdefective\x18\x02 \x01(\x05R\tdefective\x12\x1c\n" +
 	"\tundecided\x18\x03 \x01(\x05R\tundecided\x12+\n" +
 	"\x05draft\x18\x04 \x01(\v2\x15.assay.v1.ReplayScoreR\x05draft\x121\n" +
-	"\bbaseline\x18\x05 \x01(\v2\x15.assay.v1.ReplayScoreR\bbaseline\"\x9a\x01\n" +
+	"\bbaseline\x18\x05 \x01(\v2\x15.assay.v1.ReplayScoreR\bbaseline\"\xb2\x01\n" +
 	"\vReplayScore\x12(\n" +
 	"\aescapes\x18\x01 \x01(\v2\x0e.assay.v1.RateR\aescapes\x12/\n" +
 	"\vfalse_calls\x18\x02 \x01(\v2\x0e.assay.v1.RateR\n" +
 	"falseCalls\x12\x18\n" +
 	"\arefused\x18\x03 \x01(\x05R\arefused\x12\x16\n" +
-	"\x06passed\x18\x04 \x01(\x05R\x06passed\"\x82\x02\n" +
+	"\x06passed\x18\x04 \x01(\x05R\x06passed\x12\x16\n" +
+	"\x06missed\x18\x05 \x01(\x05R\x06missed\"\x82\x02\n" +
 	"\rReplayLatency\x12\x16\n" +
 	"\x06images\x18\x01 \x01(\x05R\x06images\x12+\n" +
 	"\x03p50\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03p50\x12+\n" +
@@ -1780,13 +1932,14 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x17REPLAY_IMAGE_STATE_SAME\x10\x02\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_CHANGED\x10\x03\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_MISSING\x10\x04\x12\x1f\n" +
-	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\xc6\x04\n" +
+	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\xd1\x05\n" +
 	"\rReplayService\x12j\n" +
 	"\vStartReplay\x12\x1c.assay.v1.StartReplayRequest\x1a\x1d.assay.v1.StartReplayResponse\"\x1e\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/replays\x12f\n" +
 	"\tGetReplay\x12\x1a.assay.v1.GetReplayRequest\x1a\x1b.assay.v1.GetReplayResponse\" \x8a\xb5\x18\x04\b\x04 \x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/replays/{id}\x12e\n" +
 	"\vListReplays\x12\x1c.assay.v1.ListReplaysRequest\x1a\x1d.assay.v1.ListReplaysResponse\"\x19\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\r\x12\v/v1/replays\x12w\n" +
 	"\fCancelReplay\x12\x1d.assay.v1.CancelReplayRequest\x1a\x1e.assay.v1.CancelReplayResponse\"(\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/replays/{id}/cancel\x12\x80\x01\n" +
-	"\x10ListReplayImages\x12!.assay.v1.ListReplayImagesRequest\x1a\".assay.v1.ListReplayImagesResponse\"%\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/replays/{id}/imagesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x10ListReplayImages\x12!.assay.v1.ListReplayImagesRequest\x1a\".assay.v1.ListReplayImagesResponse\"%\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/replays/{id}/images\x12\x88\x01\n" +
+	"\x13ListUnprovenRecipes\x12$.assay.v1.ListUnprovenRecipesRequest\x1a%.assay.v1.ListUnprovenRecipesResponse\"$\x8a\xb5\x18\x04\b\x04\x10\x02\x82\xd3\xe4\x93\x02\x16\x12\x14/v1/unproven-recipesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_replays_proto_rawDescOnce sync.Once
@@ -1801,92 +1954,98 @@ func file_assay_v1_replays_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_replays_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_replays_proto_goTypes = []any{
-	(ReplayState)(0),                 // 0: assay.v1.ReplayState
-	(ReplayImageState)(0),            // 1: assay.v1.ReplayImageState
-	(*ReplayFilter)(nil),             // 2: assay.v1.ReplayFilter
-	(*StartReplayRequest)(nil),       // 3: assay.v1.StartReplayRequest
-	(*LiveReplay)(nil),               // 4: assay.v1.LiveReplay
-	(*StartReplayResponse)(nil),      // 5: assay.v1.StartReplayResponse
-	(*GetReplayRequest)(nil),         // 6: assay.v1.GetReplayRequest
-	(*GetReplayResponse)(nil),        // 7: assay.v1.GetReplayResponse
-	(*ListReplaysRequest)(nil),       // 8: assay.v1.ListReplaysRequest
-	(*ListReplaysResponse)(nil),      // 9: assay.v1.ListReplaysResponse
-	(*CancelReplayRequest)(nil),      // 10: assay.v1.CancelReplayRequest
-	(*CancelReplayResponse)(nil),     // 11: assay.v1.CancelReplayResponse
-	(*ListReplayImagesRequest)(nil),  // 12: assay.v1.ListReplayImagesRequest
-	(*ListReplayImagesResponse)(nil), // 13: assay.v1.ListReplayImagesResponse
-	(*ReplaySide)(nil),               // 14: assay.v1.ReplaySide
-	(*Replay)(nil),                   // 15: assay.v1.Replay
-	(*ReplayReport)(nil),             // 16: assay.v1.ReplayReport
-	(*ReplayComparison)(nil),         // 17: assay.v1.ReplayComparison
-	(*ReplayScore)(nil),              // 18: assay.v1.ReplayScore
-	(*ReplayLatency)(nil),            // 19: assay.v1.ReplayLatency
-	(*ReplayImage)(nil),              // 20: assay.v1.ReplayImage
-	(*timestamppb.Timestamp)(nil),    // 21: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 22: google.protobuf.Duration
-	(*RecipeRef)(nil),                // 23: assay.v1.RecipeRef
-	(*ModelRef)(nil),                 // 24: assay.v1.ModelRef
-	(*Rate)(nil),                     // 25: assay.v1.Rate
-	(Truth)(0),                       // 26: assay.v1.Truth
-	(*Judgement)(nil),                // 27: assay.v1.Judgement
+	(ReplayState)(0),                    // 0: assay.v1.ReplayState
+	(ReplayImageState)(0),               // 1: assay.v1.ReplayImageState
+	(*ListUnprovenRecipesRequest)(nil),  // 2: assay.v1.ListUnprovenRecipesRequest
+	(*ListUnprovenRecipesResponse)(nil), // 3: assay.v1.ListUnprovenRecipesResponse
+	(*UnprovenRecipe)(nil),              // 4: assay.v1.UnprovenRecipe
+	(*ReplayFilter)(nil),                // 5: assay.v1.ReplayFilter
+	(*StartReplayRequest)(nil),          // 6: assay.v1.StartReplayRequest
+	(*LiveReplay)(nil),                  // 7: assay.v1.LiveReplay
+	(*StartReplayResponse)(nil),         // 8: assay.v1.StartReplayResponse
+	(*GetReplayRequest)(nil),            // 9: assay.v1.GetReplayRequest
+	(*GetReplayResponse)(nil),           // 10: assay.v1.GetReplayResponse
+	(*ListReplaysRequest)(nil),          // 11: assay.v1.ListReplaysRequest
+	(*ListReplaysResponse)(nil),         // 12: assay.v1.ListReplaysResponse
+	(*CancelReplayRequest)(nil),         // 13: assay.v1.CancelReplayRequest
+	(*CancelReplayResponse)(nil),        // 14: assay.v1.CancelReplayResponse
+	(*ListReplayImagesRequest)(nil),     // 15: assay.v1.ListReplayImagesRequest
+	(*ListReplayImagesResponse)(nil),    // 16: assay.v1.ListReplayImagesResponse
+	(*ReplaySide)(nil),                  // 17: assay.v1.ReplaySide
+	(*Replay)(nil),                      // 18: assay.v1.Replay
+	(*ReplayReport)(nil),                // 19: assay.v1.ReplayReport
+	(*ReplayComparison)(nil),            // 20: assay.v1.ReplayComparison
+	(*ReplayScore)(nil),                 // 21: assay.v1.ReplayScore
+	(*ReplayLatency)(nil),               // 22: assay.v1.ReplayLatency
+	(*ReplayImage)(nil),                 // 23: assay.v1.ReplayImage
+	(*timestamppb.Timestamp)(nil),       // 24: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),         // 25: google.protobuf.Duration
+	(*RecipeRef)(nil),                   // 26: assay.v1.RecipeRef
+	(*ModelRef)(nil),                    // 27: assay.v1.ModelRef
+	(*Rate)(nil),                        // 28: assay.v1.Rate
+	(Truth)(0),                          // 29: assay.v1.Truth
+	(*Judgement)(nil),                   // 30: assay.v1.Judgement
 }
 var file_assay_v1_replays_proto_depIdxs = []int32{
-	21, // 0: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
-	21, // 1: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
-	2,  // 2: assay.v1.StartReplayRequest.filter:type_name -> assay.v1.ReplayFilter
-	4,  // 3: assay.v1.StartReplayRequest.live:type_name -> assay.v1.LiveReplay
-	22, // 4: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
-	15, // 5: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
-	22, // 6: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
-	15, // 7: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
-	15, // 8: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
-	15, // 9: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
-	1,  // 10: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
-	20, // 11: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
-	23, // 12: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
-	24, // 13: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
-	14, // 14: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
-	14, // 15: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
-	2,  // 16: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
-	0,  // 17: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
-	21, // 18: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
-	21, // 19: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
-	16, // 20: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
-	4,  // 21: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
-	17, // 22: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
-	17, // 23: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
-	17, // 24: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
-	19, // 25: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
-	19, // 26: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
-	18, // 27: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
-	18, // 28: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
-	25, // 29: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
-	25, // 30: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
-	22, // 31: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
-	22, // 32: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
-	22, // 33: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
-	22, // 34: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
-	26, // 35: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
-	1,  // 36: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
-	27, // 37: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
-	27, // 38: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
-	3,  // 39: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
-	6,  // 40: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
-	8,  // 41: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
-	10, // 42: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
-	12, // 43: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
-	5,  // 44: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
-	7,  // 45: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
-	9,  // 46: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
-	11, // 47: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
-	13, // 48: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
-	44, // [44:49] is the sub-list for method output_type
-	39, // [39:44] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	4,  // 0: assay.v1.ListUnprovenRecipesResponse.recipes:type_name -> assay.v1.UnprovenRecipe
+	24, // 1: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
+	24, // 2: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
+	5,  // 3: assay.v1.StartReplayRequest.filter:type_name -> assay.v1.ReplayFilter
+	7,  // 4: assay.v1.StartReplayRequest.live:type_name -> assay.v1.LiveReplay
+	25, // 5: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
+	18, // 6: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
+	25, // 7: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
+	18, // 8: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
+	18, // 9: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
+	18, // 10: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
+	1,  // 11: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
+	23, // 12: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
+	26, // 13: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
+	27, // 14: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
+	17, // 15: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
+	17, // 16: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
+	5,  // 17: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
+	0,  // 18: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
+	24, // 19: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
+	24, // 20: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
+	19, // 21: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
+	7,  // 22: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
+	20, // 23: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
+	20, // 24: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
+	20, // 25: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
+	22, // 26: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
+	22, // 27: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
+	21, // 28: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
+	21, // 29: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
+	28, // 30: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
+	28, // 31: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
+	25, // 32: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
+	25, // 33: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
+	25, // 34: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
+	25, // 35: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
+	29, // 36: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
+	1,  // 37: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
+	30, // 38: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
+	30, // 39: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
+	6,  // 40: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
+	9,  // 41: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
+	11, // 42: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
+	13, // 43: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
+	15, // 44: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
+	2,  // 45: assay.v1.ReplayService.ListUnprovenRecipes:input_type -> assay.v1.ListUnprovenRecipesRequest
+	8,  // 46: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
+	10, // 47: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
+	12, // 48: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
+	14, // 49: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
+	16, // 50: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
+	3,  // 51: assay.v1.ReplayService.ListUnprovenRecipes:output_type -> assay.v1.ListUnprovenRecipesResponse
+	46, // [46:52] is the sub-list for method output_type
+	40, // [40:46] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_replays_proto_init() }
@@ -1895,7 +2054,6 @@ func file_assay_v1_replays_proto_init() {
 		return
 	}
 	file_assay_v1_options_proto_init()
-	file_assay_v1_products_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
@@ -1904,7 +2062,7 @@ func file_assay_v1_replays_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_replays_proto_rawDesc), len(file_assay_v1_replays_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   19,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

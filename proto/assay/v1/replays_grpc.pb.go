@@ -19,11 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ReplayService_StartReplay_FullMethodName      = "/assay.v1.ReplayService/StartReplay"
-	ReplayService_GetReplay_FullMethodName        = "/assay.v1.ReplayService/GetReplay"
-	ReplayService_ListReplays_FullMethodName      = "/assay.v1.ReplayService/ListReplays"
-	ReplayService_CancelReplay_FullMethodName     = "/assay.v1.ReplayService/CancelReplay"
-	ReplayService_ListReplayImages_FullMethodName = "/assay.v1.ReplayService/ListReplayImages"
+	ReplayService_StartReplay_FullMethodName         = "/assay.v1.ReplayService/StartReplay"
+	ReplayService_GetReplay_FullMethodName           = "/assay.v1.ReplayService/GetReplay"
+	ReplayService_ListReplays_FullMethodName         = "/assay.v1.ReplayService/ListReplays"
+	ReplayService_CancelReplay_FullMethodName        = "/assay.v1.ReplayService/CancelReplay"
+	ReplayService_ListReplayImages_FullMethodName    = "/assay.v1.ReplayService/ListReplayImages"
+	ReplayService_ListUnprovenRecipes_FullMethodName = "/assay.v1.ReplayService/ListUnprovenRecipes"
 )
 
 // ReplayServiceClient is the client API for ReplayService service.
@@ -42,6 +43,8 @@ type ReplayServiceClient interface {
 	CancelReplay(ctx context.Context, in *CancelReplayRequest, opts ...grpc.CallOption) (*CancelReplayResponse, error)
 	// Returns a page of a replay's images with their outcomes.
 	ListReplayImages(ctx context.Context, in *ListReplayImagesRequest, opts ...grpc.CallOption) (*ListReplayImagesResponse, error)
+	// Lists the recipes that have never found an independent defect: see docs/how-to/learn.md#independent-defects.
+	ListUnprovenRecipes(ctx context.Context, in *ListUnprovenRecipesRequest, opts ...grpc.CallOption) (*ListUnprovenRecipesResponse, error)
 }
 
 type replayServiceClient struct {
@@ -102,6 +105,16 @@ func (c *replayServiceClient) ListReplayImages(ctx context.Context, in *ListRepl
 	return out, nil
 }
 
+func (c *replayServiceClient) ListUnprovenRecipes(ctx context.Context, in *ListUnprovenRecipesRequest, opts ...grpc.CallOption) (*ListUnprovenRecipesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListUnprovenRecipesResponse)
+	err := c.cc.Invoke(ctx, ReplayService_ListUnprovenRecipes_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ReplayServiceServer is the server API for ReplayService service.
 // All implementations must embed UnimplementedReplayServiceServer
 // for forward compatibility.
@@ -118,6 +131,8 @@ type ReplayServiceServer interface {
 	CancelReplay(context.Context, *CancelReplayRequest) (*CancelReplayResponse, error)
 	// Returns a page of a replay's images with their outcomes.
 	ListReplayImages(context.Context, *ListReplayImagesRequest) (*ListReplayImagesResponse, error)
+	// Lists the recipes that have never found an independent defect: see docs/how-to/learn.md#independent-defects.
+	ListUnprovenRecipes(context.Context, *ListUnprovenRecipesRequest) (*ListUnprovenRecipesResponse, error)
 	mustEmbedUnimplementedReplayServiceServer()
 }
 
@@ -142,6 +157,9 @@ func (UnimplementedReplayServiceServer) CancelReplay(context.Context, *CancelRep
 }
 func (UnimplementedReplayServiceServer) ListReplayImages(context.Context, *ListReplayImagesRequest) (*ListReplayImagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListReplayImages not implemented")
+}
+func (UnimplementedReplayServiceServer) ListUnprovenRecipes(context.Context, *ListUnprovenRecipesRequest) (*ListUnprovenRecipesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListUnprovenRecipes not implemented")
 }
 func (UnimplementedReplayServiceServer) mustEmbedUnimplementedReplayServiceServer() {}
 func (UnimplementedReplayServiceServer) testEmbeddedByValue()                       {}
@@ -254,6 +272,24 @@ func _ReplayService_ListReplayImages_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ReplayService_ListUnprovenRecipes_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListUnprovenRecipesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ReplayServiceServer).ListUnprovenRecipes(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ReplayService_ListUnprovenRecipes_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ReplayServiceServer).ListUnprovenRecipes(ctx, req.(*ListUnprovenRecipesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ReplayService_ServiceDesc is the grpc.ServiceDesc for ReplayService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -280,6 +316,10 @@ var ReplayService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListReplayImages",
 			Handler:    _ReplayService_ListReplayImages_Handler,
+		},
+		{
+			MethodName: "ListUnprovenRecipes",
+			Handler:    _ReplayService_ListUnprovenRecipes_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -567,8 +567,11 @@ type ThresholdOutcome struct {
 	Saved int32 `protobuf:"varint,9,opt,name=saved,proto3" json:"saved,omitempty"`
 	// Undecided, called by the current thresholds, and PASS by these.
 	UndecidedReleased int32 `protobuf:"varint,10,opt,name=undecided_released,json=undecidedReleased,proto3" json:"undecided_released,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The share of the defective frames that is missed, from calls and weighted spot checks, without parts that the model
+	// has learned. Unknown without decided spot checks.
+	Escapes       *Rate `protobuf:"bytes,11,opt,name=escapes,proto3" json:"escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ThresholdOutcome) Reset() {
@@ -669,6 +672,13 @@ func (x *ThresholdOutcome) GetUndecidedReleased() int32 {
 		return x.UndecidedReleased
 	}
 	return 0
+}
+
+func (x *ThresholdOutcome) GetEscapes() *Rate {
+	if x != nil {
+		return x.Escapes
+	}
+	return nil
 }
 
 type SaveThresholdsRequest struct {
@@ -883,7 +893,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"countScore\x12\x14\n" +
 	"\x05floor\x18\a \x01(\x01R\x05floor\x12)\n" +
 	"\x06others\x18\b \x01(\x0e2\x11.assay.v1.VerdictR\x06others\x12&\n" +
-	"\x0ffound_by_others\x18\t \x01(\bR\rfoundByOthers\"\xc5\x02\n" +
+	"\x0ffound_by_others\x18\t \x01(\bR\rfoundByOthers\"\xef\x02\n" +
 	"\x10ThresholdOutcome\x124\n" +
 	"\n" +
 	"thresholds\x18\x01 \x01(\v2\x14.assay.v1.ThresholdsR\n" +
@@ -898,7 +908,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\rfalse_rejects\x18\b \x01(\x05R\ffalseRejects\x12\x14\n" +
 	"\x05saved\x18\t \x01(\x05R\x05saved\x12-\n" +
 	"\x12undecided_released\x18\n" +
-	" \x01(\x05R\x11undecidedReleased\"\x93\x02\n" +
+	" \x01(\x05R\x11undecidedReleased\x12(\n" +
+	"\aescapes\x18\v \x01(\v2\x0e.assay.v1.RateR\aescapes\"\x93\x02\n" +
 	"\x15SaveThresholdsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12!\n" +
@@ -953,6 +964,7 @@ var file_assay_v1_thresholds_proto_goTypes = []any{
 	(*RecipeRef)(nil),              // 10: assay.v1.RecipeRef
 	(*ModelRef)(nil),               // 11: assay.v1.ModelRef
 	(Verdict)(0),                   // 12: assay.v1.Verdict
+	(*Rate)(nil),                   // 13: assay.v1.Rate
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
 	10, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
@@ -965,16 +977,17 @@ var file_assay_v1_thresholds_proto_depIdxs = []int32{
 	0,  // 7: assay.v1.ScoredPart.truth:type_name -> assay.v1.Truth
 	12, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
 	1,  // 9: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
-	1,  // 10: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	2,  // 11: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	8,  // 12: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	3,  // 13: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	9,  // 14: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	13, // [13:15] is the sub-list for method output_type
-	11, // [11:13] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	13, // 10: assay.v1.ThresholdOutcome.escapes:type_name -> assay.v1.Rate
+	1,  // 11: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
+	2,  // 12: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	8,  // 13: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	3,  // 14: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	9,  // 15: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	14, // [14:16] is the sub-list for method output_type
+	12, // [12:14] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }

@@ -427,15 +427,23 @@ type TeachToolRequest struct {
 	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
 	// The tool whose model is taught, from the crops of all regions with that model. Empty for a recipe without tools.
 	Tool string `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
-	// The ids of results that show good parts, besides the form's images.
+	// The ids of results, besides the form's images.
 	Results []string `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
 	// Of the form's images, as in a frame.
 	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
 	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
-	// standard or fine. Empty: that of the active version, or else standard.
+	// standard or fine. Without it and size, teaching chooses both.
 	Grade string `protobuf:"bytes,6,opt,name=grade,proto3" json:"grade,omitempty"`
 	// The name of the caller's credential takes its place.
-	By            string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
+	// The bad parts. If the tool has several regions, their boxes say which are bad. The others are not learned.
+	Labels []*SampleLabel `protobuf:"bytes,8,rep,name=labels,proto3" json:"labels,omitempty"`
+	// The time from one part to the next. Absent: one second is assumed.
+	CycleTime *durationpb.Duration `protobuf:"bytes,9,opt,name=cycle_time,json=cycleTime,proto3" json:"cycle_time,omitempty"`
+	// The side of the model's input in px.
+	Size int32 `protobuf:"varint,10,opt,name=size,proto3" json:"size,omitempty"`
+	// Only screen the images, and guess where the defects are.
+	DryRun        bool `protobuf:"varint,11,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -519,12 +527,42 @@ func (x *TeachToolRequest) GetBy() string {
 	return ""
 }
 
+func (x *TeachToolRequest) GetLabels() []*SampleLabel {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *TeachToolRequest) GetCycleTime() *durationpb.Duration {
+	if x != nil {
+		return x.CycleTime
+	}
+	return nil
+}
+
+func (x *TeachToolRequest) GetSize() int32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *TeachToolRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
 type TeachToolResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The new version. It is not active: name it in EditedRecipe.models, and in the draft.
+	// The new version. It is not active: name it in EditedRecipe.models, and in the draft. Absent after a dry run.
 	Model *ModelRef `protobuf:"bytes,1,opt,name=model,proto3" json:"model,omitempty"`
 	// One for each crop, named IMAGE/REGION, without a heatmap.
-	Crops         []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
+	Crops []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
+	// Absent after a dry run.
+	Report        *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -573,6 +611,13 @@ func (x *TeachToolResponse) GetCrops() []*ScreenedImage {
 	return nil
 }
 
+func (x *TeachToolResponse) GetReport() *TeachingReport {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
 var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
@@ -604,7 +649,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
-	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\"\xc8\x01\n" +
+	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\"\xde\x02\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -612,10 +657,17 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x05 \x01(\tR\treference\x12\x14\n" +
 	"\x05grade\x18\x06 \x01(\tR\x05grade\x12\x0e\n" +
-	"\x02by\x18\a \x01(\tR\x02by\"l\n" +
+	"\x02by\x18\a \x01(\tR\x02by\x12-\n" +
+	"\x06labels\x18\b \x03(\v2\x15.assay.v1.SampleLabelR\x06labels\x128\n" +
+	"\n" +
+	"cycle_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12\x12\n" +
+	"\x04size\x18\n" +
+	" \x01(\x05R\x04size\x12\x17\n" +
+	"\adry_run\x18\v \x01(\bR\x06dryRun\"\x9e\x01\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
-	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05cropsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
+	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06reportB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once
@@ -643,8 +695,10 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*Judgement)(nil),           // 9: assay.v1.Judgement
 	(*Region)(nil),              // 10: assay.v1.Region
 	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
-	(*ModelRef)(nil),            // 12: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 13: assay.v1.ScreenedImage
+	(*SampleLabel)(nil),         // 12: assay.v1.SampleLabel
+	(*ModelRef)(nil),            // 13: assay.v1.ModelRef
+	(*ScreenedImage)(nil),       // 14: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),      // 15: assay.v1.TeachingReport
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
 	8,  // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
@@ -655,13 +709,16 @@ var file_assay_v1_trials_proto_depIdxs = []int32{
 	10, // 5: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
 	11, // 6: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
 	0,  // 7: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 8: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	13, // 9: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	12, // 8: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	11, // 9: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	13, // 10: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	14, // 11: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	15, // 12: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }

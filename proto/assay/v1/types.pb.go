@@ -1633,9 +1633,11 @@ type Judgement struct {
 	// One for each region of a code tool.
 	Codes []*CodeReading `protobuf:"bytes,21,rep,name=codes,proto3" json:"codes,omitempty"`
 	// The frame passed, and is in the random sample that operators review. The part is not held.
-	SpotCheck     bool `protobuf:"varint,15,opt,name=spot_check,json=spotCheck,proto3" json:"spot_check,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SpotCheck bool `protobuf:"varint,15,opt,name=spot_check,json=spotCheck,proto3" json:"spot_check,omitempty"`
+	// The probability, 0..1, that the frame had of becoming a spot check. A spot check stands for 1 / this many frames.
+	SpotCheckChance float64 `protobuf:"fixed64,16,opt,name=spot_check_chance,json=spotCheckChance,proto3" json:"spot_check_chance,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Judgement) Reset() {
@@ -1785,6 +1787,13 @@ func (x *Judgement) GetSpotCheck() bool {
 		return x.SpotCheck
 	}
 	return false
+}
+
+func (x *Judgement) GetSpotCheckChance() float64 {
+	if x != nil {
+		return x.SpotCheckChance
+	}
+	return 0
 }
 
 // The effective verdict and what decided it.
@@ -1937,6 +1946,85 @@ func (x *StationHolder) GetConfirmed() bool {
 	return false
 }
 
+// An estimated share with its 95 % confidence interval, all 0..1.
+type Rate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value float64                `protobuf:"fixed64,1,opt,name=value,proto3" json:"value,omitempty"`
+	Low   float64                `protobuf:"fixed64,2,opt,name=low,proto3" json:"low,omitempty"`
+	High  float64                `protobuf:"fixed64,3,opt,name=high,proto3" json:"high,omitempty"`
+	// The errors that were seen. value is count / of only in a simple random sample.
+	Count int32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	// The frames that were looked at. 0: the rate is unknown.
+	Of            int32 `protobuf:"varint,5,opt,name=of,proto3" json:"of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rate) Reset() {
+	*x = Rate{}
+	mi := &file_assay_v1_types_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rate) ProtoMessage() {}
+
+func (x *Rate) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rate.ProtoReflect.Descriptor instead.
+func (*Rate) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Rate) GetValue() float64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
+func (x *Rate) GetLow() float64 {
+	if x != nil {
+		return x.Low
+	}
+	return 0
+}
+
+func (x *Rate) GetHigh() float64 {
+	if x != nil {
+		return x.High
+	}
+	return 0
+}
+
+func (x *Rate) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Rate) GetOf() int32 {
+	if x != nil {
+		return x.Of
+	}
+	return 0
+}
+
 var File_assay_v1_types_proto protoreflect.FileDescriptor
 
 const file_assay_v1_types_proto_rawDesc = "" +
@@ -2054,7 +2142,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xa0\x05\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xcc\x05\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -2075,7 +2163,8 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\aregions\x18\x14 \x03(\v2\x16.assay.v1.RegionResultR\aregions\x12+\n" +
 	"\x05codes\x18\x15 \x03(\v2\x15.assay.v1.CodeReadingR\x05codes\x12\x1d\n" +
 	"\n" +
-	"spot_check\x18\x0f \x01(\bR\tspotCheck\"\x81\x01\n" +
+	"spot_check\x18\x0f \x01(\bR\tspotCheck\x12*\n" +
+	"\x11spot_check_chance\x18\x10 \x01(\x01R\x0fspotCheckChance\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
@@ -2086,7 +2175,13 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x03R\x04term\x12\x1c\n" +
-	"\tconfirmed\x18\x06 \x01(\bR\tconfirmed*[\n" +
+	"\tconfirmed\x18\x06 \x01(\bR\tconfirmed\"h\n" +
+	"\x04Rate\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\x01R\x05value\x12\x10\n" +
+	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
+	"\x04high\x18\x03 \x01(\x01R\x04high\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x05R\x05count\x12\x0e\n" +
+	"\x02of\x18\x05 \x01(\x05R\x02of*[\n" +
 	"\aVerdict\x12\x18\n" +
 	"\x14VERDICT_UNDETERMINED\x10\x00\x12\x10\n" +
 	"\fVERDICT_PASS\x10\x01\x12\x12\n" +
@@ -2128,7 +2223,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2153,9 +2248,10 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*Judgement)(nil),             // 20: assay.v1.Judgement
 	(*EffectiveVerdict)(nil),      // 21: assay.v1.EffectiveVerdict
 	(*StationHolder)(nil),         // 22: assay.v1.StationHolder
-	nil,                           // 23: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*Rate)(nil),                  // 23: assay.v1.Rate
+	nil,                           // 24: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -2170,17 +2266,17 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 9: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 10: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
 	11, // 11: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	23, // 12: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	24, // 12: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
 	6,  // 13: assay.v1.Heatmap.area:type_name -> assay.v1.Box
 	13, // 14: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	24, // 15: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	24, // 16: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	24, // 17: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	24, // 18: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	24, // 19: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	24, // 20: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	24, // 21: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	24, // 22: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	25, // 15: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	25, // 16: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	25, // 17: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	25, // 18: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	25, // 19: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	25, // 20: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	25, // 21: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	25, // 22: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
 	2,  // 23: assay.v1.Judgement.role:type_name -> assay.v1.Role
 	0,  // 24: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 25: assay.v1.Judgement.source:type_name -> assay.v1.Source
@@ -2189,7 +2285,7 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	18, // 28: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	19, // 29: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	17, // 30: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	25, // 31: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	26, // 31: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	15, // 32: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
 	10, // 33: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
 	12, // 34: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
@@ -2214,7 +2310,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -42,7 +42,7 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 		testutil.NoError(t, os.Mkdir(dir, 0o750))
 		testutil.NoError(t, parts.Write(dir, 20*i, slices.Repeat([]parts.Defect{kind}, 8-3*i)))
 	}
-	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--name", name, "--models", taught,
+	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--grade=standard", "--name", name, "--models", taught,
 		"--recipes", t.TempDir(), images))
 	compareWithCPU(t, func(n *testutil.Node) (covers []part) {
 		copyModel(n, os.DirFS(taught), name)

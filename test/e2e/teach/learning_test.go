@@ -189,14 +189,17 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		wantError(t, err, want)
 	}
 	for field, want := range map[string]string{
-		"name=pcb-pair":    "another name",
-		"name=../x":        "a-z",
-		"dryrun=true":      "dry_run",
-		"ignore=5,5,1,9":   "whole px",
-		"ignore=0,0,481,9": "outside",
-		"line=l":           "name both",
-		"grade=fine":       "make fine",
-		"size=64":          "128 to 640",
+		"name=pcb-pair":                     "another name",
+		"name=../x":                         "a-z",
+		"dryrun=true":                       "dry_run",
+		"ignore=5,5,1,9":                    "whole px",
+		"ignore=0,0,481,9":                  "outside",
+		"line=l":                            "name both",
+		"grade=fine":                        "make fine",
+		"review_share=5":                    "at most 50 %",
+		`label={"image":3}`:                 "0 to 2",
+		`label={"boxes":[{"x2":9,"y2":9}]}`: "only with defective",
+		"size=64":                           "128 to 640",
 	} {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)
@@ -285,7 +288,7 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	text := must(l.create(goodCovers(4), "size=128")).GetRecipe()
-	check(l.apply(strings.NewReplacer("1/50", "all", "1MB/s", "none", "review_at: 0.5", "review_at: 1").Replace(text)))
+	check(l.apply(strings.NewReplacer("1/20", "all", "1MB/s", "none", "review_at: 0.5", "review_at: 1").Replace(text)))
 	var ids []inspection.ResultID
 	for i := range 3 {
 		a := l.inspect(i, parts.Good)
@@ -308,6 +311,9 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	got := products[0].GetLineRates()[0]
 	if got.GetPassed().GetWaiting() != 1 || got.GetRates().GetEscapes().GetCount() != 1 {
 		t.Errorf("got %v, want one escape, and one spot check that waits", got)
+	}
+	if got := l.Status().GetWarnings(); !testutil.AnyContains(got, "recipe cover has never found an independent") {
+		t.Errorf("got the warnings %q, want one of the unproven product", got)
 	}
 }
 
@@ -333,5 +339,47 @@ func TestLearnedVersionBringsItsThresholdsOnEveryWay(t *testing.T) {
 		if got := l.Recipe("cover").GetClasses()["*"].GetReviewAt(); got != step.reviewAt {
 			t.Errorf("%s: got review_at %g, want %g", step.command, got, step.reviewAt)
 		}
+	}
+}
+
+func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	text := must(l.create(goodCovers(8), "size=128")).GetRecipe()
+	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "1MB/s", "all", "review_at: 0.5", "review_at: 1")
+	check(l.apply(blind.Replace(text) + "review_share: 10%\n"))
+	defective := map[inspection.ResultID]bool{}
+	for i := range 8 {
+		kind := parts.Good
+		if i%2 == 0 {
+			kind = parts.MissingPlate
+		}
+		defective[l.inspect(100+i, kind).ID] = kind != parts.Good
+	}
+	l.decide(108, parts.Good, "judged_good")
+
+	r := l.learn("awaits_review")
+	queue := l.ListResults(inspection.Query{Open: true})
+	if len(queue) != int(r.GetInReview()) || r.GetHeldOut().GetGood() != 1 {
+		t.Fatalf(
+			"got %v with %d frames in the queue, want those in review, and only the decided one as good",
+			r,
+			len(queue),
+		)
+	}
+	for _, waiting := range queue {
+		query := &assayv1.CheckInterlockRequest{Line: "l", Station: "s", Serial: waiting.Frame.Serial}
+		answer := must(assayv1.NewPartServiceClient(l.Conn()).CheckInterlock(l.Context(), query))
+		if waiting.Effective.Verdict != inspection.Pass || !answer.GetAllowed() {
+			t.Errorf("got %+v and %v, want PASS and an open interlock", waiting.Effective, answer)
+		}
+		d := &assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD}
+		if defective[waiting.ID] {
+			d.Kind = assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD
+		}
+		l.dispose(string(waiting.ID), d)
+	}
+	if r = l.learn("better"); r.GetCandidate().GetFound() != 4 || r.GetExpected().GetEscapes().GetOf() != 0 {
+		t.Errorf("got %v, want all 4 defects found, and no escape rate from them", r)
 	}
 }

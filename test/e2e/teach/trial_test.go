@@ -15,7 +15,9 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	pb "google.golang.org/protobuf/proto"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -137,8 +139,8 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		}
 	}
 
-	// Without tools, the model is taught again on the whole part, at the size of its input so far.
-	plain := &assayv1.TeachToolRequest{By: "a", Edited: &assayv1.EditedRecipe{
+	// Without tools, the model is taught again on the whole part.
+	plain := &assayv1.TeachToolRequest{By: "a", Size: 128, Edited: &assayv1.EditedRecipe{
 		Yaml: housingRecipe[:strings.Index(housingRecipe, "regions:")] +
 			"model: cover\nclasses: {\"*\": {review_at: 0.5}}\nbudget: 2s\n",
 	}}
@@ -147,11 +149,59 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		t.Errorf("got %v, want version 2, and one crop of each image", taught)
 	}
 
+	l.teachScrewsWithBadParts(files)
+
 	url := fmt.Sprintf("http://%s/v1/templates/%x", l.HTTPAddr(), sha256.Sum256(template.data))
 	resp, failure := http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), http.MethodGet, url, nil)))
 	check(failure)
 	defer resp.Body.Close()
 	if !bytes.Equal(must(io.ReadAll(resp.Body)), template.data) {
 		t.Errorf("got %s, want the template", resp.Status)
+	}
+}
+
+// teachScrewsWithBadParts adds two turned parts without screw-2 to the files: a template, the belt and six good parts.
+func (l line) teachScrewsWithBadParts(files []formFile) {
+	bad := assembly.New(20, assembly.MissingScrew)
+	files = append(slices.Clone(files),
+		formFile{"image", "marked", halfSize(bad)},
+		formFile{"image", "unmarked", halfSize(assembly.New(21, assembly.MissingScrew))})
+	req := &assayv1.TeachToolRequest{
+		Edited: &assayv1.EditedRecipe{Yaml: housingRecipe},
+		Tool:   "screws",
+		By:     "a",
+		Size:   128,
+		DryRun: true,
+		Labels: []*assayv1.SampleLabel{
+			{Image: 7, Defective: true},
+			{Image: 8, Defective: true},
+			{Image: 1, Serial: "twice"},
+			{Image: 2, Serial: "twice"},
+		},
+	}
+	resp := &assayv1.TeachToolResponse{}
+	check(l.postForm("/v1/recipes/teach", req, resp, files...))
+	seated := resp.GetCrops()[14]
+	missing := resp.GetCrops()[15]
+	bad.Scale = 0.5
+	hole := bad.ToImage(inspection.Point{X: 748, Y: 312})
+	if resp.GetModel() != nil || missing.GetScore() <= seated.GetScore() ||
+		!inspection.BoxArea(proto.ToBox(missing.GetGuess())).Contains(hole) {
+		l.t.Fatalf("got %v, want no version, and the best guess of image 7 around %v", resp, hole)
+	}
+
+	req.DryRun = false
+	const reach = 300 // px: the box covers screw-1 too
+	req.Labels[0].Boxes = []*assayv1.Box{
+		{X1: hole.X - reach, Y1: hole.Y - reach, X2: hole.X + reach, Y2: hole.Y + reach},
+	}
+	check(l.postForm("/v1/recipes/teach", req, resp, files...))
+	for _, crop := range resp.GetCrops()[14:] {
+		if crop.GetLearned() != (crop.GetName() == "marked/screw-2") || crop.GetMisjudged() {
+			l.t.Errorf("got %v, want only the marked region of the bad parts learned, and found", crop)
+		}
+	}
+	if r := resp.GetReport(); r.GetBadParts() != 1 || r.GetFound() != 1 || r.GetBoxes() != 1 || r.GetGoodParts() != 5 {
+		l.t.Errorf("got %v, want 1 of 1 bad parts found, 1 box, and 5 good parts in 6 images", r)
 	}
 }

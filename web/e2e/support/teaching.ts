@@ -28,7 +28,7 @@ export async function dropImages({ page }: ReviewPage, paths: string[]): Promise
     return transfer
   }, files)
 
-  await page.getByText('Drop JPEG or PNG images here').dispatchEvent('drop', { dataTransfer })
+  await page.getByText('Good parts: drop').dispatchEvent('drop', { dataTransfer })
   await expect(page.getByText(`${paths.length} of ${paths.length} chosen`)).toBeVisible()
 }
 
@@ -46,7 +46,7 @@ export async function submit(review: ReviewPage, button: string | RegExp): Promi
 export async function setSpotChecks(node: AssayNode, name: string, share: 'all' | 'none') {
   await node.cli(['recipes', 'export', name])
   const file = node.path(`${name}.yaml`)
-  writeFileSync(file, readFileSync(file, 'utf8').replace('1/50', share))
+  writeFileSync(file, readFileSync(file, 'utf8').replace('1/20', share))
   await node.cli(['recipes', 'apply', file, '--reason', `spot checks: ${share}`])
 }
 

@@ -305,7 +305,7 @@ class RecipeRef(_message.Message):
     def __init__(self, name: _Optional[str] = ..., revision: _Optional[int] = ..., digest: _Optional[str] = ...) -> None: ...
 
 class Judgement(_message.Message):
-    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check")
+    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes", "spot_check", "spot_check_chance")
     ROLE_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
@@ -323,6 +323,7 @@ class Judgement(_message.Message):
     REGIONS_FIELD_NUMBER: _ClassVar[int]
     CODES_FIELD_NUMBER: _ClassVar[int]
     SPOT_CHECK_FIELD_NUMBER: _ClassVar[int]
+    SPOT_CHECK_CHANCE_FIELD_NUMBER: _ClassVar[int]
     role: Role
     verdict: Verdict
     source: Source
@@ -340,7 +341,8 @@ class Judgement(_message.Message):
     regions: _containers.RepeatedCompositeFieldContainer[RegionResult]
     codes: _containers.RepeatedCompositeFieldContainer[CodeReading]
     spot_check: bool
-    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ...) -> None: ...
+    spot_check_chance: float
+    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ..., spot_check: bool = ..., spot_check_chance: _Optional[float] = ...) -> None: ...
 
 class EffectiveVerdict(_message.Message):
     __slots__ = ("verdict", "source", "reason")
@@ -367,3 +369,17 @@ class StationHolder(_message.Message):
     term: int
     confirmed: bool
     def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., node: _Optional[str] = ..., address: _Optional[str] = ..., term: _Optional[int] = ..., confirmed: bool = ...) -> None: ...
+
+class Rate(_message.Message):
+    __slots__ = ("value", "low", "high", "count", "of")
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    LOW_FIELD_NUMBER: _ClassVar[int]
+    HIGH_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    OF_FIELD_NUMBER: _ClassVar[int]
+    value: float
+    low: float
+    high: float
+    count: int
+    of: int
+    def __init__(self, value: _Optional[float] = ..., low: _Optional[float] = ..., high: _Optional[float] = ..., count: _Optional[int] = ..., of: _Optional[int] = ...) -> None: ...

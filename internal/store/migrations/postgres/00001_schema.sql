@@ -105,6 +105,7 @@ CREATE TABLE judgements (
     node            TEXT COLLATE "C" NOT NULL,
     device          TEXT COLLATE "C" NOT NULL,
     spot_check      BIGINT NOT NULL DEFAULT 0,
+    spot_chance     BIGINT NOT NULL DEFAULT 0,
     at              BIGINT,
     heatmap         TEXT COLLATE "C",
     heatmap_png     BYTEA,

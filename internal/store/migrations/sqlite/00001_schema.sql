@@ -116,6 +116,7 @@ CREATE TABLE judgements (
     node            TEXT    NOT NULL,
     device          TEXT    NOT NULL, -- empty if no model ran
     spot_check      INTEGER NOT NULL DEFAULT 0,
+    spot_chance     INTEGER NOT NULL DEFAULT 0, -- inspection.Judgement.SpotCheckChance, in billionths
     at              INTEGER,
     heatmap         TEXT, -- JSON: its area and range
     heatmap_png     BLOB, -- last, so that lists do not read it

@@ -41,7 +41,12 @@ func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspecti
 		return im, nil, err
 	}
 	size, err := imaging.ReadHeader(crops[0], imaging.Limits{})
-	return crops[0], boxesInCrop(boxes, pose, image.Rect(0, 0, size.Width, size.Height).Add(origin)), err
+	area := image.Rect(0, 0, size.Width, size.Height).Add(origin)
+	if t.placements == nil {
+		t.placements = map[string]placement{}
+	}
+	t.placements[e.Key()] = placement{pose, area}
+	return crops[0], boxesInCrop(boxes, pose, area), err
 }
 
 // seesWholeTemplate reports whether a recipe without tools shows its model the upright part. With tiling, only files

@@ -34,14 +34,15 @@ type request struct {
 	Train  *TrainTask
 }
 
-// reply is a message from the child: a request for an image or a threshold, or the task's result.
+// reply is a message from the child: a request for an image or a threshold, its progress, or the task's result.
 type reply struct {
-	Done    bool
-	Want    string
-	Draft   *Draft // is answered with a float64
-	Trained Trained
-	Error   string
-	Invalid bool // the error wraps inspection.ErrInvalid
+	Done     bool
+	Want     string
+	Draft    *Draft    // is answered with a float64
+	Progress *Progress // is answered with true
+	Trained  Trained
+	Error    string
+	Invalid  bool // the error wraps inspection.ErrInvalid
 }
 
 // imageMessage answers reply.Want.
@@ -114,6 +115,13 @@ func exchange(
 		if r.Done {
 			return r, nil
 		}
+		if r.Progress != nil {
+			if req.Train.OnProgress != nil {
+				req.Train.OnProgress(*r.Progress)
+			}
+			next = true
+			continue
+		}
 		if r.Draft != nil {
 			next = choose(*r.Draft)
 			continue
@@ -167,6 +175,11 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 			cancel()
 		}
 		return threshold
+	}
+	req.Train.OnProgress = func(p Progress) {
+		if enc.Encode(reply{Progress: &p}) != nil || dec.Decode(new(bool)) != nil {
+			cancel()
+		}
 	}
 	out := reply{Done: true}
 	out.Trained, err = req.Train.run(ctx, req.Config, images, choose)

@@ -17,15 +17,11 @@ const (
 	heatStep       = 8 // px of the model's input between two samples of a heatmap
 )
 
-// screen reports on each of a first version's images.
-func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (out []ScreenedImage) {
+// screen reports on a first version's good images, and on those that were skipped, by name.
+func screen(m *teach.Model, set trainingSet) map[string]ScreenedImage {
 	byName := map[string]ScreenedImage{}
-	for _, s := range m.Skipped {
-		byName[s.Name] = ScreenedImage{
-			Name:     s.Name,
-			Warnings: []ImageWarning{WarnUnusable},
-			Detail:   s.Err.Error(),
-		}
+	for name, reason := range set.skipped {
+		byName[name] = ScreenedImage{Name: name, Warnings: []ImageWarning{WarnUnusable}, Detail: reason}
 	}
 	var resized []*image.NRGBA
 	for _, p := range m.Images {
@@ -40,7 +36,7 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 			Score:     p.Score,
 			HeatWidth: p.Resized.Rect.Dx() / heatStep,
 		}
-		frame := sizes[p.Name]
+		frame := set.sizes[p.Name]
 		rows := p.Resized.Rect.Dy() / heatStep
 		for k := range im.HeatWidth * rows {
 			at := inspection.Point{
@@ -58,13 +54,10 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 		warn(WarnWouldPass, p.Excluded && p.Score < 0.5)
 		warn(WarnSamePart, samePart[i])
 		warn(WarnOtherLight, light[i])
-		warn(WarnAnotherSize, sizes[p.Name] != m.Frames[0])
+		warn(WarnAnotherSize, frame != m.Frames[0])
 		byName[p.Name] = im
 	}
-	for _, name := range names {
-		out = append(out, byName[name])
-	}
-	return out
+	return byName
 }
 
 func lightingOutliers(images []*image.NRGBA) []bool {
@@ -111,4 +104,8 @@ type ScreenedImage struct {
 	Detail    string    // why it is unusable
 	Heat      []float32 // scores over the whole image, row by row
 	HeatWidth int
+	Image     int // see Example
+	Defective bool
+	Misjudged bool           // it shows a bad part that was missed, or makes a good part a false call
+	Guess     inspection.Box // of a bad part: where the model sees the defect, px of the frame
 }

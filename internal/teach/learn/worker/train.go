@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
@@ -21,7 +22,7 @@ type TrainTask struct {
 	Base      models.Training   // the regions to ignore, and the images of BaseFiles to keep
 	New       []Example
 	Parts     map[string]string // by Frame.Key or TrainingImage.File; images of one part are held out together
-	Grade     taught.Grade      // empty: that of the base version, or standard
+	Grade     taught.Grade      // empty: that of the base version; without one, see teach.Request
 	Backbone  []byte            // for a change to grade fine
 
 	// For a later version:
@@ -29,12 +30,17 @@ type TrainTask struct {
 	ForChooser []Frame                       // are scored for the Chooser
 
 	// For a first version:
-	Side       int  // see teach.Request
-	ScreenOnly bool // Trained has no files
+	Model       string         // its name
+	Side        int            // see teach.Request
+	CycleTime   time.Duration  // see teach.Request
+	ReviewShare float64        // see teach.Request
+	OnProgress  func(Progress) // may be nil
+	ScreenOnly  bool           // Trained has no files
 	// For is the recipe that the model is made for. Recipes must have it. nil: the worker proposes an alignment.
 	For *inspection.Recipe
 
-	cutters map[string]*locate.Cutter // by recipe
+	cutters    map[string]*locate.Cutter // by recipe
+	placements map[string]placement      // of the crops so far, by Frame.Key
 }
 
 // Frame is a recorded frame or an uploaded file, or one region of it. Its id is the key of its image.
@@ -56,14 +62,17 @@ func (f Frame) Key() string {
 type Example struct {
 	Frame
 	Origin models.TrainingImage
+
+	// For a first version:
+	Image    int  // the index of its frame in the request
+	Selected bool // a bad part that a model had called
 }
 
 // Draft is how a later version scores. Names are those of TrainTask.Parts.
 type Draft struct {
 	Validation teach.Validation
 	Classes    []string
-	// Scores are those of the learned defective images and, for the Chooser, of TrainTask.ForChooser. No recipe
-	// applies.
+	// Scores are those of the learned defective images and of TrainTask.ForChooser. No recipe applies.
 	Scores  map[string]float64
 	Skipped map[string]string // the reason for each image that was not learned
 }
@@ -83,6 +92,7 @@ type Trained struct {
 
 	// Of a first version:
 	Screened  []ScreenedImage // in the order of TrainTask.New
+	Report    Report
 	Limits    inspection.ImageLimits
 	Hidden    float64 // see teach.Model
 	Alignment teach.Alignment
@@ -102,6 +112,10 @@ func (t *TrainTask) request() (teach.Request, error) {
 		base, err := models.ParseManifest(models.ManifestFile, t.BaseFiles[models.ManifestFile])
 		if err != nil {
 			return req, err
+		}
+		for _, r := range t.Recipes {
+			req.ReviewShare = max(req.ReviewShare, r.ReviewShare)
+			req.RunsPerPart = max(req.RunsPerPart, teach.RunsPerPart(r))
 		}
 		req.Turns = base.Training.Turns
 		req.BaseDecode = base.Inputs[0].Decode
@@ -177,6 +191,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	}
 	defer t.closeCutters()
 	set := t.addImages(ctx, cfg, &req, images)
+	if t.BaseFiles == nil {
+		req = t.firstRequest(req, set)
+	}
 	if t.For != nil && len(t.For.Tools) == 0 {
 		req.Turns = teach.AlignmentOf(t.For).Turns
 	}
@@ -186,16 +203,13 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		}
 	}
 	m, err := out.Alignment.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
-	if err == nil && t.For != nil {
-		err = m.ShareFalseCalls(t.For)
-	}
 	if err != nil {
 		return out, err
 	}
 	set.noteSkipped(m)
-	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
+	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize, FoundHeldOut: t.Base.FoundHeldOut}
 	if t.BaseFiles == nil {
-		out.Screened = screen(m, set.good, set.sizes)
+		out.Screened, out.Report = t.report(m, set)
 		out.Limits = m.Limits()
 		out.Hidden = m.Hidden
 		if len(m.Frames) == 1 {
@@ -212,6 +226,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 			}
 		}
 		out.Draft = draftOf(m, set)
+		for key, score := range d.Scores {
+			out.Draft.Scores[key] = taught.ScoreOf(score*(1-out.Threshold), out.Threshold*(1-score)) // as Rethreshold
+		}
 		out.Outliers = keptOutliers(m)
 	}
 	if !t.ScreenOnly {

@@ -418,7 +418,7 @@ operations:
         application/json: null
         multipart/form-data: { schema: { $ref: "#/components/schemas/CreateProductForm" } }
     responses:
-      "200": { description: The outcome of a dry run. }
+      "200": { description: The outcome of a dry run or an evaluation. }
       "201":
         description: The product was created.
         content:
@@ -512,7 +512,8 @@ operations:
 
 # In a response, a field that holds a message or a time may be null, unless it is listed here.
 neverNull:
-  TeachToolResponse: [model]
+  TeachingCandidate: [partTime]
+  TeachingReport: [budget]
   TryImageResponse: [judgement, budget]
   ActivateModelResponse: [activation]
   ActivateProposalResponse: [activation]
@@ -554,4 +555,4 @@ neverNull:
   StatsFigures: [parts, defects]
   StatsGroup: [from, to, parts, defects]
   StatsReport: [from, to, now, total]
-  ThresholdOutcome: [thresholds]
+  ThresholdOutcome: [thresholds, escapes]

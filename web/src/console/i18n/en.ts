@@ -2,6 +2,12 @@
 export const en = {
   pages: { stations: 'Stations', products: 'Products', versions: 'Versions', system: 'System' },
   line: (n: number) => `Line ${n}`,
+  unproven: {
+    title: (name: string) => `${name} has never found an independent defect.`,
+    remedy: 'It may miss many. Add bad samples of your own to its test set, and run a replay.',
+    action: 'Test it',
+    question: 'Go live anyway?',
+  },
   reason: 'Reason',
   reasonHint: 'It is kept in the audit log.',
 }

@@ -7,6 +7,7 @@ import { canChangeRecipes } from '../../auth/api.ts'
 import type { Draft, ListProductsResponse, Recipe } from '../../wire.gen.ts'
 import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
 import { ErrorText, Loaded, Note, Page, SideList, Status, Tabs } from '../ui/layout.tsx'
+import { Unproven } from '../ui/Unproven.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { Editor, editorTabs } from './editor/Editor.tsx'
@@ -182,6 +183,7 @@ function Product({ name, recipe, tab, params, user, taught, onChanged }: Props) 
           <span lang="en">{recipe.message}</span>
         </Note>
       )}
+      <Unproven recipes={[name]} />
       {editorTab && (
         <Activity mode={mode(isEditing)}>
           <OpenedRecipe {...{ name, recipe, draftID, user }} readOnly={!taught} tab={editorTab} />

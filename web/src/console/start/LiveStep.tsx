@@ -1,3 +1,4 @@
+import { useState } from 'react'
 import { previewURL } from '../../api/images.ts'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -8,7 +9,9 @@ import { VerdictBadge } from '../../ui/badges.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Recipe, Station } from '../../wire.gen.ts'
 import { inSetup, linkTo, nameOf, setJob, titleOf } from '../stations/api.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, ErrorText, Note } from '../ui/layout.tsx'
+import { Unproven } from '../ui/Unproven.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
@@ -41,20 +44,26 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
   const { line, station, job, cameras, cause, reason } = props.station
   const recipe = props.recipe.ref.name
   const threshold = rejectThreshold(props.recipe)
+  const [asking, setAsking] = useState(false)
 
-  const goLive = () =>
+  const goLive = async () => {
+    if (job?.recipe !== recipe) {
+      const order = { recipe, lot: job?.lot, workOrder: job?.workOrder, by }
+      await setJob(props.station, order)
+    }
+    const change = {
+      mode: 'STATION_MODE_PRODUCTION',
+      reason: text.liveReason,
+      by,
+    } as const
+    await call('POST /v1/stations/mode', { body: { line, station, ...change } })
+    props.onChanged()
+  }
+  const askOrGoLive = () =>
     request.run(async () => {
-      if (job?.recipe !== recipe) {
-        const order = { recipe, lot: job?.lot, workOrder: job?.workOrder, by }
-        await setJob(props.station, order)
-      }
-      const change = {
-        mode: 'STATION_MODE_PRODUCTION',
-        reason: text.liveReason,
-        by,
-      } as const
-      await call('POST /v1/stations/mode', { body: { line, station, ...change } })
-      props.onChanged()
+      const { recipes } = await call('GET /v1/unproven-recipes', {})
+      if (recipes.some(({ name, taught }) => taught && name === recipe)) setAsking(true)
+      else await goLive()
     })
   const facts = [
     [text.station, titleOf(props.station)],
@@ -80,9 +89,19 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
         </Note>
       )}
       <ErrorText error={request.error} />
-      <button className="button-primary start-action" disabled={request.busy} onClick={goLive}>
+      <button className="button-primary start-action" disabled={request.busy} onClick={askOrGoLive}>
         {text.steps.live}
       </button>
+      {asking && (
+        <FormDialog
+          title={text.steps.live}
+          submit={text.steps.live}
+          onSubmit={goLive}
+          onClose={() => setAsking(false)}
+        >
+          <Unproven recipes={[recipe]} asks />
+        </FormDialog>
+      )}
     </Card>
   )
 }

@@ -7,9 +7,10 @@ import type { Station } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
 import { Card, Loaded, Note, Page, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
+import { Unproven } from '../ui/Unproven.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, nameOf, stationQuery, titleOf, type StationName } from './api.ts'
+import { inSetup, nameOf, recipesOf, stationQuery, titleOf, type StationName } from './api.ts'
 import { Checks } from './Checks.tsx'
 import { RemoveStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
@@ -64,6 +65,7 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
         {({ stations: [station] }) => (
           <>
             <Notes station={station} />
+            <Unproven recipes={recipesOf(station)} />
             <Checks station={station} onChanged={changed} />
             <Job station={station} onChanged={changed} />
             <Card title={text.cameras.title}>

@@ -19,7 +19,9 @@ export const setJob = (station: StationName, body: SetJobRequest) =>
 export const inSetup = (station: Station) => station.mode === 'STATION_MODE_SETUP'
 
 /** The recipes that judge a station's frames: the job order's, or else those that its cameras name. */
-export function recipeOf({ job, cameras }: Station): string {
+export const recipeOf = (station: Station) => recipesOf(station).join(', ')
+
+export function recipesOf({ job, cameras }: Station): string[] {
   const named = cameras.map((camera) => camera.recipe).filter(Boolean)
-  return job?.recipe || [...new Set(named)].join(', ')
+  return job?.recipe ? [job.recipe] : [...new Set(named)]
 }

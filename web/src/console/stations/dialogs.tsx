@@ -5,8 +5,9 @@ import { useApp } from '../../app/context.ts'
 import type { Station } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field, Note } from '../ui/layout.tsx'
+import { Unproven } from '../ui/Unproven.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, linkTo, nameOf, recipeOf, titleOf, type StationName } from './api.ts'
+import { inSetup, linkTo, nameOf, recipeOf, recipesOf, titleOf, type StationName } from './api.ts'
 import { texts } from './i18n/index.ts'
 
 export function NewStation(props: { stations: Station[]; onCreated(): void; onClose(): void }) {
@@ -76,6 +77,7 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
       onClose={onClose}
     >
       {goesLive ? <p>{effect}</p> : <Note tone="warning">{effect}</Note>}
+      {goesLive && <Unproven recipes={recipesOf(station)} asks />}
       {goesLive && obstacle && (
         <Note tone="warning">
           <b>{text.live.notYet}</b> {obstacle}

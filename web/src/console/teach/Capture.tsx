@@ -11,12 +11,14 @@ const pollInterval = 300
 
 interface Props {
   camera: Camera
+  /** Bad parts are placed by hand, so there is no series of them. */
+  bad?: boolean
   onSample(sample: Sample): void
   onProblem(text: string): void
 }
 
 /** Collects the frames that a camera sends from now on: a series from a running belt, or one for each part. */
-export function Capture({ camera, onSample, onProblem }: Props) {
+export function Capture({ camera, bad, onSample, onProblem }: Props) {
   const text = useTexts(texts)
   const [missing, setMissing] = useState(0)
   const [wanted, setWanted] = useState(0)
@@ -82,11 +84,13 @@ export function Capture({ camera, onSample, onProblem }: Props) {
   }
   return (
     <>
-      <button className="button-secondary" onClick={take(series)}>
-        {text.takeSeries(series)}
-      </button>
+      {!bad && (
+        <button className="button-secondary" onClick={take(series)}>
+          {text.takeSeries(series)}
+        </button>
+      )}
       <button className="button-secondary" onClick={take(1)}>
-        {text.takeOne}
+        {bad ? text.takeBad : text.takeOne}
       </button>
     </>
   )

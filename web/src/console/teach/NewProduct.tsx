@@ -1,22 +1,25 @@
 import { ImagePlus } from 'lucide-react'
-import { useEffect, useRef, useState } from 'react'
+import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
-import { useRequest } from '../../ui/hooks.ts'
-import type { Box, ScreenedImage } from '../../wire.gen.ts'
+import type { Box } from '../../wire.gen.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { createProduct, fetchRenderedPart, sampleProduct, type StationKey } from './api.ts'
+import { BoxEditor } from './BoxEditor.tsx'
 import { Capture } from './Capture.tsx'
 import { texts } from './i18n/index.ts'
-import { IgnoreRegions } from './IgnoreRegions.tsx'
-import { sampleFromFile, type Sample } from './samples.ts'
+import { Outcome } from './Outcome.tsx'
+import { sampleFromFile } from './samples.ts'
+import { SettingsFields } from './SettingsFields.tsx'
 import './style.css'
-import { Tile } from './Tile.tsx'
+import { advisedImages, Tiles } from './Tiles.tsx'
 import { useCameras } from './useCameras.ts'
+import { useTeaching } from './useTeaching.ts'
 
 const validName = /^[a-z0-9][a-z0-9_-]*$/
-const minImages = 3
-const advisedImages = 20
+const renderedBadParts = 8
+/** The guide tries parts with lower numbers. */
+const firstBadPart = 1000
 
 interface Props {
   /** The station that gets the product, and whose camera is chosen. Without it, the form offers all cameras. */
@@ -26,72 +29,55 @@ interface Props {
   onCreated(name: string): void
 }
 
-/** What the node said of a selection of images. */
-interface Check {
-  selection: string
-  byId: Map<number, ScreenedImage>
-  hidden: number
-}
-
-/** The form that teaches a product from good images. It belongs into a Page. */
+/** The form that teaches a product from good and bad parts. It belongs into a Page. */
 export function NewProduct({ station, rendered, onCreated }: Props) {
   const { operator } = useApp()
   const text = useTexts(texts)
-  const request = useRequest()
   const cameras = useCameras(station)
-  const picker = useRef<HTMLInputElement>(null)
   const [name, setName] = useState(rendered ? sampleProduct : '')
   const [chosenCamera, setChosenCamera] = useState<string>()
-  const [problem, setProblem] = useState('')
-  const [samples, setSamples] = useState<Sample[]>([])
   const [ignore, setIgnore] = useState<Box[]>([])
-  const [grade, setGrade] = useState('standard')
-  const [check, setCheck] = useState<Check>()
-  const [acceptedSelection, setAcceptedSelection] = useState('')
+  const [acceptedKey, setAcceptedKey] = useState('')
   const [notes, setNotes] = useState<string[]>()
 
   const cameraLabels = [...cameras.keys()].sort()
   const cameraLabel = chosenCamera ?? (station && cameraLabels[0]) ?? ''
   const camera = cameras.get(cameraLabel)
-  const selected = samples
-    .filter((sample) => sample.good)
-    .sort((a, b) => Number(b.source instanceof File) - Number(a.source instanceof File))
-  const selection = JSON.stringify([selected.map((sample) => sample.id), ignore, grade])
-  const checked = check?.selection === selection
-  const warnings = (sample: Sample) => check?.byId.get(sample.id)?.warnings.length ?? 0
-  const score = (sample: Sample) => check?.byId.get(sample.id)?.score ?? 0
-  const warned = selected.filter(warnings).length
-  const hidden = checked ? check.hidden : 0
-  const acceptHidden = hidden > 0 && acceptedSelection === selection
+  const place = station ?? (camera && { line: camera.line, station: camera.station })
+  const draft = { name, place, ignore, acceptHidden: false, by: operator }
+  const teaching = useTeaching(
+    (lesson, dryRun, signal) =>
+      createProduct({ ...draft, ...lesson }, dryRun ? 'dry_run' : 'evaluate', signal),
+    ignore,
+  )
+  const { request, samples, selected, good, answer, isCurrent } = teaching
+  const isTaught = isCurrent && !!answer?.report
+  const warned = selected.filter((sample) => teaching.screened(sample)?.warnings.length).length
+  const hidden = (isCurrent && answer?.hiddenShare) || 0
+  const acceptHidden = hidden > 0 && acceptedKey === teaching.key
   const mustAccept = hidden > 0 && !acceptHidden
-  const complete = validName.test(name) && selected.length >= minImages
+  const complete = validName.test(name) && teaching.hasEnough
 
-  const add = (sample: Sample) => setSamples((all) => [...all, sample])
-  const addFiles = async (files: File[]) => {
-    const failed: string[] = []
-    for (const file of files) await sampleFromFile(file).then(add, () => failed.push(file.name))
-    setProblem(failed.length ? text.unreadable(failed.join(', ')) : '')
-  }
-
+  const addRendered = (label: 'good' | 'bad', first: number, count: number) =>
+    request.run(async () => {
+      for (let n = first; n < first + count; n++) {
+        teaching.add(await sampleFromFile(await fetchRenderedPart(label, n)), label)
+      }
+    })
   const filled = useRef(false)
   useEffect(() => {
     if (!rendered || filled.current) return
     filled.current = true
-    request.run(async () => {
-      for (let n = 0; n < advisedImages; n++) await addFiles([await fetchRenderedPart('good', n)])
-    })
+    addRendered('good', 0, advisedImages)
   }, [rendered])
 
-  const submit = () =>
+  const create = () =>
     request.run(async () => {
-      const place = station ?? (camera && { line: camera.line, station: camera.station })
-      const images = selected.map((sample) => sample.source)
-      const draft = { name, grade, place, images, ignore, acceptHidden, by: operator }
-      const response = await createProduct(draft, checked ? 'accept_warnings' : 'dry_run')
-      if (!checked) {
-        const byId = new Map(selected.map((sample, i) => [sample.id, response.images[i]]))
-        setCheck({ selection, byId, hidden: response.hiddenShare })
-      } else if (response.notes.length > 0) setNotes(response.notes)
+      const response = await createProduct(
+        { ...draft, ...teaching.lesson, acceptHidden },
+        'accept_warnings',
+      )
+      if (response.notes.length > 0) setNotes(response.notes)
       else onCreated(name)
     })
 
@@ -99,12 +85,12 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
   const statusText = () => {
     if (request.busy) return text.working
     if (!complete) return text.incomplete
-    if (!checked) return ''
+    if (!isCurrent) return ''
     if (mustAccept) return text.hidesMost
-    return warned ? text.warned(warned) : text.noWarnings
+    return warned ? text.warned(warned) : text.unsaved
   }
   const submitLabel = () => {
-    if (!checked) return text.check
+    if (!isTaught) return answer?.report ? text.teachAgain : text.teach
     return warned ? text.createAnyway : text.create
   }
 
@@ -124,14 +110,16 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
   }
 
   return (
+    // A file that is dropped beside both zones has no label. The browser must not open it in place of the form.
     <div
       className="teach"
       onDragOver={(event) => event.preventDefault()}
       onDrop={(event) => {
+        if (!event.defaultPrevented) teaching.setProblem(text.dropInZone)
         event.preventDefault()
-        if (!request.busy) void addFiles([...event.dataTransfer.files])
       }}
     >
+      <Outcome model={name} teaching={teaching} />
       <div className="teach-columns" inert={request.busy}>
         <div className="teach-side">
           <Card title={text.product}>
@@ -157,15 +145,9 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
                 </select>
               </Field>
             )}
-            <Field label={text.grade}>
-              <select value={grade} onChange={(event) => setGrade(event.target.value)}>
-                <option value="standard">{text.standard}</option>
-                <option value="fast">{text.fast}</option>
-                <option value="fine">{text.fine}</option>
-              </select>
-            </Field>
+            <SettingsFields teaching={teaching} />
           </Card>
-          {selected[0] && (
+          {good[0] && (
             <Card title={text.regions}>
               <p className="muted">{text.regionsHint}</p>
               {hidden > 0 && (
@@ -173,14 +155,17 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
                   <input
                     type="checkbox"
                     checked={acceptHidden}
-                    onChange={(event) =>
-                      setAcceptedSelection(event.target.checked ? selection : '')
-                    }
+                    onChange={(event) => setAcceptedKey(event.target.checked ? teaching.key : '')}
                   />
                   {text.acceptHidden(Math.round(100 * hidden))}
                 </label>
               )}
-              <IgnoreRegions sample={selected[0]} boxes={ignore} onChange={setIgnore} />
+              <BoxEditor
+                sample={good[0]}
+                labels={{ box: text.region, add: text.addRegion }}
+                boxes={ignore}
+                onChange={setIgnore}
+              />
             </Card>
           )}
         </div>
@@ -188,52 +173,35 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
           title={text.images}
           actions={samples.length > 0 && <b>{text.chosen(selected.length, samples.length)}</b>}
         >
-          <p className="muted">{check ? text.checkedHint : intro}</p>
-          <div className="drop-zone">
-            <ImagePlus size={22} />
-            <span className="grow">{text.drop}</span>
-            <button className="button-secondary" onClick={() => picker.current!.click()}>
-              {text.choose}
-            </button>
-            {camera && (
-              <Capture key={cameraLabel} camera={camera} onSample={add} onProblem={setProblem} />
-            )}
-            <input
-              ref={picker}
-              type="file"
-              accept="image/jpeg,image/png"
-              multiple
-              hidden
-              onChange={(event) => {
-                void addFiles([...event.target.files!])
-                event.target.value = ''
-              }}
-            />
-          </div>
-          {problem && (
-            <p className="hint" role="alert">
-              {problem}
-            </p>
-          )}
-          <ul className="teach-tiles">
-            {samples
-              .toSorted((a, b) => warnings(b) - warnings(a) || score(b) - score(a))
-              .map((sample) => (
-                <Tile
-                  key={sample.id}
-                  sample={sample}
-                  screened={check?.byId.get(sample.id)}
-                  onChoose={(good) =>
-                    setSamples((all) =>
-                      all.map((other) => (other === sample ? { ...sample, good } : other)),
-                    )
-                  }
+          <p className="muted">{answer ? text.checkedHint : intro}</p>
+          {(['good', 'bad'] as const).map((label) => (
+            <DropZone
+              key={label}
+              label={label}
+              onFiles={(files) => void teaching.load(files, sampleFromFile, label)}
+            >
+              {camera && (
+                <Capture
+                  key={cameraLabel}
+                  camera={camera}
+                  bad={label === 'bad'}
+                  onSample={(sample) => teaching.add(sample, label)}
+                  onProblem={teaching.setProblem}
                 />
-              ))}
-          </ul>
-          {selected.length > 0 && selected.length < advisedImages && (
-            <p className="muted">{text.fewImages}</p>
-          )}
+              )}
+              {rendered && label === 'bad' && (
+                <button
+                  className="button-secondary"
+                  onClick={() =>
+                    addRendered(label, firstBadPart + samples.length, renderedBadParts)
+                  }
+                >
+                  {text.renderBad(renderedBadParts)}
+                </button>
+              )}
+            </DropZone>
+          ))}
+          <Tiles teaching={teaching} />
         </Card>
       </div>
       <div className="actions">
@@ -241,14 +209,59 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
         <p className="grow" role="status">
           {statusText()}
         </p>
+        {!isCurrent && (
+          <button
+            className="button-secondary"
+            disabled={!complete || request.busy}
+            onClick={teaching.check}
+          >
+            {text.check}
+          </button>
+        )}
         <button
           className="button-primary"
           disabled={!complete || request.busy || mustAccept}
-          onClick={submit}
+          onClick={isTaught ? create : teaching.teach}
         >
           {submitLabel()}
         </button>
       </div>
+    </div>
+  )
+}
+
+function DropZone(props: {
+  label: 'good' | 'bad'
+  children: ReactNode
+  onFiles(files: File[]): void
+}) {
+  const { label, children, onFiles } = props
+  const text = useTexts(texts)
+  const picker = useRef<HTMLInputElement>(null)
+  const onDrop = (event: DragEvent) => {
+    event.preventDefault()
+    onFiles([...event.dataTransfer.files])
+  }
+  return (
+    <div className={`drop-zone for-${label}`} onDrop={onDrop}>
+      <ImagePlus size={22} />
+      <span className="grow">{text.drop[label]}</span>
+      <button className="button-secondary" onClick={() => picker.current!.click()}>
+        {text.choose}
+      </button>
+      {children}
+      <input
+        ref={picker}
+        type="file"
+        accept="image/jpeg,image/png"
+        aria-label={text.imagesOf[label]}
+        multiple
+        hidden
+        onChange={(event) => {
+          onFiles([...event.target.files!])
+          event.target.value = ''
+        }}
+      />
     </div>
   )
 }

@@ -1,17 +1,19 @@
 import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
-import type { ScreenedImage } from '../../wire.gen.ts'
+import type { Box, ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */
 export function Preview({
-  sample: { preview, name },
+  sample: { preview, name, width },
   screened,
+  boxes,
 }: {
   sample: Sample
   screened?: ScreenedImage
+  boxes?: Box[]
 }) {
   const ref = useRef<HTMLCanvasElement>(null)
   useEffect(() => {
@@ -20,7 +22,13 @@ export function Preview({
     if (screened?.heatmapWidth) {
       context.drawImage(heatLayer(screened), 0, 0, preview.width, preview.height)
     }
-  }, [preview, screened])
+    const scale = preview.width / width
+    context.strokeStyle = '#ff5a3c'
+    context.lineWidth = preview.width / 80
+    for (const { x1, y1, x2, y2 } of boxes ?? []) {
+      context.strokeRect(x1 * scale, y1 * scale, (x2 - x1) * scale, (y2 - y1) * scale)
+    }
+  }, [preview, screened, boxes])
   return (
     <canvas ref={ref} width={preview.width} height={preview.height} role="img" aria-label={name} />
   )
@@ -43,13 +51,17 @@ export function Caption({ sample, screened }: { sample: Sample; screened?: Scree
     <>
       <span className="teach-caption">
         <span title={sample.name}>{sample.name}</span>
-        {!!screened?.heatmapWidth && <b>{screened.score.toFixed(2)}</b>}
+        {!!screened?.score && <b>{screened.score.toFixed(2)}</b>}
       </span>
+      {screened?.misjudged && (
+        <span className="teach-warning">{screened.defective ? text.missed : text.falseCall}</span>
+      )}
       {screened?.warnings.map((warning) => (
-        <span key={warning} className="teach-warning" title={screened.detail}>
+        <span key={warning} className="teach-warning">
           {text.warning[shortName(warning, 'IMAGE_WARNING_')]}
         </span>
       ))}
+      {screened?.detail && <span lang="en">{screened.detail}</span>}
     </>
   )
 }

@@ -1,6 +1,6 @@
 // The node's API for teaching a product. Names and meaning: proto/assay/v1/products.proto.
 import { apiURL, call, longCall, type Query } from '../../api/routes.ts'
-import type { Box, Result } from '../../wire.gen.ts'
+import type { Box, Result, SampleLabel } from '../../wire.gen.ts'
 
 export interface StationKey {
   line: string
@@ -14,29 +14,52 @@ export interface Camera extends StationKey {
 /** A file, or the result id of a camera's frame. */
 export type ImageSource = File | string
 
-export interface Draft {
-  name: string
-  grade: string
-  place?: StationKey
+/** What a product or a tool is taught from. */
+export interface Lesson {
+  /** Files before frames. */
   images: ImageSource[]
+  labels: SampleLabel[]
+  grade?: string
+  size?: number
+  cycleTime?: string
+  /** 0: not stated. */
+  reviewPercent: number
+}
+
+export interface Draft extends Lesson {
+  name: string
+  place?: StationKey
   ignore: Box[]
   acceptHidden: boolean
   by: string
 }
 
 /** The response lists files before frames. */
-export function createProduct(draft: Draft, mode: 'dry_run' | 'accept_warnings') {
+export function createProduct(
+  draft: Draft,
+  mode: 'dry_run' | 'evaluate' | 'accept_warnings',
+  signal?: AbortSignal,
+) {
   const form = new FormData()
-  const grade: Record<string, string> =
-    draft.grade === 'fast' ? { size: '256' } : { grade: draft.grade }
-  const fields = { name: draft.name, ...grade, by: draft.by, ...draft.place, [mode]: 'true' }
-  for (const [key, value] of Object.entries(fields)) form.append(key, value)
-  if (draft.acceptHidden) form.append('accept_hidden', 'true')
+  const { name, grade, size, by } = draft
+  const fields = {
+    name,
+    grade,
+    size,
+    by,
+    ...draft.place,
+    cycle_time: draft.cycleTime,
+    review_share: draft.reviewPercent / 100,
+    accept_hidden: draft.acceptHidden,
+    [mode]: true,
+  }
+  for (const [key, value] of Object.entries(fields)) if (value) form.append(key, `${value}`)
+  for (const label of draft.labels) form.append('label', JSON.stringify(label))
   for (const box of draft.ignore) form.append('ignore', [box.x1, box.y1, box.x2, box.y2].join())
   for (const image of draft.images) {
     form.append(typeof image === 'string' ? 'result' : 'image', image)
   }
-  return longCall('POST /v1/products', { body: form })
+  return longCall('POST /v1/products', { body: form, signal })
 }
 
 /** Lists results, setup frames among them. */

@@ -1,8 +1,10 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
 import { previewURL } from '../../api/images.ts'
 import { apiURL } from '../../api/routes.ts'
-import type { Result } from '../../wire.gen.ts'
+import type { Box, Result } from '../../wire.gen.ts'
 import { fetchFile, type ImageSource } from './api.ts'
+
+export type Label = 'good' | 'bad' | 'out'
 
 /** width and height are the upright original's, px. */
 export interface Sample {
@@ -12,10 +14,17 @@ export interface Sample {
   preview: ImageBitmap
   width: number
   height: number
-  good: boolean
+  label: Label
+  /** Around the defects of a bad part. */
+  boxes: Box[]
+  /** The engineer has answered where the defect is, perhaps without a box. */
+  asked?: boolean
+  /** Of a frame that is sent as a file. */
+  serial: string
 }
 
 const previewWidth = 480
+const largeWidth = 1600
 let count = 0
 
 export async function sampleFromFile(file: File): Promise<Sample> {
@@ -27,7 +36,25 @@ export async function sampleFromFile(file: File): Promise<Sample> {
     resizeQuality: 'medium',
   })
   whole.close()
-  return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
+  return {
+    id: ++count,
+    name: file.name,
+    source: file,
+    preview,
+    width,
+    height,
+    label: 'good',
+    boxes: [],
+    serial: '',
+  }
+}
+
+/** The image at a size at which a small defect shows. */
+export async function enlarge({ source, name, width }: Sample): Promise<ImageBitmap> {
+  const resizeWidth = Math.min(width, largeWidth)
+  const file =
+    source instanceof File ? source : await fetchFile(previewURL(source, resizeWidth), name)
+  return createImageBitmap(file, { resizeWidth, resizeQuality: 'high' })
 }
 
 const nameOf = ({ frame, key }: Result) => frame?.serial || `${key.camera} #${key.seq}`
@@ -41,7 +68,12 @@ export function frameAsFile(result: Result): Promise<File> {
 
 export async function sampleFromFrame(result: Result): Promise<Sample> {
   // A running camera replaces its setup frames within seconds, so the browser keeps a copy.
-  if (result.simulated) return sampleFromFile(await frameAsFile(result))
+  if (result.simulated) {
+    return {
+      ...(await sampleFromFile(await frameAsFile(result))),
+      serial: result.frame?.serial ?? '',
+    }
+  }
 
   // The record of a frame that no model has seen may lack its size.
   const { width, height } = result.image ?? {}

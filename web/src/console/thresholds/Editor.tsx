@@ -4,7 +4,7 @@ import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
 import { api } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
-import { OutcomeTable, risks } from './OutcomeTable.tsx'
+import { EscapeRates, OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
 import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -138,6 +138,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
         <section aria-label={text.wouldHave(parts.length)}>
           <h2>{text.wouldHave(parts.length)}</h2>
           <OutcomeTable current={before} draft={after} />
+          <EscapeRates scores={scores} />
         </section>
         {canSave ? (
           <form onSubmit={save}>

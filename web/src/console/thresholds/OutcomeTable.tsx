@@ -1,4 +1,5 @@
 import { href } from '../../app/route.ts'
+import type { ClassScores, Rate } from '../../wire.gen.ts'
 import { texts } from './i18n/index.ts'
 import { plottedScore, type Outcome } from './outcome.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -66,5 +67,20 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
           ),
       )}
     </>
+  )
+}
+
+const percent = (share: number) => (100 * share).toFixed(1)
+
+/** The node's estimates from weighted spot checks. */
+export function EscapeRates({ scores: { current, proposal } }: { scores: ClassScores }) {
+  const text = useTexts(texts).escapes
+  if (current.escapes.of === 0) return <p>{text.unknown}</p>
+  const format = ({ value, low, high }: Rate) =>
+    text.rate(percent(value), percent(low), percent(high))
+  return (
+    <p>
+      {text.current(format(current.escapes))} {proposal && text.proposed(format(proposal.escapes))}
+    </p>
   )
 }

@@ -50,7 +50,7 @@ const milliseconds = (duration: string | null) => (1000 * parseFloat(duration ??
 
 function RateCell({ rate }: { rate: Rate }) {
   const text = useTexts(texts).report
-  if (rate.of === 0) return '–'
+  if (rate.of === 0) return text.unknown
   return (
     <span className="versions-stamp">
       <b>{text.rate(rate.count, rate.of, percent(rate.value))}</b>
@@ -104,6 +104,7 @@ function Scores(props: { replay: Replay; of: ReplayComparison; title: string; ti
         empty=""
         columns={[
           { title: all.replays.judgeWith, cell: (it) => it.title },
+          { title: text.missed, cell: (it) => it.score.missed },
           { title: text.escapes, cell: (it) => <RateCell rate={it.score.escapes} /> },
           { title: text.falseCalls, cell: (it) => <RateCell rate={it.score.falseCalls} /> },
           ...(timed ? [{ title: text.time, cell: time }] : []),
@@ -140,6 +141,7 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
       {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}
       <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
       <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
+      {report.all.draft.escapes.of === 0 && <p className="muted">{text.noIndependent}</p>}
     </>
   )
 }

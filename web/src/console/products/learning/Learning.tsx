@@ -79,6 +79,7 @@ export function Learning({
       {report && (
         <>
           <NextStep report={report} />
+          {report.inReview > 0 && <p className="hint">{text.inReview(report.inReview)}</p>}
           {report.expected && (
             <>
               <RateTable
@@ -86,6 +87,8 @@ export function Learning({
                 rates={report.expected}
                 seen={(rate) => text.outOf(rate.count, rate.of)}
               />
+              <p className="muted">{text.onlyIndependent}</p>
+              {!report.expected.escapes.of && <p className="hint">{text.findEscapes}</p>}
               <Comparison report={report} />
               <Candidate report={report} />
             </>
@@ -180,12 +183,12 @@ function trendClass(gain: number): string {
 function Comparison({ report }: { report: LearningReport }) {
   const text = useTexts(texts)
   const outOf = (all: number) => (n: number) => (all ? text.outOf(n, all) : '–')
-  const rows: [keyof VersionScore, (n: number) => string][] = [
+  const rows: [Exclude<keyof VersionScore, 'parts'>, (n: number, parts: number) => string][] = [
     ['falseCalls', outOf(report.heldOut.good)],
     ['missed', outOf(report.heldOut.defective)],
     ['found', outOf(report.confirmed)],
     ['passedCalled', outOf(report.passed)],
-    ['callRate', (rate) => (report.passed ? `${Math.round(100 * rate)} %` : '–')],
+    ['callRate', (rate, parts) => (parts ? `${Math.round(100 * rate)} %` : '–')],
   ]
   return (
     <>
@@ -200,11 +203,15 @@ function Comparison({ report }: { report: LearningReport }) {
         <tbody>
           {rows.map(([key, show]) => {
             const gain = (report.active[key] - report.candidate[key]) * (key === 'found' ? -1 : 1)
+            // Calls on undecided parts may be right, so more of them are neither better nor worse.
+            const undecided = key === 'passedCalled' || key === 'callRate'
             return (
               <tr key={key}>
                 <th scope="row">{text[key]}</th>
-                <td>{show(report.active[key])}</td>
-                <td className={trendClass(gain)}>{show(report.candidate[key])}</td>
+                <td>{show(report.active[key], report.active.parts)}</td>
+                <td className={undecided ? '' : trendClass(gain)}>
+                  {show(report.candidate[key], report.candidate.parts)}
+                </td>
               </tr>
             )
           })}
@@ -239,6 +246,8 @@ function Candidate({ report }: { report: LearningReport }) {
     report.classifier && text.hasClassifier,
     report.classes.length > 0 && text.namesClasses(report.classes.join(', ')),
     text.threshold(report.threshold.toFixed(2)),
+    text.reviewShare(Number((100 * report.reviewShare).toFixed(1)), report.lineParts),
+    report.lineParts > 0 && report.candidate.callRate < report.active.callRate && text.callsFewer,
   ]
   const changes = report.changes.map(({ recipe, class: name, widen, from, to }) =>
     text.change(recipe, widen ? `${name} → *` : name, thresholdsText(to), thresholdsText(from)),

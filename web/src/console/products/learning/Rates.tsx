@@ -56,7 +56,7 @@ export function LineRates({ model }: { model: ModelRef }) {
   return (
     <section className="card learning">
       <h2>{text.onTheLine}</h2>
-      {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
+      {value?.map(({ recipe, rates, called, passed, spotCheckEvery, returned, escapesAtLeast }) => (
         <Fragment key={recipe}>
           <RateTable
             title={`${text.recipes} ${recipe}`}
@@ -72,7 +72,10 @@ export function LineRates({ model }: { model: ModelRef }) {
             )}{' '}
             {passed.waiting > 0 && text.checksWait(passed.waiting)}
           </p>
-          {spotCheckEvery === 0 && <p className="hint">{text.noSpotChecks}</p>}
+          {escapesAtLeast > 0 && <p>{text.atLeast(percent(escapesAtLeast), returned)}</p>}
+          {rates.escapes.of === 0 && (
+            <p className="hint">{spotCheckEvery ? text.decideSpotChecks : text.noSpotChecks}</p>
+          )}
         </Fragment>
       ))}
       {error && <p className="error">{error}</p>}

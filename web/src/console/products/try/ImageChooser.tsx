@@ -24,8 +24,8 @@ interface Props {
   prompt: string
   /** The product whose recorded parts are offered. */
   recipe: string
-  /** Takes several images, of good parts. */
-  multiple?: boolean
+  /** Takes several images, of parts of this kind. */
+  multiple?: 'good' | 'bad'
   onChosen(images: TestImage[]): void
 }
 
@@ -50,7 +50,7 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
         type="file"
         accept="image/jpeg,image/png"
         aria-label={label}
-        multiple={props.multiple}
+        multiple={!!props.multiple}
         onChange={({ target }) => {
           take(target.files)
           target.value = '' // so that the same file can be chosen again
@@ -76,7 +76,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
   const { t, language } = useApp()
   const text = useTexts(texts)
   const stations = useResource(apiURL('/v1/stations'), rarely)
-  const resultsURL = (verdict?: ['PASS']) =>
+  const resultsURL = (verdict?: ('PASS' | 'FAIL')[]) =>
     apiURL('/v1/results', { query: { recipe, verdict, page_size: pageSize } })
   const sources: { title: string; url: ApiURL<Frames> }[] = [
     ...(stations.value?.stations ?? [])
@@ -85,9 +85,10 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
         title: text.setupFrames(`${line} / ${station}`),
         url: apiURL('/v1/stations/frames', { query: { line, station, limit: pageSize } }),
       })),
-    multiple
+    multiple === 'good'
       ? { title: text.passedParts, url: resultsURL(['PASS']) }
       : { title: text.latestParts, url: resultsURL() },
+    ...(multiple === 'bad' ? [{ title: text.failedParts, url: resultsURL(['FAIL']) }] : []),
   ]
   const [url = sources[0].url, setURL] = useState<ApiURL<Frames>>()
   const frames = useResource(stations.value || stations.error ? url : undefined, rarely)

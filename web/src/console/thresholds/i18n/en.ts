@@ -46,6 +46,12 @@ export const en = {
     saved: 'False calls saved',
     undecidedReleased: 'Undecided, no longer called',
   },
+  escapes: {
+    unknown: 'The escape rate is unknown. To find out, have operators decide spot checks.',
+    rate: (value: string, low: string, high: string) => `${value} % (${low} – ${high} %)`,
+    current: (rate: string) => `Current escape rate, by spot checks: ${rate}.`,
+    proposed: (rate: string) => `As proposed: ${rate}.`,
+  },
   onlyKnown:
     'Only defects that operators found can count as missed. Undecided parts may have more.',
   more: (n: number) => `and ${n} more`,

@@ -44,6 +44,12 @@ export const zh: typeof en = {
     saved: '减少的误报',
     undecidedReleased: '未复判且不再报出',
   },
+  escapes: {
+    unknown: '漏检率未知。如需得知，请让复判员复判抽检。',
+    rate: (value, low, high) => `${value} %（${low} – ${high} %）`,
+    current: (rate) => `按抽检估计的当前漏检率：${rate}。`,
+    proposed: (rate) => `采用建议值后：${rate}。`,
+  },
   onlyKnown: '漏检只统计复判员发现的缺陷。未复判的工件中可能还有缺陷。',
   more: (n) => `另有 ${n} 件`,
   reason: '修改原因',

@@ -220,7 +220,11 @@ export const en = {
       `${defective} defective, ${good} good, ${unknown} undecided`,
     draft: 'Draft',
     again: 'Judged again',
-    escapes: 'Escapes (defective, but passed)',
+    missed: 'Defects passed',
+    escapes: 'Escapes, of independent defects',
+    unknown: 'unknown',
+    noIndependent:
+      'The escape rate needs defects that no model has selected or learned. Add bad samples of your own to a test set.',
     falseCalls: 'False calls (good, but not passed)',
     refused: 'Defective, not judged',
     passed: 'Passed',

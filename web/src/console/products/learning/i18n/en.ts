@@ -22,6 +22,8 @@ export const en = {
     corrected: 'The new version drops retracted decisions',
     not_better: 'Not proposed: it is not better',
     loses_defects: 'Not proposed: confirmed defects would pass',
+    recalibrated: 'The new threshold is nearer to the review share',
+    awaits_review: 'Not proposed yet: it calls parts that had passed',
     too_few: 'Nothing is new',
   },
   next: {
@@ -34,6 +36,8 @@ export const en = {
     loses_defects:
       'Next: check the decisions below, and those on good parts that look like them. ' +
       'If all are right, confirm more such defects.',
+    recalibrated: 'Next: compare the share of called parts, and activate it.',
+    awaits_review: 'It may be right. Next: decide them in the review queue, and learn again.',
     too_few: 'Next: decide parts in the review queue.',
   },
   expected: 'Expected, from all held-out images',
@@ -47,10 +51,23 @@ export const en = {
   lineBasis: (called: number, calls: number, passed: number, checks: number) =>
     `Called frames: ${called}, decided: ${calls}. Passed frames: ${passed}, decided spot checks: ${checks}.`,
   checksWait: (n: number) => `Spot checks that wait for review: ${n}.`,
+  atLeast: (percent: string, returned: number) =>
+    `At least ${percent} % of the defects have passed. Parts that came back as defective: ${returned}.`,
+  decideSpotChecks:
+    'Calls alone do not show escapes. To find out, decide more spot checks and calls.',
   noSpotChecks:
-    'Nobody sees the parts that pass. To measure the rates, add spot_check: 1/50 to the recipe.',
+    'Nobody sees the parts that pass. To measure the rates, add spot_check: 1/20 to the recipe.',
   threshold: (score: string) =>
     `Its threshold, ${score} in training, is built in: on the line this version calls a defect from a score of 0.5.`,
+  reviewShare: (percent: number, parts: number) =>
+    `The review share is ${percent} % of ${parts ? `the line’s last ${parts} parts` : 'the first version’s good parts'}.`,
+  inReview: (n: number) =>
+    `Passed frames that it calls, and that wait for review: ${n}. No part is held.`,
+  onlyIndependent:
+    'Escapes count only defects that no model has selected: called ones are the easy ones.',
+  findEscapes:
+    'To find out what it misses, decide spot checks, or give “assayd learn” a folder with bad parts that a person has chosen.',
+  callsFewer: 'It calls fewer parts, so it may miss more. To miss less, raise review_share.',
   hasClassifier: 'It has a classifier.',
   namesClasses: (names: string) => `It names these classes: ${names}.`,
   change: (recipe: string, rule: string, to: string, from: string) =>
@@ -64,10 +81,10 @@ export const en = {
   candidate: 'Candidate',
   outOf: (n: number, total: number) => `${n} of ${total}`,
   falseCalls: 'False calls on new good parts, held out',
-  missed: 'New defects missed, held out',
+  missed: 'New confirmed defects missed, held out',
   found: 'All confirmed defects found',
   passedCalled: 'Calls on parts that had passed',
-  callRate: 'Estimated calls without a defect',
+  callRate: 'Parts called without a confirmed defect',
   added: (good: number, bad: number, operator: string) =>
     `Learned: ${good} good, ${bad} defective.${operator && ` Decided by ${operator}.`}`,
   unused: (disputed: number, unusable: number, retracted: number) =>

@@ -21,6 +21,8 @@ export const zh: typeof en = {
     corrected: '新版本移除了已撤回的复判',
     not_better: '不建议启用：没有改善',
     loses_defects: '不建议启用：已确认的缺陷会漏检',
+    recalibrated: '新阈值更接近复判比例',
+    awaits_review: '暂不建议启用：它报出了原判合格的工件',
     too_few: '没有新的复判',
   },
   next: {
@@ -30,6 +32,8 @@ export const zh: typeof en = {
     corrected: '下一步：请启用此版本，当前版本可能漏检此类缺陷。',
     not_better: '下一步：复判更多工件后重新学习。每种误报都需要多个样本。',
     loses_defects: '下一步：检查下列判定以及外观相似的良品判定。如均无误，请确认更多此类缺陷。',
+    recalibrated: '下一步：比较工件报出率，然后启用此版本。',
+    awaits_review: '它可能是对的。下一步：在复判队列中判定这些工件，然后重新学习。',
     too_few: '下一步：在复判队列中判定工件。',
   },
   expected: '预期值（基于全部留出图像）',
@@ -43,8 +47,16 @@ export const zh: typeof en = {
   lineBasis: (called, calls, passed, checks) =>
     `报出图像 ${called}，已复判 ${calls}。合格图像 ${passed}，已抽检 ${checks}。`,
   checksWait: (n) => `待复判的抽检：${n}。`,
-  noSpotChecks: '合格工件无人查看。如需测量比率，请在配方中添加 spot_check: 1/50。',
+  atLeast: (percent, returned) => `至少 ${percent} % 的缺陷已漏检。退回的不良品：${returned}。`,
+  decideSpotChecks: '仅凭报出的工件无法得知漏检率。请复判更多抽检和报出的工件。',
+  noSpotChecks: '合格工件无人查看。如需测量比率，请在配方中添加 spot_check: 1/20。',
   threshold: (score) => `按训练的分数标度，阈值为 ${score}。阈值已内置：此版本从 0.5 起报出。`,
+  reviewShare: (percent, parts) =>
+    `复判比例为${parts ? `产线最近 ${parts} 个工件` : '首个版本良品'}的 ${percent} %。`,
+  inReview: (n) => `原判合格、被它报出且等待复判的图像：${n}。工件不会被拦下。`,
+  onlyIndependent: '漏检只统计未经模型挑选的缺陷：已报出的缺陷都是容易检出的。',
+  findEscapes: '如需了解漏检情况，请判定抽检，或向“assayd learn”提供人工挑选的不良品文件夹。',
+  callsFewer: '它报出的工件更少，因此可能漏检更多。如需减少漏检，请提高 review_share。',
   hasClassifier: '包含分类器。',
   namesClasses: (names) => `可识别的类别：${names}。`,
   change: (recipe, rule, to, from) =>
@@ -57,10 +69,10 @@ export const zh: typeof en = {
   candidate: '候选版本',
   outOf: (n, total) => `${n} / ${total}`,
   falseCalls: '新良品的误报（留出）',
-  missed: '新缺陷的漏检（留出）',
+  missed: '新确认缺陷的漏检（留出）',
   found: '全部已确认缺陷的检出',
   passedCalled: '原合格工件的报出',
-  callRate: '估计的无缺陷报出率',
+  callRate: '无已确认缺陷工件的报出率',
   added: (good, bad, operator) =>
     `已学习：良品 ${good}，不良 ${bad}。${operator && `复判人：${operator}。`}`,
   unused: (disputed, unusable, retracted) =>

@@ -9,6 +9,7 @@ export const en = {
   source: 'Images',
   setupFrames: (station: string) => `Setup frames of ${station}`,
   latestParts: 'Latest parts of this recipe',
+  failedParts: 'Latest parts of this recipe that failed',
   passedParts: 'Latest parts of this recipe that passed',
   refresh: 'Refresh',
   noFrames: 'There is no stored image. Put a station into setup mode to take some.',

@@ -10,6 +10,7 @@ export const zh: typeof en = {
   source: '图像',
   setupFrames: (station) => `${station} 的调试图像`,
   latestParts: '本配方最近的工件',
+  failedParts: '本配方最近不合格的工件',
   passedParts: '本配方最近合格的工件',
   refresh: '刷新',
   noFrames: '没有已保存的图像。请将工位切换到调试模式后拍摄。',

@@ -13,16 +13,20 @@ const normalizeBox = (box: Box): Box => ({
   y2: Math.max(box.y1, box.y2),
 })
 
-/** Rectangles in px of the frame: drawn with a pointer, or typed. */
-export function IgnoreRegions({
-  sample,
-  boxes,
-  onChange,
-}: {
+interface Props {
   sample: Sample
   boxes: Box[]
+  /** Is shown dashed. */
+  guess?: Box
+  labels: { box(n: number): string; add: string }
   onChange(boxes: Box[]): void
-}) {
+  onDrawn?(): void
+}
+
+const rectOf = ({ x1, y1, x2, y2 }: Box) => ({ x: x1, y: y1, width: x2 - x1, height: y2 - y1 })
+
+/** Rectangles in px of the frame: drawn with a pointer, or typed. */
+export function BoxEditor({ sample, boxes, guess, labels, onChange, onDrawn }: Props) {
   const text = useTexts(texts)
   const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
@@ -46,6 +50,7 @@ export function IgnoreRegions({
       onChange([...boxes, box])
     } // not a tap
     setDrag(undefined)
+    onDrawn?.()
   }
   return (
     <>
@@ -61,12 +66,13 @@ export function IgnoreRegions({
           onPointerCancel={() => setDrag(undefined)}
         >
           {[...boxes, ...(drag ? [drag] : [])].map(normalizeBox).map((box, i) => (
-            <rect key={i} x={box.x1} y={box.y1} width={box.x2 - box.x1} height={box.y2 - box.y1} />
+            <rect key={i} {...rectOf(box)} />
           ))}
+          {guess && <rect className="guess" {...rectOf(guess)} />}
         </svg>
       </div>
       {boxes.map((box, i) => (
-        <div key={i} className="teach-edges" role="group" aria-label={text.region(i + 1)}>
+        <div key={i} className="teach-edges" role="group" aria-label={labels.box(i + 1)}>
           {(['x1', 'y1', 'x2', 'y2'] as const).map((edge) => (
             <label key={edge}>
               <span className="muted">{text.edge[edge]}</span>
@@ -93,9 +99,11 @@ export function IgnoreRegions({
       ))}
       <button
         className="button-secondary"
-        onClick={() => onChange([...boxes, { x1: 0, y1: 0, x2: width >> 3, y2: height >> 3 }])}
+        onClick={() =>
+          onChange([...boxes, guess ?? { x1: 0, y1: 0, x2: width >> 3, y2: height >> 3 }])
+        }
       >
-        {text.addRegion}
+        {labels.add}
       </button>
     </>
   )

@@ -1,0 +1,174 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+)
+
+const (
+	maxLineResults = 5000 // read of each recipe
+	// maxScored bounds the frames and regions of passed parts that a candidate scores, for assemblies.
+	maxScored = 1500
+)
+
+// linePart is one run of a part without a confirmed defect.
+type linePart struct {
+	results []inspection.Result
+	frames  []frame // the views and regions that the product's model checks
+	runs    int     // those of all models
+	called  bool    // when it was recorded
+	score   float64 // the highest that was recorded
+	current bool    // the active version and recipe have judged it
+	skipped bool    // see maxScored
+}
+
+// lineSample holds the line's latest parts. Decisions alone cannot set a threshold: most are on parts that score high.
+type lineSample struct {
+	parts  []linePart // the passed ones first, then by recorded score
+	stated float64    // the highest review_share of the recipes, or 0
+	runs   int        // the highest teach.RunsPerPart
+}
+
+// sampleLine reads the last teach.LineParts parts without a confirmed defect, whichever version has judged them.
+func (s *Service) sampleLine(ctx context.Context, p product, pl *plan) (l lineSample, _ error) {
+	var carriers []string
+	if s.deps.Carriers != nil {
+		carriers = s.deps.Carriers()
+	}
+	for _, name := range p.recipeNames() {
+		l.stated = max(l.stated, p.recipes[name].ReviewShare)
+		l.runs = max(l.runs, teach.RunsPerPart(p.recipes[name]))
+		var results []inspection.Result
+		var parts []linePart
+		q := inspection.Query{Recipe: name, Products: true, Limit: 500}
+		for len(parts) <= teach.LineParts && len(results) < maxLineResults {
+			page, err := s.deps.Results.List(ctx, q)
+			if err != nil {
+				return l, err
+			}
+			results = append(results, page.Results...)
+			parts = p.lineParts(results, pl, carriers)
+			if q.Cursor = page.Next; q.Cursor == "" {
+				break
+			}
+		}
+		l.parts = append(l.parts, parts...)
+	}
+	slices.SortFunc(l.parts, func(a, b linePart) int { return cmp.Compare(b.results[0].Number, a.results[0].Number) })
+	l.parts = l.parts[:min(len(l.parts), teach.LineParts)]
+	rank := func(p linePart) float64 {
+		if p.called {
+			return 1 + p.score
+		}
+		return p.score
+	}
+	slices.SortStableFunc(l.parts, func(a, b linePart) int { return cmp.Compare(rank(a), rank(b)) })
+	step := 1 + len(l.frames())/maxScored
+	for i := range l.parts {
+		l.parts[i].skipped = !l.parts[i].called && i%step != 0
+	}
+	return l, nil
+}
+
+// lineParts groups results into runs. A view that comes again begins another run, as under a carrier's serial.
+func (p product) lineParts(results []inspection.Result, pl *plan, carriers []string) (parts []linePart) {
+	latest := map[runKey]int{}
+	for _, r := range results {
+		j := r.Primary()
+		if j.Source != inspection.SourceModel {
+			continue
+		}
+		recipe := p.recipes[r.Frame.Recipe]
+		sameView := func(other inspection.Result) bool { return other.Frame.View == r.Frame.View }
+		at, known := latest[runOf(r.Frame)]
+		if !known || r.Frame.Serial+r.Frame.RunID == "" || slices.ContainsFunc(parts[at].results, sameView) {
+			at = len(parts)
+			latest[runOf(r.Frame)] = at
+			current := j.Recipe.Digest == recipe.Digest && slices.Contains(j.Model.Members(), p.model.Ref)
+			parts = append(parts, linePart{runs: teach.RunsPerPart(recipe), current: current})
+		}
+		part := &parts[at]
+		part.results = append(part.results, r)
+		if slices.Contains(carriers, r.Frame.Key.Line+"/"+r.Frame.Key.Station) {
+			r.Frame.Serial = "" // what is known of the carrier's other parts says nothing about this one
+		}
+		recorded := calls{}
+		recorded.add(string(r.ID), &j)
+		for _, f := range p.examplesOf(r) {
+			part.frames = append(part.frames, f)
+			part.called = part.called || f.called
+			part.score = max(part.score, recorded[f.Key()].score)
+		}
+	}
+	return slices.DeleteFunc(parts, func(part linePart) bool {
+		return len(part.frames) == 0 || slices.ContainsFunc(part.frames, pl.mayBeDefective)
+	})
+}
+
+// frames returns those that a candidate scores.
+func (l lineSample) frames() (frames []frame) {
+	for _, p := range l.parts {
+		for _, f := range p.frames {
+			if f.usable && !p.skipped {
+				frames = append(frames, f)
+			}
+		}
+	}
+	return frames
+}
+
+// share returns the share of parts that this model may call. The models of an assembly divide it by their regions.
+func (l lineSample) share() float64 {
+	own, all := 0, 0
+	for _, p := range l.parts {
+		own += len(p.frames)
+		all += p.runs
+	}
+	share := cmp.Or(l.stated, teach.LineReviewShare)
+	if own < all {
+		return share * float64(own) / float64(all)
+	}
+	return share
+}
+
+// tolerance is two standard errors of the share in a sample of so many parts.
+func (l lineSample) tolerance(parts int) float64 {
+	share := l.share()
+	return 2 * math.Sqrt(share*(1-share)/float64(max(parts, 1)))
+}
+
+// callRates returns the shares of its parts that the active version has called, and that operators then found good.
+func (l lineSample) callRates() (called, falseCalls float64, parts int) {
+	for _, p := range l.parts {
+		if !p.current {
+			continue
+		}
+		parts++
+		if p.called {
+			called++
+		}
+		if slices.ContainsFunc(p.frames, func(f frame) bool { return f.called && f.label == good }) {
+			falseCalls++
+		}
+	}
+	n := float64(max(parts, 1))
+	return called / n, falseCalls / n, parts
+}
+
+// drift is -1 if the active version calls fewer parts than the share, 1 if it has more confirmed false calls, and 0 if
+// chance explains the difference.
+func (l lineSample) drift() int {
+	switch called, falseCalls, parts := l.callRates(); {
+	case parts < teach.MinLineParts:
+	case called < l.share()-l.tolerance(parts):
+		return -1
+	case falseCalls > l.share()+l.tolerance(parts):
+		return 1
+	}
+	return 0
+}

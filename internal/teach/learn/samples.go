@@ -1,0 +1,140 @@
+package learn
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+)
+
+// SampleLabel is what a person knows of an image of a NewProduct.
+type SampleLabel struct {
+	Image     int // its index, files before results
+	Defective bool
+	Boxes     []inspection.Box // around the defects, px of the image
+	Serial    string           // of a file; may be empty
+}
+
+// labelsOf returns a label for each image of a request. The error wraps inspection.ErrInvalid.
+func labelsOf(req NewProduct) ([]SampleLabel, error) {
+	labels := make([]SampleLabel, len(req.Files)+len(req.Results))
+	seen := map[int]bool{}
+	for _, l := range req.Labels {
+		if l.Image < 0 || l.Image >= len(labels) || seen[l.Image] {
+			return nil, fmt.Errorf("%w: a label for image %d: give at most one for each of 0 to %d",
+				inspection.ErrInvalid, l.Image, len(labels)-1)
+		}
+		if len(l.Boxes) > maxRegions || len(l.Boxes) > 0 && !l.Defective {
+			return nil, fmt.Errorf("%w: image %d has %d boxes: give at most %d, and only with defective",
+				inspection.ErrInvalid, l.Image, len(l.Boxes), maxRegions)
+		}
+		for _, b := range l.Boxes {
+			if hasArea := b.W() > 0 && b.H() > 0; !hasArea {
+				return nil, fmt.Errorf("%w: a box of image %d is empty: give x1 < x2 and y1 < y2",
+					inspection.ErrInvalid, l.Image)
+			}
+		}
+		seen[l.Image] = true
+		labels[l.Image] = l
+	}
+	return labels, nil
+}
+
+// samples returns the files and then the results of a request, and a source of their images. The id of a file is its
+// name. like has the view and reference of the files.
+func (s *Service) samples(
+	ctx context.Context,
+	req NewProduct,
+	like inspection.Frame,
+) (frames []frame, _ worker.Source, _ error) {
+	labels, err := labelsOf(req)
+	if err != nil {
+		return nil, nil, err
+	}
+	files := map[string]inspection.ImageFile{}
+	for i, file := range req.Files {
+		data, err := file.Read()
+		if err != nil {
+			return nil, nil, err
+		}
+		key := file.Name
+		for n := 2; files[key].Read != nil; n++ { // files of different folders may share a name
+			key = fmt.Sprintf("%s (%d)", file.Name, n)
+		}
+		files[key] = file
+		withSerial := inspection.Result{Frame: inspection.Frame{Serial: labels[i].Serial}}
+		f := frame{
+			Frame: worker.Frame{ID: inspection.ResultID(key), View: like.View, Reference: like.Reference},
+			file:  key,
+			part:  append(partKeys(withSerial, s.noRead()), models.PartKey(data)),
+			boxes: labels[i].Boxes,
+		}
+		if labels[i].Defective {
+			f.label = defective
+		}
+		frames = append(frames, f)
+	}
+	for _, id := range req.Results {
+		f, err := s.recordedSample(ctx, id, labels[len(frames)])
+		if err != nil {
+			return nil, nil, err
+		}
+		frames = append(frames, f)
+	}
+	return frames, func(ctx context.Context, key string) (inspection.Image, error) {
+		f, uploaded := files[key]
+		if !uploaded {
+			return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
+		}
+		return f.Image()
+	}, nil
+}
+
+// recordedSample labels a result. It refuses a label that contradicts an operator.
+func (s *Service) recordedSample(ctx context.Context, id inspection.ResultID, l SampleLabel) (frame, error) {
+	r, err := s.deps.Results.Get(ctx, id)
+	if err != nil {
+		return frame{}, err
+	}
+	decided := newFrame(r, s.noRead())
+	f := frame{Frame: decided.Frame, part: decided.part, boxes: l.Boxes}
+	switch {
+	case l.Defective && decided.label == good:
+		return f, refusal("an operator judged result %s (serial %q) good: correct that decision, or leave it out",
+			id, r.Frame.Serial)
+	case l.Defective:
+		f.label = defective
+		f.called = !r.Frame.Simulated && decided.called && len(r.Primary().Defects) > 0
+		if len(f.boxes) == 0 {
+			f.boxes = decided.boxes
+		}
+	case decided.label == defective || decided.label == disputed || decided.rejected:
+		return f, refusal("an operator found a defect in result %s (serial %q): leave it out, or give it as a bad part",
+			id, r.Frame.Serial)
+	}
+	return f, nil
+}
+
+// addSamples gives a task an example for each frame, or for each region that its model checks. Frames that share a
+// serial or a run are one part.
+func addSamples(t *worker.TrainTask, frames []frame) {
+	parts := partGroups{}
+	for _, f := range frames {
+		parts.join(string(f.ID), f.part)
+	}
+	t.Parts = map[string]string{}
+	for i, f := range frames {
+		regions := []string{""}
+		if t.For != nil {
+			f.Recipe = t.For.Name
+			regions = regionsOf(t.For, t.Model, f.View)
+		}
+		for _, f.Region = range regions {
+			t.Parts[f.Key()] = parts.find(string(f.ID))
+			t.New = append(t.New, worker.Example{Frame: f.Frame, Origin: f.origin(), Image: i, Selected: f.called})
+		}
+	}
+}

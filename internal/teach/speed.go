@@ -1,0 +1,51 @@
+package teach
+
+import (
+	"context"
+	"math"
+	"runtime"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// runTime returns what the float graph of a first version will take for one image on one core. The weights do not
+// matter for that, so it needs no training. It counts the thread's CPU time: a machine that happens to be busy must not
+// choose a worse model.
+func runTime(ctx context.Context, rt inference.Runtime, e taught.Extractor, turns int) (time.Duration, error) {
+	s := taught.Scorer{Threshold: 1}
+	for _, width := range pick(e.Widths(), e.BankMaps()) {
+		patches := slices.Repeat([]float32{0.01}, bankSize(e.Size, turns)*width)
+		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1})
+	}
+	file, err := e.Graph(s)
+	if err != nil {
+		return 0, err
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var start time.Duration
+	shortest := time.Duration(math.MaxInt64)
+	before := func(int, []byte) error {
+		start = threadTime()
+		return nil
+	}
+	after := func(int, []float32) { shortest = min(shortest, threadTime()-start) }
+	graph := tensorGraph{file, e.Manifest(models.DecodeFull, minImages, 0, nil), taught.ScoreOutput}
+	err = graph.run(ctx, rt, 2, before, after)
+	return shortest, err
+}
+
+// threadTime is the CPU time of the calling thread, or the wall clock where the system has none.
+func threadTime() time.Duration {
+	var t unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t); err != nil {
+		return time.Duration(time.Now().UnixNano())
+	}
+	return time.Duration(t.Nano())
+}

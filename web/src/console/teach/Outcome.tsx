@@ -1,0 +1,154 @@
+import { useEffect, useRef } from 'react'
+import { apiURL } from '../../api/routes.ts'
+import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
+import { Card, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { SampleDialog } from './SampleDialog.tsx'
+import type { Sample } from './samples.ts'
+import type { Teaching } from './useTeaching.ts'
+
+/** Milliseconds. */
+const pollInterval = 700
+
+/** The progress of teaching a model, and then what it finds and misses. */
+export function Outcome({ model, teaching }: { model: string; teaching: Teaching }) {
+  const { running, answer, tour } = teaching
+  const top = useRef<HTMLDivElement>(null)
+  useEffect(() => {
+    top.current?.scrollIntoView({ block: 'nearest' })
+  }, [running])
+  return (
+    <>
+      {(running || answer?.report) && (
+        <div ref={top} className="teach-outcome">
+          {running ? (
+            <Progress model={model} onCancel={teaching.cancel} />
+          ) : (
+            <Report report={answer!.report!} teaching={teaching} />
+          )}
+        </div>
+      )}
+      {tour && <SampleDialog teaching={teaching} />}
+    </>
+  )
+}
+
+function Progress({ model, onCancel }: { model: string; onCancel(): void }) {
+  const text = useTexts(texts)
+  const url = apiURL('/v1/products/{name}/progress', { path: { name: model } })
+  const { done = 0, total = 0, candidates = [] } = useResource(url, pollInterval).value ?? {}
+  const isCounting = done < total - 1 // the last step is long, and a full bar would look stuck
+  const stop = (
+    <button className="button-secondary" onClick={onCancel}>
+      {text.abort}
+    </button>
+  )
+  return (
+    <Card title={text.progress} actions={stop}>
+      <progress aria-label={text.progress} {...(isCounting ? { value: done, max: total } : {})} />
+      {candidates.length > 0 && <Candidates candidates={candidates} />}
+    </Card>
+  )
+}
+
+function Report({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
+  const text = useTexts(texts)
+  const { badParts, found, goodParts, falseCalls, candidates, fallback } = report
+  const { good, bad, selected, screened } = teaching
+  const missesMany = 5 * (badParts - found) > badParts
+  const isMisjudged = (sample: Sample) => screened(sample)?.misjudged
+  const leftOut = selected.filter((sample) => screened(sample)?.learned === false)
+  const unmarked = bad.filter(({ boxes }) => boxes.length === 0)
+  const tour = (label: (n: number) => string, samples: Sample[]) =>
+    samples.length > 0 && (
+      <button className="button-secondary" onClick={() => teaching.show(samples)}>
+        {label(samples.length)}
+      </button>
+    )
+  const stale = !teaching.isCurrent && <Status tone="warning">{text.stale}</Status>
+  const cycleForFine = Math.ceil(20 * parseFloat(candidates[0].partTime)) / 10
+  return (
+    <Card title={text.result} actions={stale}>
+      <div className="teach-report">
+        <div>
+          <Note tone={badParts === report.selected || missesMany ? 'warning' : 'neutral'}>
+            <p className="teach-counts">
+              {badParts > 0
+                ? text.counts(found, badParts, falseCalls, goodParts)
+                : text.goodCounts(falseCalls, goodParts)}
+            </p>
+            <p>{badParts > 0 ? text.heldOut : text.noBadParts}</p>
+            {report.selected > 0 && <p>{text.selected(report.selected)}</p>}
+          </Note>
+          <div className="button-row">
+            {tour(text.showMisses, bad.filter(isMisjudged))}
+            {tour(text.showFalseCalls, good.filter(isMisjudged))}
+            {tour(text.showLeftOut, leftOut)}
+            {tour(text.showUnmarked, unmarked)}
+          </div>
+          {missesMany && (
+            <>
+              <b>{text.missesMany}</b>
+              <ol>
+                {Object.entries(text.helps).map(([key, help]) => (
+                  <li key={key}>{help}</li>
+                ))}
+              </ol>
+            </>
+          )}
+        </div>
+        <div>
+          <Candidates candidates={candidates} />
+          <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
+          {badParts > 0 && (
+            <p>
+              {text.boxes(report.boxes)}{' '}
+              {report.boxes > 0 && !report.classifier && text.noClassifier}
+            </p>
+          )}
+          {fallback && (
+            <Note tone="warning">
+              {text.fallback}{' '}
+              {fallback === 'too_slow' ? text.fineTooSlow(cycleForFine) : text.noBackbone}
+            </Note>
+          )}
+        </div>
+      </div>
+    </Card>
+  )
+}
+
+function Candidates({ candidates }: { candidates: TeachingCandidate[] }) {
+  const text = useTexts(texts)
+  const grade = (c: TeachingCandidate) => (
+    <>
+      {text.grades[c.grade]} {c.chosen && <Status tone="good">{text.taken}</Status>}
+      {c.tooSlow && <Status tone="neutral">{text.tooSlow}</Status>}
+    </>
+  )
+  return (
+    <Table
+      label={text.tried}
+      rows={candidates}
+      keyOf={(c) => candidates.indexOf(c)}
+      empty=""
+      columns={[
+        { title: text.grade, cell: grade },
+        { title: text.input, kind: 'number', cell: (c) => `${c.width} × ${c.height}` },
+        {
+          title: text.partTime,
+          kind: 'number',
+          cell: (c) => Math.round(1000 * parseFloat(c.partTime)),
+        },
+        {
+          title: text.auroc,
+          kind: 'number',
+          cell: (c) => (c.auroc ? (100 * c.auroc).toFixed(1) : '–'),
+        },
+      ]}
+    />
+  )
+}

@@ -1,0 +1,64 @@
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { Caption, Preview } from './Preview.tsx'
+import type { Sample } from './samples.ts'
+import type { Teaching } from './useTeaching.ts'
+
+export const advisedImages = 20
+
+/** The samples, with those first that need a look. */
+export function Tiles({ teaching }: { teaching: Teaching }) {
+  const text = useTexts(texts)
+  const { samples, good, problem, screened } = teaching
+  const warnings = (sample: Sample) => screened(sample)?.warnings.length ?? 0
+  const isBad = (sample: Sample) => Number(sample.label === 'bad')
+  const doubt = (sample: Sample) => (screened(sample)?.score ?? 0) * (isBad(sample) ? -1 : 1)
+  return (
+    <>
+      {problem && (
+        <p className="hint" role="alert">
+          {problem}
+        </p>
+      )}
+      <ul className="teach-tiles">
+        {samples
+          .toSorted(
+            (a, b) => warnings(b) - warnings(a) || isBad(b) - isBad(a) || doubt(b) - doubt(a),
+          )
+          .map((sample) => (
+            <Tile key={sample.id} sample={sample} teaching={teaching} />
+          ))}
+      </ul>
+      {good.length > 0 && good.length < advisedImages && <p className="muted">{text.fewImages}</p>}
+    </>
+  )
+}
+
+/** A training image with its warnings, and the choice of its label. */
+function Tile({ sample, teaching }: { sample: Sample; teaching: Teaching }) {
+  const text = useTexts(texts)
+  const screened = teaching.screened(sample)
+  const shown = screened?.learned === false && teaching.isCurrent ? 'out' : sample.label
+  const boxes = sample.label === 'bad' ? sample.boxes : undefined
+  return (
+    <li className={`is-${shown} ${screened?.warnings.length ? 'warned' : ''}`}>
+      <button title={text.enlarge} onClick={() => teaching.show([sample])}>
+        <Preview sample={sample} screened={screened} boxes={boxes} />
+      </button>
+      <Caption sample={sample} screened={screened} />
+      <div className="teach-choice" role="group" aria-label={sample.name}>
+        {(['good', 'bad', 'out'] as const).map((label) => (
+          <button
+            key={label}
+            className="tool-button"
+            aria-pressed={label === shown}
+            disabled={label === sample.label && label !== shown}
+            onClick={() => teaching.change(sample.id, { label })}
+          >
+            {text.labels[label]}
+          </button>
+        ))}
+      </div>
+    </li>
+  )
+}
