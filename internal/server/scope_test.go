@@ -18,7 +18,8 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 		for call, right := range secure.Calls() {
 			want := codes.OK
 			about := func(subject string) bool { return strings.Contains(strings.ToLower(server.CallOf(call)), subject) }
-			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
+			isReport := about("replay") && !about("unproven") // a report covers all lines
+			if !role.Grants(right) || right == access.Audit || isReport ||
 				about("checkdraft") ||
 				right == access.Manage && !about("camera") && !about("containment") && !about("challenge") &&
 					!about("station") ||

@@ -43,7 +43,7 @@ def split(parts, rng):
 def measure(client, good, bad):
     """Returns the figures of Client.evaluate and each image's score, from one pass."""
     answers = client.stream(good + bad)[0]
-    scores = np.array([max((d["score"] for d in a.get("defects") or []), default=0) for a in answers])
+    scores = np.array([client.score(a) for a in answers])
     called = np.array([a["verdict"] != "PASS" for a in answers])
     n = len(good)
     return {

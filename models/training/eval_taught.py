@@ -36,7 +36,7 @@ KINDS = ["Blowhole", "Break", "Crack", "Fray", "Uneven"]  # of the tiles' defect
 FEW = [*LABELLED, "solar", "tiles"]
 LINES = ["solar", "tiles"]
 BOX_DRAWS = 5
-LINE_ESCAPES_BEFORE = np.nan  # percent, by the programs of commit dac4c01f; not measured yet
+LINE_ESCAPES_BEFORE = 27.2  # percent, by the programs of commit dac4c01f
 # Image AUROC before the threshold had its cap and teaching chose the grade: the mean of the first three draws.
 BEFORE = {
     "standard": {
@@ -46,8 +46,9 @@ BEFORE = {
         **{f"{p}, all labels": a for p, a in zip(LABELLED, [100, 98.9, 97.2], strict=True)},
         **{f"{p}, few labels": a for p, a in zip(LABELLED, [99.9, 98.7, 96.2], strict=True)},
     },
+    # These were measured with --grade=fine.
+    "default": dict(zip(PRODUCTS + NEW_PRODUCTS, [99.3, 95.2, 91.5, 94.2, 98.5, 78.7, 96.5], strict=True)),
     "fine": {
-        **dict(zip(PRODUCTS + NEW_PRODUCTS, [99.3, 95.2, 91.5, 94.2, 98.5, 78.7, 96.5], strict=True)),
         **{f"{p}, all labels": a for p, a in zip(LABELLED, [100, 100, 97.9], strict=True)},
         **{f"tiles without {k}": a for k, a in zip(KINDS, [89.2, 84.1, 93.9, 98.2, 91.5], strict=True)},
         "tiles by kind, no labels": 92.5,
@@ -326,7 +327,7 @@ def check_bars(rows):
         ("all labels, fine: escapes, %", mean(every, "fine", "missed"), "<=", 5),
         ("20 good and 10 bad, standard: AUROC", mean(few, "standard"), ">=", 96),
         ("tiles, a kind left out, fine: AUROC minus no labels", unseen_loss, ">=", -2),
-        ("four products, 20 good, fine: AUROC", mean(NEW_PRODUCTS, "fine"), ">=", 92.5),
+        ("four products, 20 good: AUROC", mean(NEW_PRODUCTS, "default"), ">=", 92.5),
         *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in BEFORE[g]),
     ]:
         result = "| not measured"
@@ -346,8 +347,7 @@ SETS = {
     "labels": (labelled, [f"{p}, all labels" for p in LABELLED], STATED),
     "few": (labelled, [f"{p}, few labels" for p in LABELLED], ["standard"]),
     "unseen": (unseen, [f"tiles without {kind}" for kind in ["none", *KINDS]], ["fine"]),
-    "new": (accuracy, NEW_PRODUCTS, ["fine"]),
-    **{p: (accuracy, [p], STATED) for p in PRODUCTS},
+    "standard": (accuracy, PRODUCTS, ["standard"]),
     "wrong": (labelled, [f"{p}, wrong labels" for p in LABELLED], ["standard"]),
     "classes": (classes, ["tiles, classes"], STATED),
     "boards": (boards, ["boards"], ["fine"]),

@@ -137,6 +137,11 @@ class Client:
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as r:
             return json.load(r)
 
+    def score(self, answer):
+        """Returns a frame's highest score from its record. The answer itself has only the defects that were called."""
+        judgements = self.call(f"results/{answer['result_id']}")["result"]["judgements"]
+        return max((d["score"] for j in judgements for d in j["defects"]), default=0)
+
     def learn(self):
         """Learns from the decisions, activates whatever is proposed, and returns what the command printed."""
         settings = [f"--set=node.data_dir={self.data}", f"--set=listen.grpc={self.grpc}"]
