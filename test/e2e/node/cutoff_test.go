@@ -70,6 +70,7 @@ func TestCutOffNodePassesNothingBesideAPeerWithTheDatabase(t *testing.T) {
 	linkB.Cut(false)
 	hears("the cell stops when only node b has it again", tied, inspection.ReasonCutOff)
 	linkA.Cut(false)
+	b.WaitHTTPOK("/v1/results") // its peers may hear of its contact one heartbeat before it answers again
 	testutil.WaitFor(t, "a release reaches all nodes", func() bool { return release() == "" })
 	hears("the cell goes on", tied, "")
 	if r := b.Result(refused.Answer.ID); r.Effective.Reason != inspection.ReasonCutOff {
