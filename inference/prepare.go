@@ -129,6 +129,11 @@ func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*mode
 			in.colour = l.specs[0].Colour
 		}
 	}
+	for _, t := range r.Tools {
+		if t.Colour && in.colour == imaging.Gray {
+			in.colour = imaging.RGB
+		}
+	}
 	if len(r.Tools) == 0 {
 		in.model = in.models[0]
 	} else {

@@ -112,12 +112,15 @@ func (t *regionTask) Fill(worker int, slots [][]byte) error {
 	f := t.frame
 	th := f.engine.workerStates[worker]
 	start := time.Now()
-	if err := f.reference.cut(th.crop, f.pixels, f.pose, t.area); err != nil {
-		return err
+	crop := &regionCrop{task: t, worker: th}
+	if t.model != nil {
+		if err := crop.cut(); err != nil {
+			return err
+		}
 	}
 	t.started = time.Now()
 	checker := f.in.recipe.Tools[t.region.Tool].Checker
-	output, err := checker.Run(regionCrop{&t.region, th})
+	output, err := checker.Run(crop)
 	t.output.Output = output
 	t.timings.ComputeInfer = time.Since(t.started)
 	if err == nil && t.model != nil {
@@ -127,15 +130,41 @@ func (t *regionTask) Fill(worker int, slots [][]byte) error {
 	return err
 }
 
-// regionCrop is the inspection.Crop that a worker has just cut.
+// regionCrop is the inspection.Crop of a task. It is cut on demand, because some tools read only the frame.
 type regionCrop struct {
-	region *inspection.Region
+	task   *regionTask
 	worker *workerState
+	isCut  bool
 }
 
-func (c regionCrop) Region() inspection.Region { return *c.region }
+func (c *regionCrop) cut() error {
+	if c.isCut {
+		return nil
+	}
+	f := c.task.frame
+	err := f.reference.cut(c.worker.crop, f.pixels, f.pose, c.task.area)
+	c.isCut = err == nil
+	return err
+}
 
-func (c regionCrop) Grey() (*image.Gray, error) { return c.worker.imaging.Grey(c.worker.crop) }
+func (c *regionCrop) Region() inspection.Region { return c.task.region }
+
+func (c *regionCrop) Grey() (*image.Gray, error) {
+	if err := c.cut(); err != nil {
+		return nil, err
+	}
+	return c.worker.imaging.Grey(c.worker.crop)
+}
+
+func (c *regionCrop) Frame() (inspection.Pixels, inspection.Pose) {
+	f := c.task.frame
+	return inspection.Pixels{
+		Size:     inspection.Size{Width: f.pixels.Width(), Height: f.pixels.Height()},
+		Bytes:    f.pixels.Bytes(),
+		Channels: f.pixels.Channels(),
+		BGR:      !f.pixels.IsRGB(),
+	}, f.pose
+}
 
 func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 	t.frame.engine.recordAliasing(t.model, t.area.Size(), t.area.Size())

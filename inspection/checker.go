@@ -21,6 +21,29 @@ type Crop interface {
 	Region() Region
 	// Grey returns the pixels as 8-bit luma. They are valid until Checker.Run returns, and must not be changed.
 	Grey() (*image.Gray, error)
+	// Frame returns the whole frame, neither resampled nor masked, and the pose that maps the region into it. The
+	// region may reach beyond the frame; the recipe then refuses it. The pixels are valid as those of Grey.
+	Frame() (Pixels, Pose)
+}
+
+// Pixels is a decoded image with 8 bits a channel, row after row without padding.
+type Pixels struct {
+	Size
+	Bytes    []byte
+	Channels int  // 1 or 3; always 3 for a Tool with Colour
+	BGR      bool // blue comes first, not red
+}
+
+// RGB returns the red, green and blue of a pixel within the image.
+func (p *Pixels) RGB(x, y int) (r, g, b uint8) {
+	at := p.Bytes[(y*p.Width+x)*p.Channels:]
+	switch {
+	case p.Channels == 1:
+		return at[0], at[0], at[0]
+	case p.BGR:
+		return at[2], at[1], at[0]
+	}
+	return at[0], at[1], at[2]
 }
 
 // ToolResult is what a tool says of one region. The zero value has checked nothing, and is UNDETERMINED.

@@ -34,6 +34,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 			codes:         c.codes,
 		}
 		output := o.Regions[g.Name]
+		output.PxPerMM = c.scale
 		switch {
 		case !c.geometryValid && len(c.refusals) > 0 && !output.Completed: // the reason is known
 			c.regions = append(c.regions, part.regionResult())

@@ -224,6 +224,7 @@ type Observation struct {
 	Regions map[string]Observation
 	Output  any      // of Checker.Run, for a region
 	Stated  Identity // the serial and the lot that the frame came with
+	PxPerMM float64  // Recipe.Scale of the view, for Checker.Judge
 }
 
 // Ruling is the result of Recipe.Judge.

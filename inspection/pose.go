@@ -1,6 +1,8 @@
 package inspection
 
 import (
+	"image"
+	"iter"
 	"math"
 	"slices"
 )
@@ -26,6 +28,14 @@ func (p Pose) ToTemplate(q Point) Point {
 	x := q.X - p.X
 	y := q.Y - p.Y
 	return Point{X: cos*x + sin*y, Y: cos*y - sin*x}
+}
+
+// AreaToFrame maps a polygon of the template to the frame.
+func (p Pose) AreaToFrame(polygon []Point) (a Area) {
+	for _, corner := range polygon {
+		a.Polygon = append(a.Polygon, p.ToFrame(corner))
+	}
+	return a
 }
 
 // BoxToFrame returns the smallest box of the frame around a box of the template. It is not clipped.
@@ -67,6 +77,35 @@ func (a Area) Bounds() Box {
 
 // Contains reports whether a point is inside the area. The result is undefined on its edge.
 func (a Area) Contains(p Point) bool { return Region{Polygon: a.Polygon}.contains(p) }
+
+// Spans yields the pixels of clip whose centres lie in the area, as rectangles that are one row high. It is a scan-line
+// fill with the even-odd rule.
+func (a Area) Spans(clip image.Rectangle) iter.Seq[image.Rectangle] {
+	return func(yield func(image.Rectangle) bool) {
+		var ends []int
+		rows := Region{Polygon: a.Polygon}.Rect().Intersect(clip)
+		for y := rows.Min.Y; y < rows.Max.Y; y++ {
+			ends = a.appendCrossings(ends[:0], float64(y)+0.5)
+			slices.Sort(ends)
+			for pair := range slices.Chunk(ends, 2) {
+				if span := image.Rect(pair[0], y, pair[1], y+1).Intersect(clip); !span.Empty() && !yield(span) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// appendCrossings appends, for each edge that crosses the line at y, the first column whose centre is not left of it.
+func (a Area) appendCrossings(columns []int, y float64) []int {
+	for i, p := range a.Polygon {
+		if q := a.Polygon[(i+1)%len(a.Polygon)]; (p.Y > y) != (q.Y > y) {
+			x := p.X + (y-p.Y)/(q.Y-p.Y)*(q.X-p.X)
+			columns = append(columns, int(math.Ceil(x-0.5)))
+		}
+	}
+	return columns
+}
 
 func (a Area) equal(other Area) bool {
 	return a.Template == other.Template && slices.Equal(a.Polygon, other.Polygon)

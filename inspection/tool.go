@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Tool says how the regions that name it are checked. Model, Classes and Identity are services that any kind may use.
+// Tool says how the regions that name it are checked. The fields from Model on are services that any kind may use.
 // Code outside a kind's package asks for these, and never for the kind.
 type Tool struct {
 	Kind    string  // as the recipe names it
@@ -22,6 +22,7 @@ type Tool struct {
 	Model    ModelSelector        // through which the engine runs each crop; zero: none
 	Classes  map[string]ClassRule // for ToolResult.Scored, as Recipe.Classes
 	Identity IdentityRule         // for ToolResult.Reading
+	Colour   bool                 // frames are decoded in colour, also where no model needs that
 }
 
 // plainTool has none of Tool's methods.
@@ -266,7 +267,9 @@ func (r *Recipe) sameCrops(other *Recipe) bool {
 		return slices.DeleteFunc(slices.Clone(regions), func(g Region) bool { return g.Tool == "" })
 	}
 	return slices.EqualFunc(withTool(r.Regions), withTool(other.Regions), func(a, b Region) bool {
-		return a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect() &&
-			r.Tools[a.Tool].Kind == other.Tools[b.Tool].Kind && r.Tools[a.Tool].Model == other.Tools[b.Tool].Model
+		ours := r.Tools[a.Tool]
+		theirs := other.Tools[b.Tool]
+		sameInput := ours.Kind == theirs.Kind && ours.Model == theirs.Model && ours.Colour == theirs.Colour
+		return sameInput && a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect()
 	})
 }

@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"math"
 	"strconv"
 	"strings"
 )
@@ -14,6 +15,15 @@ type Value struct {
 	Min    *float64 `json:"min,omitempty"`  // the lowest number that passes; nil: no limit
 	Max    *float64 `json:"max,omitempty"`  // the highest
 	Text   string   `json:"text,omitempty"`
+}
+
+// Rounded returns a number or a limit for a Value, with so many decimals.
+func Rounded(x float64, decimals int) *float64 {
+	scale := math.Pow10(decimals)
+	if x = math.Round(x*scale) / scale; x == 0 {
+		return new(0.0) // never "-0"
+	}
+	return &x
 }
 
 // The classes of a defect that stands for a number outside its limits.

@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -80,6 +81,15 @@ func (s Settings) Mapping(key string, keys any) Settings {
 	return s
 }
 
+// Mappings returns the list of mappings under a key. keys is the struct that declares the keys of each.
+func (s Settings) Mappings(key string, keys any) (all []Settings) {
+	for i, n := range s.object.list(key) {
+		path := fmt.Sprintf("%s[%d]", s.object.name(key), i)
+		all = append(all, Settings{s.parser, s.parser.object(n, path, keysOfType(reflect.TypeOf(keys))...)})
+	}
+	return all
+}
+
 // Has reports whether a key is present.
 func (s Settings) Has(key string) bool { return s.object.has(key) }
 
@@ -99,6 +109,34 @@ func (s Settings) Choice(key string, words ...string) string { return s.object.c
 
 // Number reads a number from lo to hi, both included.
 func (s Settings) Number(key string, lo, hi float64) float64 { return s.object.number(key, lo, hi, 0) }
+
+// Numbers reads a list of n numbers from lo to hi. It always returns n.
+func (s Settings) Numbers(key string, n int, lo, hi float64) []float64 {
+	numbers := make([]float64, n)
+	list := s.object.list(key)
+	if len(list) != n {
+		if s.Has(key) && s.object.at(key).Kind == yaml.SequenceNode {
+			s.Fail(key, fmt.Sprintf("write %d numbers", n), "it has %d", len(list))
+		}
+		return numbers
+	}
+	for i, element := range list {
+		numbers[i], _ = s.parser.value(element, s.object.name(key), lo, hi)
+	}
+	return numbers
+}
+
+// Box reads [left, top, right, bottom] in px.
+func (s Settings) Box(key string) inspection.Box {
+	const farthest = 1 << 20
+	before := len(s.parser.errs)
+	at := s.Numbers(key, 4, 0, farthest)
+	isEmpty := at[0] >= at[2] || at[1] >= at[3]
+	if isEmpty && s.Has(key) && len(s.parser.errs) == before {
+		s.Fail(key, "write [left, top, right, bottom]", "it is empty")
+	}
+	return inspection.Box{X1: at[0], Y1: at[1], X2: at[2], Y2: at[3]}
+}
 
 // Text reads any text. remedy is for a value of another type.
 func (s Settings) Text(key, remedy string) string {

@@ -36,4 +36,10 @@ choice_codes() { # Real and generated codes, read through a node
   go test -vet=off -run '^$' -bench Read -benchtime 5x ./inference/tools/code
 }
 
+choice_tools() { # Real parts, measured and counted through a node
+  make -s setup
+  INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
+    go_acceptance -p 1 -run '^(TestToolBars|TestCirclesOfNIST)$' ./inference/tools/gauge ./test/acceptance
+}
+
 choose SUITE "$1"

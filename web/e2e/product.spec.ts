@@ -202,6 +202,64 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
 })
 
+test('a gauge is set from a master, a colour from a good part, and objects are counted', async ({
+  node,
+  page,
+  review,
+}) => {
+  await open(review, node, 'eva', 'products/lid')
+  const tryDisc = async (radius: number, colour: string) => {
+    const url = await page.evaluate(
+      (disc) => {
+        const canvas = document.createElement('canvas')
+        canvas.width = canvas.height = disc.side
+        const pen = canvas.getContext('2d')!
+        pen.fillStyle = 'gainsboro'
+        pen.fillRect(0, 0, disc.side, disc.side)
+        pen.fillStyle = disc.colour
+        pen.arc(240, 320, disc.radius, 0, 2 * Math.PI)
+        pen.fill()
+        return canvas.toDataURL()
+      },
+      { radius, colour, side },
+    )
+    const file = node.path(`${colour}-${radius}.png`)
+    writeFileSync(file, url.split(',')[1], 'base64')
+    await page.getByLabel('Test image', { exact: true }).setInputFiles(file)
+  }
+  const tool = page.getByRole('combobox', { name: 'Tool', exact: true })
+  const row = page.getByRole('row', { name: /^plate / })
+  await tab(page, 'Budget and limits').click()
+  await page.getByLabel('Budget, ms').fill('30000')
+  await page.getByLabel(/per m/).fill('10')
+  await tab(page, 'Regions').click()
+  await review.button(/^plate/).click()
+
+  await tool.selectOption('new:diameter')
+  await page.getByRole('combobox', { name: 'Unit', exact: true }).selectOption('mm')
+  await page.getByLabel('Nominal').fill('2.5')
+  await page.getByLabel('Tolerance').fill('0.05')
+  await tryDisc(12, 'navy')
+  await expect(row).toContainText('Below the limit')
+  await page.getByLabel('True size').fill('2.5')
+  await review.button('Add as master').click()
+  await expect(row).toContainText('diameter 2.5 mm (limits 2.45 to 2.55)')
+  await auditConsole(review, 'product-gauge')
+  await tryDisc(13, 'navy')
+  await expect(row).toContainText('Above the limit')
+
+  await tool.selectOption('new:count')
+  await page.getByLabel('Diameter if round').fill('26')
+  await expect(row).toContainText('count 1 ')
+
+  await tool.selectOption('new:colour')
+  await expect(row).toContainText('Above the limit')
+  await review.button('Take the colour of the test image').click()
+  await expect(row).toContainText('Pass')
+  await tryDisc(19, 'firebrick')
+  await expect(row).toContainText('Above the limit')
+})
+
 test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
   node,
   page,

@@ -4,7 +4,6 @@ package brightness
 
 import (
 	"math"
-	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -39,7 +38,7 @@ type total struct{ sum, pixels int64 }
 
 func (checker) Load() error { return nil }
 
-// Run adds up the pixels whose centres lie in the region, by a scan-line fill with the even-odd rule.
+// Run adds up the pixels whose centres lie in the region.
 func (checker) Run(crop inspection.Crop) (any, error) {
 	grey, err := crop.Grey()
 	if err != nil {
@@ -48,30 +47,14 @@ func (checker) Run(crop inspection.Crop) (any, error) {
 	region := crop.Region()
 	area := region.Rect()
 	var t total
-	var ends []int
-	for y := range area.Dy() {
-		row := grey.Pix[y*grey.Stride:]
-		ends = appendCrossings(ends[:0], region.Polygon, float64(area.Min.Y+y)+0.5)
-		slices.Sort(ends)
-		for span := range slices.Chunk(ends, 2) {
-			for _, v := range row[span[0]-area.Min.X : span[1]-area.Min.X] {
-				t.sum += int64(v)
-			}
-			t.pixels += int64(span[1] - span[0])
+	for span := range (inspection.Area{Polygon: region.Polygon}).Spans(area) {
+		from := span.Min.Sub(area.Min)
+		for _, v := range grey.Pix[grey.PixOffset(from.X, from.Y):][:span.Dx()] {
+			t.sum += int64(v)
 		}
+		t.pixels += int64(span.Dx())
 	}
 	return t, nil
-}
-
-// appendCrossings appends, for each edge that crosses the line at y, the first column whose centre is not left of it.
-func appendCrossings(columns []int, polygon []inspection.Point, y float64) []int {
-	for i, a := range polygon {
-		if b := polygon[(i+1)%len(polygon)]; (a.Y > y) != (b.Y > y) {
-			x := a.X + (y-a.Y)/(b.Y-a.Y)*(b.X-a.X)
-			columns = append(columns, int(math.Ceil(x-0.5)))
-		}
-	}
-	return columns
 }
 
 // Judge gives the value "brightness", rounded to a tenth of a grey value.
@@ -80,8 +63,8 @@ func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
 	if t.pixels == 0 {
 		return inspection.ToolResult{Undetermined: "it is too thin to hold a pixel: draw it larger"}
 	}
-	mean := math.Round(10*float64(t.sum)/float64(t.pixels)) / 10
+	mean := inspection.Rounded(float64(t.sum)/float64(t.pixels), 1)
 	return inspection.ToolResult{
-		Values: []inspection.Value{{Name: "brightness", Number: &mean, Min: c.min, Max: c.max}},
+		Values: []inspection.Value{{Name: "brightness", Number: mean, Min: c.min, Max: c.max}},
 	}
 }

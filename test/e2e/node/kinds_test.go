@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"slices"
 	"strings"
 	"testing"
 
@@ -61,6 +62,45 @@ func TestValuesReachRecordExportAndMessage(t *testing.T) {
 		values := resp.GetPart().GetDetails().GetValues()
 		if len(values) != 1 || values[0].GetValue().Number == nil || values[0].GetValue().GetNumber() != float64(grey) {
 			t.Errorf("grey value %d: the part's message has %v", grey, values)
+		}
+	}
+}
+
+// A recipe without a model is otherwise decoded in grey. The gauge and the count then read colour pixels too.
+func TestColourGaugeAndCountShareAFrame(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("cap.yaml", fmt.Sprintf(`name: cap
+budget: %v
+image: {size: [80, 40]}
+px_per_mm: 10
+regions:
+  - {name: paint, tool: red, box: [30, 10, 40, 30]}
+  - {name: across, tool: wide, box: [5, 5, 75, 35]}
+  - {name: all, tool: one, box: [0, 0, 80, 40]}
+tools:
+  red: {colour: {lab: [39.1, 55.9, 37.6], max_delta_e: 1}}
+  wide: {gauge: {measure: width, object: bright, unit: mm, nominal: 3, tolerance: 0.01, max_deviation: 0.1}}
+  one: {count: {object: bright, min: 1, min_area_px: 1200, max_area_px: 1200}}
+`, testutil.LongBudget))
+	n.Start().WaitRecipeReady("cap")
+	cam := n.NewCamera("cam-1")
+	row := slices.Concat(make([]byte, 3*20), slices.Repeat([]byte{178, 34, 34}, 30), make([]byte, 3*30))
+	for format, want := range map[inspection.PixelFormat]string{
+		inspection.RGB8: "[PASS PASS PASS]",
+		inspection.BGR8: "[FAIL PASS PASS]",
+	} {
+		im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: format, Width: 80, Height: 40, Stride: 240}
+		pixels := slices.Repeat(row, 40)
+		pixels[0] = byte(format) % 2 // so that it is no repeated image
+		im.Data = inspection.NewBuffer(nil, pixels)
+		r := n.Result(n.Judge(cam, inspection.Frame{Recipe: "cap", Image: im}).Answer.ID)
+		var got []inspection.Verdict
+		for _, g := range r.MeasuredRegions() {
+			got = append(got, g.Verdict)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("%v: got %v (%s), want %s", format, got, r.Primary().Detail, want)
 		}
 	}
 }

@@ -83,6 +83,8 @@ export const en = (part: string) => ({
     surplus: 'Too many',
     below_limit: 'Below the limit',
     above_limit: 'Above the limit',
+    edge_gap: 'Gap in the edge',
+    unknown_object: 'Unknown object',
     code_unread: 'Unreadable code',
     code_ambiguous: 'Two different codes',
     code_wrong: 'Wrong code',

@@ -75,6 +75,8 @@ export const zh = (part: string): Texts => ({
     surplus: '多余',
     below_limit: '低于下限',
     above_limit: '高于上限',
+    edge_gap: '边缘不连续',
+    unknown_object: '不明物体',
     code_unread: '无法读码',
     code_ambiguous: '有两个不同的码',
     code_wrong: '码内容错误',

@@ -107,6 +107,7 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
     models.some((m) => m.ref.name === model && m.task === 'anomaly')
   const editing: Editing = {
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
+    tried: judgement?.regions ?? [],
     outdated: Object.keys(crops).filter(
       (model) => isTaught(model) && edit.taught[model] && edit.taught[model] !== crops[model],
     ),

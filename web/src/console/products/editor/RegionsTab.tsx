@@ -191,7 +191,13 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
               onRemove={remove}
             />
           )}
-          {(tool || showsWhole) && <ToolSettings tool={tool} shownKey={shownKey} />}
+          {(tool || showsWhole) && (
+            <ToolSettings
+              tool={tool}
+              region={selected ? textAt(recipe, [...selected.path, 'name']) : ''}
+              shownKey={shownKey}
+            />
+          )}
           {(selected ? selected.kind !== 'region' : selectedID === locator) && <LocatorSettings />}
         </fieldset>
       </div>

@@ -5,9 +5,9 @@ import { useEditing } from './context.ts'
 import { NameSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { keysAt, renameTool, toolPath } from './recipe.ts'
-import { toolKinds } from './toolKinds.ts'
+import { toolKinds, type ToolFormProps } from './toolKinds.ts'
 
-export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: string }) {
+export function ToolSettings({ tool, ...shown }: Omit<ToolFormProps, 'path'>) {
   const text = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const path = toolPath(tool)
@@ -25,7 +25,7 @@ export function ToolSettings({ tool, shownKey }: { tool: string; shownKey: strin
         />
       )}
       {kind ? (
-        <kind.Form tool={tool} path={path} shownKey={shownKey} />
+        <kind.Form tool={tool} path={path} {...shown} />
       ) : (
         <Note tone="neutral">{text.noForm}</Note>
       )}

@@ -1,5 +1,5 @@
 import { createContext, useContext } from 'react'
-import type { Model, RecipeProblem } from '../../../wire.gen.ts'
+import type { Model, RecipeProblem, RegionResult } from '../../../wire.gen.ts'
 import type { Edit } from './edits.ts'
 import type { Recipe } from './recipe.ts'
 
@@ -16,6 +16,8 @@ export interface Editing {
   outdated: string[]
   /** All versions of the plant. */
   models: Model[]
+  /** What the tools give for the test image. Empty while it is being judged. */
+  tried: RegionResult[]
   /** Changes with the same source, one after another, are undone together. */
   change(to: (edit: Edit) => Partial<Edit>, source?: string): void
   changeText(to: (yaml: string) => string, source?: string): void
@@ -24,6 +26,12 @@ export interface Editing {
 export const EditingContext = createContext<Editing | null>(null)
 
 export const useEditing = () => useContext(EditingContext)!
+
+/** The number of a name that the test image gives in a region, if any. */
+export function useTried(region: string) {
+  const values = useEditing().tried.find(({ name }) => name === region)?.values
+  return (name: string) => values?.find((value) => value.name === name)?.number
+}
 
 export const describeProblem = ({ field, problem, remedy }: RecipeProblem, withField = true) =>
   [withField && field, problem.replace(/^prepare recipe .*?: (invalid: )?/, ''), remedy]

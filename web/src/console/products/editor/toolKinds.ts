@@ -7,6 +7,8 @@ import type { Path } from './yamlEdit.ts'
 
 export interface ToolFormProps {
   tool: string
+  /** The name of the selected region. */
+  region: string
   /** Of the tool's settings in the recipe. */
   path: Path
   /** Of the template that is shown. */

@@ -1,0 +1,165 @@
+// Package colour is the kind of tool that compares the mean colour of a region with a taught one, by CIEDE2000. It
+// takes the camera's pixels as sRGB.
+package colour
+
+import (
+	"image"
+	"math"
+	"slices"
+
+	"github.com/lucasb-eyer/go-colorful"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func init() {
+	recipe.RegisterTool(recipe.ToolKind{Name: "colour", Keys: toolKeys{}, Parse: parse})
+}
+
+type toolKeys struct {
+	// The tool gives the mean colour of each region as `L`, `a` and `b`, and its difference from the taught one as
+	// `delta_e`. A grey frame, or a region that is mostly overexposed, is UNDETERMINED. Required.
+	Colour colourKeys `yaml:"colour"`
+}
+
+type colourKeys struct {
+	// The taught colour: what the tool gives for a good part. Values: CIELAB under D65, as `[L, a, b]`. Required.
+	Lab []float64 `yaml:"lab"`
+	// A larger difference is FAIL. Without a white patch, 10 % more light gives about 2. Values: CIEDE2000, 0.1 to 50.
+	// Required.
+	MaxDeltaE float64 `yaml:"max_delta_e"`
+	// A white patch on the machine, which cancels changes of the light. It does not follow the part. Teach the colour
+	// again after setting it. Values: `[left, top, right, bottom]` in px of the frame. Default: none.
+	White []float64 `yaml:"white"`
+}
+
+func parse(tool recipe.Settings) inspection.Tool {
+	s := tool.Mapping("colour", colourKeys{})
+	s.Require("lab", "write [50, 0, 0], try a good part, and copy its L, a and b")
+	s.Require("max_delta_e", "write the largest difference that passes, such as 5")
+	return inspection.Tool{Colour: true, Checker: checker{
+		taught: lab(s.Numbers("lab", 3, -400, 400)),
+		limit:  s.Number("max_delta_e", 0.1, 50),
+		white:  s.Box("white"),
+	}}
+}
+
+// lab is a colour in CIELAB, with L = 100 for white.
+type lab [3]float64
+
+// labUnit is what the library counts as 1.
+const labUnit = 100
+
+func (c lab) colour() colorful.Color { return colorful.Lab(c[0]/labUnit, c[1]/labUnit, c[2]/labUnit) }
+
+func (c lab) deltaE(other lab) float64 { return labUnit * c.colour().DistanceCIEDE2000(other.colour()) }
+
+type checker struct {
+	taught lab
+	limit  float64
+	white  inspection.Box // zero: none
+}
+
+type measurement struct {
+	mean    lab
+	refusal string
+}
+
+const (
+	// A region may have highlights. The patch may not: it must follow the light.
+	maxClippedOfRegion = 0.5
+	maxClippedOfWhite  = 0.05
+	// minWhite is the least linear value of each channel of the patch. It is a grey value of 100.
+	minWhite = 0.127
+)
+
+func (checker) Load() error { return nil }
+
+// Run averages in linear RGB, as a lens that is out of focus does.
+func (c checker) Run(crop inspection.Crop) (any, error) {
+	frame, pose := crop.Frame()
+	rgb, clipped := average(&frame, pose.AreaToFrame(crop.Region().Polygon))
+	var m measurement
+	switch {
+	case math.IsNaN(clipped):
+		m.refusal = "it is too thin to hold a pixel: draw it larger"
+	case clipped > maxClippedOfRegion:
+		m.refusal = "it is overexposed, which changes its colour: shorten the exposure"
+	case isGrey(&frame):
+		m.refusal = "the frame has no colour: set the camera to a colour or Bayer pixel format"
+	case c.white != inspection.Box{}:
+		m.refusal = c.balance(&frame, &rgb)
+	}
+	l, a, b := colorful.XyzToLab(colorful.LinearRgbToXyz(rgb[0], rgb[1], rgb[2]))
+	m.mean = lab{labUnit * l, labUnit * a, labUnit * b}
+	return m, nil
+}
+
+// balance divides each channel by that of the white patch, or says why it cannot.
+func (c checker) balance(frame *inspection.Pixels, rgb *[3]float64) (refusal string) {
+	white, clipped := average(frame, inspection.BoxArea(c.white))
+	switch {
+	case math.IsNaN(clipped), c.white.X2 > float64(frame.Width), c.white.Y2 > float64(frame.Height):
+		return "the frame does not show the white patch: correct its box"
+	case clipped > maxClippedOfWhite:
+		return "the white patch is overexposed: shorten the exposure"
+	case slices.Min(white[:]) < minWhite:
+		return "the white patch is dark: uncover it, or add light"
+	}
+	for i := range rgb {
+		rgb[i] /= white[i]
+	}
+	return ""
+}
+
+// average returns the mean linear RGB of an area, and the share of its pixels with a clipped channel. All are NaN if
+// it has no pixel.
+func average(frame *inspection.Pixels, area inspection.Area) (rgb [3]float64, clipped float64) {
+	const clippedFrom = 254 // JPEG rounds
+	var histogram [256][3]int
+	pixels := 0.0
+	for span := range area.Spans(image.Rect(0, 0, frame.Width, frame.Height)) {
+		pixels += float64(span.Dx())
+		for x := span.Min.X; x < span.Max.X; x++ {
+			r, g, b := frame.RGB(x, span.Min.Y)
+			histogram[r][0]++
+			histogram[g][1]++
+			histogram[b][2]++
+			if max(r, g, b) >= clippedFrom {
+				clipped++
+			}
+		}
+	}
+	for value, counts := range histogram {
+		linear, _, _ := colorful.Color{R: float64(value) / math.MaxUint8}.LinearRgb()
+		for i, n := range counts {
+			rgb[i] += linear * float64(n) / pixels
+		}
+	}
+	return rgb, clipped / pixels
+}
+
+// isGrey finds a camera that sends no colour. Through it, a red part could pass for a grey one.
+func isGrey(frame *inspection.Pixels) bool {
+	for pixel := range slices.Chunk(frame.Bytes, frame.Channels) {
+		if slices.Min(pixel) != slices.Max(pixel) {
+			return false
+		}
+	}
+	return true
+}
+
+// Judge gives the values delta_e, L, a and b.
+func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
+	m, ran := o.Output.(measurement)
+	if !ran || m.refusal != "" {
+		return inspection.ToolResult{Undetermined: m.refusal}
+	}
+	return inspection.ToolResult{Values: []inspection.Value{
+		{Name: "delta_e", Number: inspection.Rounded(c.taught.deltaE(m.mean), 2), Max: &c.limit},
+		{Name: "L", Number: inspection.Rounded(m.mean[0], 2)},
+		{Name: "a", Number: inspection.Rounded(m.mean[1], 2)},
+		{Name: "b", Number: inspection.Rounded(m.mean[2], 2)},
+	}}
+}

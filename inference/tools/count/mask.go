@@ -1,0 +1,205 @@
+package count
+
+import (
+	"iter"
+	"math"
+	"math/cmplx"
+	"slices"
+)
+
+// mask is a binary image, row after row. A pixel is named by its index.
+type mask struct {
+	width int
+	set   []bool
+}
+
+// neighbours returns the four pixels beside one. At the border, the pixel itself stands for a missing one.
+func (m mask) neighbours(at int) [4]int {
+	x := at % m.width
+	lastRow := len(m.set) - m.width
+	return [4]int{at - min(x, 1), at + min(m.width-1-x, 1), max(at-m.width, x), min(at+m.width, lastRow+x)}
+}
+
+// components yields the pixels of each 4-connected area with a value. The slice is reused.
+func (m mask) components(value bool) iter.Seq[[]int] {
+	return func(yield func([]int) bool) {
+		seen := make([]bool, len(m.set))
+		var pixels []int
+		for first := range m.set {
+			if seen[first] || m.set[first] != value {
+				continue
+			}
+			seen[first] = true
+			pixels = append(pixels[:0], first)
+			for i := 0; i < len(pixels); i++ {
+				for _, next := range m.neighbours(pixels[i]) {
+					if !seen[next] && m.set[next] == value {
+						seen[next] = true
+						pixels = append(pixels, next)
+					}
+				}
+			}
+			if !yield(pixels) {
+				return
+			}
+		}
+	}
+}
+
+// fartherThan returns the pixels that have no pixel of a value within a radius. Beyond the border there is none.
+func (m mask) fartherThan(radius float64, value bool) mask {
+	reach := int(radius)
+	vertical := make([]int16, len(m.set)) // the distance to such a pixel within the column, up to reach + 1
+	for at, v := range m.set {
+		if v != value {
+			vertical[at] = int16(reach + 1)
+		}
+		if at >= m.width {
+			vertical[at] = min(vertical[at], vertical[at-m.width]+1)
+		}
+	}
+	for at := len(m.set) - m.width - 1; at >= 0; at-- {
+		vertical[at] = min(vertical[at], vertical[at+m.width]+1)
+	}
+	covers := make([]int, reach+2) // by that distance: the pixels of a row that its disc covers, from the middle on
+	for dy := range reach + 1 {
+		covers[dy] = 1 + int(math.Sqrt(radius*radius-float64(dy*dy)))
+	}
+	far := mask{width: m.width, set: make([]bool, len(m.set))}
+	for row := 0; row < len(m.set); row += m.width {
+		covered := 0
+		for at := row; at < row+m.width; at++ {
+			covered = max(covered-1, covers[vertical[at]])
+			far.set[at] = covered == 0
+		}
+		covered = 0
+		for at := row + m.width - 1; at >= row; at-- {
+			covered = max(covered-1, covers[vertical[at]])
+			far.set[at] = far.set[at] && covered == 0
+		}
+	}
+	return far
+}
+
+// moments returns the centroid of pixels, and their area over that of the ellipse with the same second moments. That
+// is 1 for an ellipse, 0.83 for a triangle, and less for the gap between three discs.
+func (m mask) moments(pixels []int) (centre complex128, ellipticity float64) {
+	n := float64(len(pixels))
+	for _, at := range pixels {
+		centre += m.position(at)
+	}
+	centre /= complex(n, 0)
+	xx := n / 12 // a pixel is a square
+	yy := xx
+	xy := 0.0
+	for _, at := range pixels {
+		d := m.position(at) - centre
+		xx += real(d) * real(d)
+		yy += imag(d) * imag(d)
+		xy += real(d) * imag(d)
+	}
+	return centre, n * n / (4 * math.Pi * math.Sqrt(xx*yy-xy*xy))
+}
+
+func (m mask) position(at int) complex128 { return complex(float64(at%m.width), float64(at/m.width)) }
+
+const (
+	// coreRadius is the share of its radius that an object must fill around its centre. The neck between two is thinner.
+	coreRadius = 0.7
+	// crackRadius is the half width of texture that is closed. The gap between three discs holds a circle of 0.155.
+	crackRadius = 0.07
+	// minPitch is the least distance of two objects' centres, in radii.
+	minPitch = 1.7
+	// minEllipticity tells a highlight or a bore from a gap between objects.
+	minEllipticity = 0.9
+)
+
+// fillRoundHoles fills the elliptic holes that are smaller than an object.
+func (m mask) fillRoundHoles(radius float64) {
+	for hole := range m.components(false) {
+		if float64(len(hole)) > math.Pi*radius*radius {
+			continue
+		}
+		if _, ellipticity := m.moments(hole); ellipticity >= minEllipticity {
+			for _, at := range hole {
+				m.set[at] = true
+			}
+		}
+	}
+}
+
+// core is what is left of a round object after erosion.
+type core struct {
+	centre complex128
+	pixels []int
+}
+
+func (m mask) cores(radius float64) (all []core) {
+	for pixels := range m.fartherThan(coreRadius*radius, false).components(true) {
+		centre, _ := m.moments(pixels)
+		all = append(all, core{centre, slices.Sorted(slices.Values(pixels))})
+	}
+	return all
+}
+
+// split returns those of parts that lie in c about a diameter apart, or else c. Closing the texture of objects may also
+// close the small gap between three, and join their cores.
+func (c core) split(parts []core, radius float64) (apart []core) {
+	for _, part := range parts {
+		_, within := slices.BinarySearch(c.pixels, part.pixels[0])
+		overlaps := func(other core) bool { return cmplx.Abs(other.centre-part.centre) < minPitch*radius }
+		if within && !slices.ContainsFunc(apart, overlaps) {
+			apart = append(apart, part)
+		}
+	}
+	if len(apart) < 2 {
+		return []core{c}
+	}
+	return apart
+}
+
+// roundObjects erodes the blobs to the cores of their objects. Each pixel of a blob belongs to its nearest core, so a
+// fragment that touches an object makes that one too large. It changes m.
+func (m mask) roundObjects(radius float64) (found census) {
+	beforeClosing := m.cores(radius)
+	m.fillRoundHoles(radius)
+	crack := crackRadius * radius
+	m = m.fartherThan(crack, true).fartherThan(crack, true) // a morphological closing
+	var centres []complex128
+	var queue []int
+	owner := slices.Repeat([]int32{-1}, len(m.set))
+	for _, closed := range m.cores(radius) {
+		for _, c := range closed.split(beforeClosing, radius) {
+			owner[c.pixels[0]] = int32(len(centres))
+			centres = append(centres, c.centre)
+			queue = append(queue, c.pixels[0])
+		}
+	}
+	distance := func(at int, object int32) float64 {
+		d := m.position(at) - centres[object]
+		return real(d)*real(d) + imag(d)*imag(d)
+	}
+	for ; len(queue) > 0; queue = queue[1:] {
+		object := owner[queue[0]]
+		for _, next := range m.neighbours(queue[0]) {
+			if !m.set[next] || owner[next] == object {
+				continue
+			}
+			if owner[next] < 0 || distance(next, object) < distance(next, owner[next]) {
+				owner[next] = object
+				queue = append(queue, next)
+			}
+		}
+	}
+	found.objects = make([]int, len(centres))
+	for at, object := range owner {
+		if object >= 0 {
+			found.objects[object]++
+			m.set[at] = false
+		}
+	}
+	for blob := range m.components(true) {
+		found.unknown = append(found.unknown, len(blob))
+	}
+	return found
+}

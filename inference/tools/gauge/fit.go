@@ -1,0 +1,171 @@
+package gauge
+
+import (
+	"math"
+	"math/cmplx"
+	"math/rand/v2"
+	"slices"
+)
+
+// point is x + iy in px of the template, or a vector. Multiplying by a unit vector turns it.
+type point = complex128
+
+func dot(a, b point) float64          { return real(a)*real(b) + imag(a)*imag(b) }
+func length(a point) float64          { return math.Sqrt(dot(a, a)) }
+func scaled(a point, k float64) point { return complex(k*real(a), k*imag(a)) }
+
+// shape is a line or a circle.
+type shape struct {
+	centre point // of a line: the centroid of its points
+	normal point // of a line: the unit vector into the object; 0 for a circle
+	radius float64
+}
+
+func (s shape) isCircle() bool { return s.normal == 0 }
+
+// depth returns how far a point lies within the object. It is negative outside.
+func (s shape) depth(p point) float64 {
+	if s.isCircle() {
+		return s.radius - length(p-s.centre)
+	}
+	return dot(p-s.centre, s.normal)
+}
+
+// crossing returns where a scan meets the shape. For a circle, the scan's origin must be the centre.
+func (s shape) crossing(line scan) float64 {
+	if s.isCircle() {
+		return -s.radius
+	}
+	return -s.depth(line.origin) / dot(line.direction, s.normal)
+}
+
+// moments returns the centroid, and the sum of the squared vectors from it. Its root points along the principal axis.
+func moments(points []point) (centroid, squares point) {
+	for _, p := range points {
+		centroid += p
+	}
+	centroid = scaled(centroid, 1/float64(len(points)))
+	for _, p := range points {
+		squares += (p - centroid) * (p - centroid)
+	}
+	return centroid, squares
+}
+
+// normalOf returns the unit normal of the principal axis that is nearer to a direction.
+func normalOf(squares, towards point) point {
+	normal := cmplx.Sqrt(-squares)
+	return scaled(normal, math.Copysign(1/length(normal), dot(normal, towards)))
+}
+
+// fitLine fits by total least squares.
+func fitLine(points []point, inwards point) shape {
+	centroid, squares := moments(points)
+	return shape{centre: centroid, normal: normalOf(squares, inwards)}
+}
+
+// makeParallel fits one direction to two edges that face each other.
+func makeParallel(a, b *edge) {
+	_, ofA := moments(a.inliers)
+	_, ofB := moments(b.inliers)
+	a.normal = normalOf(ofA+ofB, a.normal)
+	b.normal = -a.normal
+}
+
+// plane is the linear regression of z on a vector v: z = gradient . v + constant.
+type plane struct {
+	n, z, xx, xy, yy float64
+	v, vz            point
+}
+
+func (p *plane) add(v point, z float64) {
+	p.n++
+	p.z += z
+	p.v += v
+	p.vz += scaled(v, z)
+	p.xx += real(v) * real(v)
+	p.xy += real(v) * imag(v)
+	p.yy += imag(v) * imag(v)
+}
+
+func (p *plane) solve() (gradient point, constant float64) {
+	mean := scaled(p.v, 1/p.n)
+	xx := p.xx - real(p.v)*real(mean)
+	xy := p.xy - real(p.v)*imag(mean)
+	yy := p.yy - imag(p.v)*imag(mean)
+	b := p.vz - scaled(mean, p.z)
+	gradient = scaled(complex(yy*real(b)-xy*imag(b), xx*imag(b)-xy*real(b)), 1/(xx*yy-xy*xy))
+	return gradient, p.z/p.n - dot(gradient, mean)
+}
+
+// fitCircle fits algebraically (Kåsa 1976). That is exact for three points, but biased on an arc.
+func fitCircle(points []point) shape {
+	var fit plane
+	for _, p := range points {
+		v := p - points[0]
+		fit.add(v, dot(v, v))
+	}
+	gradient, constant := fit.solve()
+	centre := scaled(gradient, 0.5)
+	return shape{centre: points[0] + centre, radius: math.Sqrt(constant + dot(centre, centre))}
+}
+
+// refineCircle minimises the squared distances from the circle, by Gauss-Newton.
+func refineCircle(s shape, points []point) shape {
+	const maxSteps = 100
+	for range maxSteps {
+		var fit plane
+		for _, p := range points {
+			r := length(p - s.centre)
+			fit.add(scaled(p-s.centre, 1/r), r-s.radius)
+		}
+		move, growth := fit.solve()
+		s.centre += move
+		s.radius += growth
+		if !(length(move) > 1e-11) {
+			break
+		}
+	}
+	return s
+}
+
+// inliers returns the points near the shape with the least median distance (Rousseeuw 1984). It drops those beyond
+// three robust standard deviations, but none within 2 px.
+func inliers(points []point, fit func([]point) shape) []point {
+	const (
+		minPoints     = 6
+		tries         = 32
+		sigmaOfMedian = 1.4826
+		alwaysKeptPx  = 2
+	)
+	if len(points) < minPoints {
+		return nil
+	}
+	random := rand.New(rand.NewPCG(1, 1)) // the same image must give the same value
+	var best shape
+	least := math.Inf(1)
+	triple := make([]point, 3)
+	distances := make([]float64, min(len(points), 31))
+	for range tries {
+		for i := range triple {
+			triple[i] = points[random.IntN(len(points))]
+		}
+		candidate := fit(triple)
+		for i := range distances {
+			distances[i] = math.Abs(candidate.depth(points[i*len(points)/len(distances)]))
+		}
+		slices.Sort(distances)
+		if median := distances[len(distances)/2]; median < least {
+			least = median
+			best = candidate
+		}
+	}
+	if math.IsInf(least, 1) {
+		return nil
+	}
+	limit := max(3*sigmaOfMedian*least, alwaysKeptPx)
+	near := func(s shape) []point {
+		return slices.DeleteFunc(slices.Clone(points), func(p point) bool { return !(math.Abs(s.depth(p)) <= limit) })
+	}
+	// The median prefers a shape that hugs one half of an oval part. A second fit wins back the other half.
+	return near(fit(near(best)))
+}

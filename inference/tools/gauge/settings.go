@@ -1,0 +1,174 @@
+package gauge
+
+import (
+	"cmp"
+	"math"
+	"math/cmplx"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func init() {
+	recipe.RegisterTool(recipe.ToolKind{Name: "gauge", Keys: toolKeys{}, Parse: parse})
+}
+
+type toolKeys struct {
+	// The tool measures one dimension in each region. It also gives the `deviation` from the fitted shape, and the
+	// uncorrected `reading` in px. It is UNDETERMINED if under 70 % of its scan lines have one clear edge that fits.
+	// Required.
+	Gauge gaugeKeys `yaml:"gauge"`
+}
+
+type gaugeKeys struct {
+	// For a width, draw the region across both edges. For a circle's diameter or centre, draw it around the circle. Leave
+	// 10 px beyond each edge. A centre is in the coordinates of the regions. A distance or an angle needs `from` and `to`.
+	// Values: `width`, `diameter`, `centre_x`, `centre_y`, `distance`, `angle`. Required.
+	Measure string `yaml:"measure"`
+	// Of all lengths. Millimetres need `px_per_mm`, or masters of two sizes. Values: `mm`, `px`. Required.
+	Unit string `yaml:"unit"`
+	// The middle of the tolerance. Values: in `unit`, or degrees. Required.
+	Nominal float64 `yaml:"nominal"`
+	// A value further from `nominal`, either way, is FAIL. Values: in `unit`, or degrees. Required.
+	Tolerance float64 `yaml:"tolerance"`
+	// An edge point further from the fitted shape is FAIL: a burr, a notch or a taper. Where the edge has a gap, the
+	// defect is `edge_gap`, with REVIEW. Values: in `unit`. Required.
+	MaxDeviation float64 `yaml:"max_deviation"`
+	// How the area between the edges, or within the circle, looks. Values: `dark`, `bright`. Required without `from`.
+	Object string `yaml:"object"`
+	// In which a width is scanned: 0 is to the right, and 90 is down. Values: degrees, -360 to 360. Default: 0.
+	DirectionDeg float64 `yaml:"direction_deg"`
+	// The part of a circle that is scanned, clockwise from the right. Values: `[from, to]` in degrees, 90 to 360 apart.
+	// Default: all of it.
+	ArcDeg []float64 `yaml:"arc_deg"`
+	// A weaker step is no edge. Values: grey values, 5 to 250. Default: 20.
+	MinContrast float64 `yaml:"min_contrast"`
+	// The first feature. A distance is between the centres of two circles, or else at a right angle to the first edge. An
+	// angle is that of the object between two edges, from 0 to 180. Required for a distance or an angle.
+	From featureKeys `yaml:"from"`
+	// The second feature. Required for a distance or an angle.
+	To featureKeys `yaml:"to"`
+	// Parts of known size. They give the offset, and also the scale if their sizes differ by a fifth. Measure them again
+	// after any change of light, exposure or focus. Default: none, and a width can be over 1 px off.
+	Masters []master `yaml:"masters"`
+}
+
+type featureKeys struct {
+	// What is fitted. Values: `edge`, `circle`. Required.
+	Shape string `yaml:"shape"`
+	// Where it is searched for, within the region. Values: `[left, top, right, bottom]`, as for a region. Required.
+	Box []float64 `yaml:"box"`
+	// How the area behind the edge, or within the circle, looks. Values: `dark`, `bright`. Required.
+	Object string `yaml:"object"`
+	// In which an edge is scanned, into the object. Values: degrees, -360 to 360. Default: 0.
+	DirectionDeg float64 `yaml:"direction_deg"`
+	// The part of a circle that is scanned. Values: `[from, to]` in degrees. Default: all of it.
+	ArcDeg []float64 `yaml:"arc_deg"`
+}
+
+type master struct {
+	// The master's true dimension. Values: in `unit`. Required.
+	Size float64 `yaml:"size"`
+	// The `reading` that this tool gave for it. Values: px. Required.
+	Reading float64 `yaml:"reading"`
+}
+
+// What a gauge measures.
+const (
+	width    = "width"
+	diameter = "diameter"
+	centreX  = "centre_x"
+	centreY  = "centre_y"
+	distance = "distance"
+	angle    = "angle"
+)
+
+const (
+	longest  = 1e6
+	shortest = 1e-4
+	degree   = math.Pi / 180
+)
+
+func parse(tool recipe.Settings) inspection.Tool {
+	s := tool.Mapping("gauge", gaugeKeys{})
+	s.Require("measure", "write width, diameter, centre_x, centre_y, distance or angle")
+	s.Require("unit", "write mm or px")
+	s.Require("nominal", "write the middle of the tolerance")
+	s.Require("tolerance", "write how far the value may lie from nominal, either way")
+	s.Require("max_deviation", "write the height of the largest burr that may pass")
+	c := &checker{
+		measure:      s.Choice("measure", width, diameter, centreX, centreY, distance, angle),
+		unit:         s.Choice("unit", "mm", "px"),
+		nominal:      s.Number("nominal", -longest, longest),
+		tolerance:    s.Number("tolerance", shortest, longest),
+		maxDeviation: s.Number("max_deviation", shortest, longest),
+		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), 20),
+	}
+	switch c.measure {
+	case width:
+		forbid(s, "from", "to")
+		near := parseFeature(s, false)
+		far := near
+		far.direction = -near.direction
+		c.features = []feature{near, far}
+	case diameter, centreX, centreY:
+		forbid(s, "from", "to")
+		c.features = []feature{parseFeature(s, true)}
+	case distance:
+		c.features = parsePair(s, "edge", "circle")
+	case angle:
+		forbid(s, "masters")
+		c.features = parsePair(s, "edge")
+	}
+	for _, m := range s.Mappings("masters", master{}) {
+		m.Require("size", "write the master's true dimension")
+		m.Require("reading", "try an image of the master, and copy its reading")
+		c.masters = append(c.masters, master{m.Number("size", -longest, longest), m.Number("reading", 0, longest)})
+	}
+	return inspection.Tool{Checker: c}
+}
+
+func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
+	forbid(s, "object", "direction_deg", "arc_deg")
+	for _, key := range []string{"from", "to"} {
+		if !s.Require(key, "write a feature, as in {shape: edge, box: [10, 10, 60, 90], object: dark}") {
+			continue
+		}
+		of := s.Mapping(key, featureKeys{})
+		of.Require("shape", "write edge or circle")
+		of.Require("box", "write [left, top, right, bottom] within the region")
+		f := parseFeature(of, of.Choice("shape", shapes...) == "circle")
+		f.box = of.Box("box")
+		pair = append(pair, f)
+	}
+	return pair
+}
+
+func parseFeature(s recipe.Settings, round bool) feature {
+	s.Require("object", "write dark or bright")
+	f := feature{bright: s.Choice("object", "dark", "bright") == "bright"}
+	if !round {
+		forbid(s, "arc_deg")
+		f.direction = cmplx.Rect(1, degree*s.Number("direction_deg", -360, 360))
+		return f
+	}
+	forbid(s, "direction_deg")
+	ends := []float64{0, 360}
+	if s.Has("arc_deg") {
+		ends = s.Numbers("arc_deg", 2, -360, 720)
+	}
+	f.direction = cmplx.Rect(1, degree*ends[0])
+	f.arcDeg = ends[1] - ends[0]
+	if f.arcDeg < minArcDeg || f.arcDeg > 360 {
+		s.Fail("arc_deg", "let it span 90 to 360 degrees: a shorter arc gives no radius", "it spans %g", f.arcDeg)
+	}
+	return f
+}
+
+func forbid(s recipe.Settings, keys ...string) {
+	for _, key := range keys {
+		if s.Has(key) {
+			s.Fail(key, "remove it", "it has no effect on this measurement")
+		}
+	}
+}

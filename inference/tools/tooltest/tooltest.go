@@ -1,0 +1,111 @@
+// Package tooltest runs a kind of tool on rendered frames, through a recipe but without an engine.
+package tooltest
+
+import (
+	"fmt"
+	"image"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// Render returns a grey image. shade gives the grey value at the centre of each pixel; it is clipped to 0..255.
+func Render(width, height int, shade func(x, y float64) float64) inspection.Pixels {
+	p := inspection.Pixels{Size: inspection.Size{Width: width, Height: height}, Channels: 1}
+	for i := range width * height {
+		grey := shade(float64(i%width)+0.5, float64(i/width)+0.5)
+		p.Bytes = append(p.Bytes, uint8(min(max(math.Round(grey), 0), math.MaxUint8)))
+	}
+	return p
+}
+
+// Backlit is the grey value at a distance in px outside a dark part, through a lens that blurs by 1 px.
+func Backlit(distance float64) float64 { return 120 + 90*math.Erf(distance/math.Sqrt2) }
+
+// Frame is what a tool is tried on.
+type Frame struct {
+	Pixels  inspection.Pixels
+	Pose    inspection.Pose // only for a tool that reads Crop.Frame
+	PxPerMM float64
+}
+
+// Ruling is the recipe's answer.
+type Ruling struct{ inspection.Ruling }
+
+// Number returns the value with a name, or NaN.
+func (r Ruling) Number(name string) float64 {
+	for _, v := range r.Regions[0].Values {
+		if v.Name == name {
+			return *v.Number
+		}
+	}
+	return math.NaN()
+}
+
+// Want checks the verdict, and that its explanation has a text.
+func (r Ruling) Want(t testing.TB, verdict inspection.Verdict, detail string) {
+	t.Helper()
+	if r.Verdict != verdict || !strings.Contains(r.Detail, detail) {
+		t.Errorf("got %v (%s) with %v, want %v (%s)", r.Verdict, r.Detail, r.Regions[0].Values, verdict, detail)
+	}
+}
+
+// WantNear checks a value.
+func (r Ruling) WantNear(t testing.TB, name string, want, within float64) {
+	t.Helper()
+	if got := r.Number(name); !(math.Abs(got-want) <= within) {
+		t.Errorf("%s: got %v (%s), want %v within %v", name, got, r.Detail, want, within)
+	}
+}
+
+func parse(size inspection.Size, outline, tool string) (*inspection.Recipe, error) {
+	const text = "{name: part, budget: 1s, image: {size: [%d, %d]}, regions: [{name: r, tool: t, %s}], tools: {t: {%s}}}"
+	return recipe.Parse("part.yaml", fmt.Appendf(nil, text, size.Width, size.Height, outline, tool), nil)
+}
+
+// WantRefused checks that a recipe with a tool's YAML is refused with a text.
+func WantRefused(t testing.TB, tool, want string) {
+	t.Helper()
+	_, err := parse(inspection.Size{Width: 9, Height: 9}, "box: [0, 0, 9, 9]", tool)
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("%s: got %v, want %q", tool, err, want)
+	}
+}
+
+// Judge applies a recipe with one region. outline and tool are YAML, as "box: [0, 0, 9, 9]" and "brightness: {min: 5}".
+func (f Frame) Judge(t testing.TB, outline, tool string) Ruling {
+	t.Helper()
+	r, err := parse(f.Pixels.Size, outline, tool)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.PxPerMM = map[string]float64{"*": f.PxPerMM}
+	output, err := r.Tools["t"].Checker.Run(crop{f, r.Regions[0]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Ruling{r.Judge(inspection.Observation{
+		Completed: true,
+		Facts:     &inspection.ImageFacts{Width: f.Pixels.Width, Height: f.Pixels.Height, Mean: 100, Contrast: 100},
+		Regions:   map[string]inspection.Observation{"r": {Completed: true, Output: output}},
+	})}
+}
+
+type crop struct {
+	frame  Frame
+	region inspection.Region
+}
+
+func (c crop) Region() inspection.Region { return c.region }
+
+func (c crop) Frame() (inspection.Pixels, inspection.Pose) { return c.frame.Pixels, c.frame.Pose }
+
+func (c crop) Grey() (*image.Gray, error) {
+	p := c.frame.Pixels
+	area := c.region.Rect()
+	first := area.Min.Y*p.Width + area.Min.X
+	return &image.Gray{Pix: p.Bytes[first:], Stride: p.Width, Rect: area.Sub(area.Min)}, nil
+}

@@ -1,0 +1,208 @@
+//go:build acceptance
+
+package acceptance_test
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"image"
+	"image/draw"
+	"image/png"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// TestToolBars is `make eval SUITE=tools`.
+func TestToolBars(t *testing.T) {
+	data := filepath.Join(os.Getenv("INSPECTION_DATA"), "gauging")
+	t.Run("washers", func(t *testing.T) {
+		const scale = "px_per_mm: 57.47"
+		outer := knownParts(t, filepath.Join(data, "washers"), "outer_mm")
+		sd, worst := diameterErrors(t, scale, "dark", outer, outer)
+		atMost(t, "outer diameter: sd, um", sd, 6)
+		atMost(t, "outer diameter: worst, um", worst, 20)
+		bore := knownParts(t, filepath.Join(data, "washers"), "inner_mm")
+		sd, worst = diameterErrors(t, scale, "bright", bore, bore)
+		atMost(t, "bore: sd, um", sd, 9)
+		atMost(t, "bore: worst, um", worst, 25)
+	})
+	t.Run("rings", func(t *testing.T) {
+		rings := knownParts(t, filepath.Join(data, "rings"), "outer_mm")
+		rings = slices.DeleteFunc(rings, func(p knownPart) bool { return p.file[0] == '9' }) // its source has two sizes
+		_, worst := diameterErrors(t, "", "dark", []knownPart{rings[0], rings[len(rings)-1]}, rings)
+		atMost(t, "rings 1 to 8: worst, um", worst, 20)
+	})
+	t.Run("count", func(t *testing.T) {
+		for _, c := range []struct {
+			file, object   string
+			diameter, want float64
+		}{{"sweets.png", "dark", 52, 14}, {"touching.jpg", "dark", 46, 24}, {"coins.png", "bright", 38, 24}} {
+			im := imageCase(t, filepath.Join(data, "count", c.file)).image
+			tool := fmt.Sprintf(
+				"count: {object: %s, diameter_px: %g, min: %g, max: %[3]g}",
+				c.object,
+				c.diameter,
+				c.want,
+			)
+			j := judgeWhole(t, "", tool, im)[0]
+			t.Logf("%s: %v, %v", c.file, j.Verdict, j.Regions[0].Values)
+			atMost(t, c.file+": error of the count", math.Abs(valueOf(t, j, "count")-c.want), 0)
+		}
+	})
+	t.Run("located", locatedGauges)
+}
+
+func atMost(t *testing.T, what string, got, bar float64) {
+	t.Helper()
+	t.Logf("%s: %.3g (bar %g)", what, got, bar)
+	if !(got <= bar) {
+		t.Errorf("%s: MISSED", what)
+	}
+}
+
+type knownPart struct {
+	file   string
+	mm     float64
+	pixels *image.Gray
+}
+
+// knownParts reads the images of truth.csv, padded with white to one size.
+func knownParts(t *testing.T, dir, column string) (parts []knownPart) {
+	text, err := os.ReadFile(filepath.Join(dir, "truth.csv"))
+	testutil.NoError(t, err)
+	rows, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
+	testutil.NoError(t, err)
+	for _, row := range rows[1:] {
+		p := knownPart{file: row[0], pixels: image.NewGray(image.Rect(0, 0, 2048, 1536))}
+		p.mm, err = strconv.ParseFloat(row[slices.Index(rows[0], column)], 64)
+		testutil.NoError(t, err)
+		im, err := png.Decode(bytes.NewReader(imageCase(t, filepath.Join(dir, p.file)).image.Data.Bytes()))
+		testutil.NoError(t, err)
+		all := p.pixels.Rect
+		p.pixels.Pix = bytes.Repeat([]byte{math.MaxUint8}, len(p.pixels.Pix))
+		draw.Draw(p.pixels, all, im, im.Bounds().Max.Sub(all.Max).Div(2), draw.Src)
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// diameterErrors sets a gauge from masters, and returns the standard deviation and the worst of its errors in um.
+func diameterErrors(t *testing.T, scale, object string, masters, parts []knownPart) (sd, worst float64) {
+	var list strings.Builder
+	measure := func(parts []knownPart) []inspection.Judgement {
+		var images []inspection.Image
+		for _, p := range parts {
+			images = append(images, codetest.Raw(p.pixels))
+		}
+		return judgeWhole(t, scale, fmt.Sprintf("gauge: {measure: diameter, object: %s, unit: mm, nominal: 15, "+
+			"tolerance: 15, max_deviation: 0.1, masters: [%s]}", object, &list), images...)
+	}
+	for i, j := range measure(masters) {
+		fmt.Fprintf(&list, "{size: %g, reading: %g},", masters[i].mm, valueOf(t, j, "reading"))
+	}
+	var sum, squares float64
+	for i, j := range measure(parts) {
+		um := 1000 * (valueOf(t, j, "diameter") - parts[i].mm)
+		sum += um
+		squares += um * um
+		worst = max(worst, math.Abs(um))
+		if j.Verdict != inspection.Pass {
+			t.Logf("%s is %v: %s", parts[i].file, j.Verdict, j.Detail)
+		}
+	}
+	n := float64(len(parts))
+	return math.Sqrt((squares - sum*sum/n) / (n - 1)), worst
+}
+
+// judgeWhole applies one tool to the whole of each image. more is a line of the recipe.
+func judgeWhole(t *testing.T, more, tool string, images ...inspection.Image) []inspection.Judgement {
+	const text = "image: {size: [%d, %d]}\nregions: [{name: r, tool: t, box: [0, 0, %[1]d, %d]}]\ntools: {t: {%s}}\n%s"
+	return judgeAll(testutil.NewNode(t), fmt.Sprintf(text, images[0].Width, images[0].Height, tool, more), images)
+}
+
+func judgeAll(n *testutil.Node, recipe string, images []inspection.Image) (all []inspection.Judgement) {
+	n.WriteRecipe("part.yaml", "name: part\nbudget: 1m\n"+recipe)
+	n.Start().WaitRecipeReady("part")
+	cam := n.NewCamera("gauge")
+	for _, im := range images {
+		r := n.Result(n.Judge(cam, inspection.Frame{Recipe: "part", Image: im}).Answer.ID)
+		all = append(all, r.Judgements[0])
+	}
+	return all
+}
+
+func valueOf(t *testing.T, j inspection.Judgement, name string) float64 {
+	t.Helper()
+	for _, g := range j.Regions {
+		for _, v := range g.Values {
+			if v.Name == name {
+				return *v.Number
+			}
+		}
+	}
+	t.Fatalf("there is no %s: %v, %s", name, j.Verdict, j.Detail)
+	return 0
+}
+
+// plate renders a plate of 1400 x 800 px in the middle of an image. It has five bores and five slots.
+func plate(width, height int, angleDeg, burrPx float64) *image.Gray {
+	sin, cos := math.Sincos(angleDeg * math.Pi / 180)
+	p := tooltest.Render(width, height, func(x, y float64) float64 {
+		x -= float64(width) / 2
+		y -= float64(height) / 2
+		x, y = cos*x+sin*y, cos*y-sin*x
+		column := x - 260*min(max(math.Round(x/260), -2), 2)
+		bore := 100 - math.Hypot(column, y+220)
+		if math.Abs(x) < 2 && y < -220 {
+			bore -= burrPx
+		}
+		slot := min(40.15-math.Abs(column), 170-math.Abs(y-150))
+		return tooltest.Backlit(max(math.Abs(x)-700, math.Abs(y)-400, (x+y-1000)/math.Sqrt2, bore, slot))
+	})
+	return &image.Gray{Pix: p.Bytes, Stride: width, Rect: image.Rect(0, 0, width, height)}
+}
+
+// locatedGauges has ten gauges on a raw frame of 5 MP.
+func locatedGauges(t *testing.T) {
+	n := testutil.NewNode(t)
+	var template bytes.Buffer
+	testutil.NoError(t, png.Encode(&template, plate(1500, 900, 0, 0)))
+	n.WriteRecipe("plate/part.png", template.String())
+	recipe := `reference: {folder: plate, align: rigid}
+image: {size: [2448, 2048]}
+tools:
+  bore: {gauge: {measure: diameter, object: bright, unit: px, nominal: 200, tolerance: 1, max_deviation: 2}}
+  slot: {gauge: {measure: width, object: bright, unit: px, nominal: 80, tolerance: 1, max_deviation: 2}}
+regions:
+`
+	for x := 230; x < 1400; x += 260 {
+		recipe += fmt.Sprintf("  - {name: bore-%d, tool: bore, box: [%d, 110, %d, 350]}\n", x, x-120, x+120)
+		recipe += fmt.Sprintf("  - {name: slot-%d, tool: slot, box: [%d, 450, %d, 750]}\n", x, x-60, x+60)
+	}
+	var images []inspection.Image
+	for i := range 16 {
+		images = append(images, codetest.Raw(plate(2448, 2048, 23*float64(i), 3*float64(i%2))))
+	}
+	var widths, costs []float64
+	for i, j := range judgeAll(n, recipe, images) {
+		if want := []inspection.Verdict{inspection.Pass, inspection.Fail}[i%2]; j.Verdict != want {
+			t.Errorf("plate %d: got %v (%s), want %v: every second has a burr of 3 px", i, j.Verdict, j.Detail, want)
+		}
+		widths = append(widths, valueOf(t, j, "width"))
+		costs = append(costs, j.Timings.ComputeInfer.Seconds()/j.Timings.ComputeInput.Seconds())
+	}
+	atMost(t, "range of a width over 16 angles, px", slices.Max(widths)-slices.Min(widths), 0.1)
+	slices.Sort(costs)
+	t.Logf("time of ten gauges over that of locating, median: %.2f (bar 1, on an idle machine)", costs[len(costs)/2])
+}

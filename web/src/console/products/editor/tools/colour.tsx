@@ -1,0 +1,40 @@
+// The form of a tool that compares a colour with that of a good part.
+import { useTexts } from '../../../ui/useTexts.ts'
+import { useEditing, useTried } from '../context.ts'
+import { NumberSetting } from '../controls.tsx'
+import { texts } from '../i18n/index.ts'
+import { listAt } from '../recipe.ts'
+import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
+import { setValue } from '../yamlEdit.ts'
+
+function ColourSettings({ path, region }: ToolFormProps) {
+  const text = useTexts(texts).colour
+  const { recipe, changeText } = useEditing()
+  const at = (key: string) => [...path, 'colour', key]
+  const seen = ['L', 'a', 'b'].map(useTried(region))
+  return (
+    <>
+      <p>{text.taught(listAt(recipe, at('lab')).join(', '))}</p>
+      <button
+        className="button-secondary"
+        disabled={seen.includes(undefined)}
+        onClick={() => changeText((yaml) => setValue(yaml, at('lab'), seen))}
+      >
+        {text.take}
+      </button>
+      <NumberSetting label={text.maxDifference} path={at('max_delta_e')} step={0.1} required />
+    </>
+  )
+}
+
+export default {
+  name: 'colour',
+  Form: ColourSettings,
+  presets: [
+    {
+      name: 'colour',
+      title: (text) => text.newTools.colour,
+      settings: () => ({ colour: { lab: [50, 0, 0], max_delta_e: 5 } }),
+    },
+  ],
+} satisfies ToolKind
