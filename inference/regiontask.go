@@ -158,12 +158,16 @@ func (c *regionCrop) Grey() (*image.Gray, error) {
 
 func (c *regionCrop) Frame() (inspection.Pixels, inspection.Pose) {
 	f := c.task.frame
+	pose := f.pose
+	if f.in.recipe.Reference.Align == inspection.AlignTranslation { // crops move by whole pixels, a position must not
+		pose = inspection.Pose{X: f.facts.ShiftX, Y: f.facts.ShiftY}
+	}
 	return inspection.Pixels{
 		Size:     inspection.Size{Width: f.pixels.Width(), Height: f.pixels.Height()},
 		Bytes:    f.pixels.Bytes(),
 		Channels: f.pixels.Channels(),
 		BGR:      !f.pixels.IsRGB(),
-	}, f.pose
+	}, pose
 }
 
 func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {

@@ -30,7 +30,7 @@ type Crop interface {
 type Pixels struct {
 	Size
 	Bytes    []byte
-	Channels int  // 1 or 3; always 3 for a Tool with Colour
+	Channels int  // 1 or 3; without Tool.Colour, a colour frame may have 1
 	BGR      bool // blue comes first, not red
 }
 

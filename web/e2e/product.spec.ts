@@ -219,11 +219,11 @@ test('a gauge is set from a master, a colour from a good part, and objects are c
         pen.fillStyle = disc.colour
         pen.arc(240, 320, disc.radius, 0, 2 * Math.PI)
         pen.fill()
-        return canvas.toDataURL()
+        return canvas.toDataURL('image/jpeg', 1)
       },
       { radius, colour, side },
     )
-    const file = node.path(`${colour}-${radius}.png`)
+    const file = node.path(`${colour}-${radius}.jpg`)
     writeFileSync(file, url.split(',')[1], 'base64')
     await page.getByLabel('Test image', { exact: true }).setInputFiles(file)
   }

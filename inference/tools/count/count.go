@@ -18,7 +18,8 @@ func init() {
 }
 
 type toolKeys struct {
-	// The tool gives the `count` of objects in each region, with their `smallest_area` and `largest_area`. Required.
+	// The tool gives the `count` of objects in each region, with their `smallest_area` and `largest_area`. Only the
+	// area within the region counts, so leave room around the objects. Required.
 	Count countKeys `yaml:"count"`
 }
 
@@ -38,8 +39,8 @@ type countKeys struct {
 	// A larger object is FAIL. Without `diameter_px` it must be less than twice `min_area_px`, or two objects that touch
 	// could pass as one. Values: square px. Default: 1.6 times `min_area_px`.
 	MaxAreaPx float64 `yaml:"max_area_px"`
-	// The highest grey value that is dark. It must be stated if an empty region may pass. Values: 1 to 254. Default:
-	// chosen for each image by Otsu's method.
+	// The highest grey value that is dark. It must be stated if an empty region may pass, or if the objects cover
+	// very little of it. Values: 1 to 254. Default: chosen for each image by Otsu's method.
 	Threshold float64 `yaml:"threshold"`
 }
 
@@ -73,7 +74,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	}
 	c.min, c.max = s.Limits(0, maxCount)
 	if c.min == nil || *c.min == 0 {
-		s.Require("threshold", "state it, or set min: otherwise a covered region looks like an empty one")
+		s.Require("threshold", "state it, or set min: otherwise a full region looks like an empty one")
 	}
 	if !s.Has("diameter_px") {
 		s.Require("min_area_px", "write the smallest area of an object, or diameter_px for round ones")

@@ -76,7 +76,7 @@ func TestOtherShapesMustLieApart(t *testing.T) {
 	touching.Judge(t, whole, two).Want(t, inspection.Fail, "largest_area")
 }
 
-func TestCoveredRegionIsNotEmpty(t *testing.T) {
+func TestFullRegionIsNotEmpty(t *testing.T) {
 	const none = "count: {object: bright, min_area_px: 100, max: 0, threshold: 120}"
 	tray(disc(0, 0, 999)).Judge(t, whole, none).Want(t, inspection.Pass, "")
 	tray().Judge(t, whole, none).Want(t, inspection.Fail, "count 1 ")
@@ -104,7 +104,7 @@ func TestErosionIsEuclidean(t *testing.T) {
 func TestSettingsThatCouldPassAWrongCountAreRefused(t *testing.T) {
 	for settings, want := range map[string]string{
 		"min: 1":                  "smallest area",
-		"max: 3, diameter_px: 20": "covered region",
+		"max: 3, diameter_px: 20": "full region",
 		"min: 1, min_area_px: 50, max_area_px: 100": "would pass as one",
 		"min: 1, diameter_px: 20, max_area_px: 100": "no part would pass",
 	} {

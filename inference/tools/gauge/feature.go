@@ -34,8 +34,8 @@ const (
 	reachPx = 8
 	// minFitting is the share of scans that must have one edge, which fits.
 	minFitting = 0.7
-	// minArcDeg: with 0.2 px of noise, a radius scatters by 0.3 px on this arc, and by 6 px on 20 degrees.
-	minArcDeg = 90
+	// minArcDeg leaves 90 degrees that fit. There, 0.2 px of noise scatter a radius by 0.3 px; on 20 degrees, by 6 px.
+	minArcDeg = 130
 )
 
 // find scans the whole area coarsely, and then densely along the shape that this gave.
@@ -49,7 +49,7 @@ func (f feature) find(c *caliper, region inspection.Region) (edge, error) {
 	}
 	b := area.Bounds()
 	middle := complex(b.X1+b.X2, b.Y1+b.Y2) / 2
-	coarse, err := f.trace(f.scans(area, middle, coarseScans), func(s scan) (point, sighting) {
+	coarse, err := f.trace(f.scans(area, shape{centre: middle}, coarseScans), func(s scan) (point, sighting) {
 		return c.find(s, f.bright)
 	})
 	if err != nil {
@@ -63,7 +63,7 @@ func (f feature) find(c *caliper, region inspection.Region) (edge, error) {
 		from, to := project(area, f.direction*1i)
 		extent = to - from
 	}
-	dense := f.scans(area, coarse.centre, max(int(extent/pitchPx), coarseScans))
+	dense := f.scans(area, coarse.shape, max(int(extent/pitchPx), coarseScans))
 	return f.trace(dense, func(s scan) (point, sighting) {
 		expected := coarse.crossing(s)
 		near := s
@@ -103,23 +103,21 @@ func (f feature) trace(scans []scan, find func(scan) (point, sighting)) (e edge,
 	}
 	e.shape = fit(e.inliers)
 	if f.arcDeg > 0 {
-		if share*f.arcDeg < minArcDeg {
-			return e, errors.New("under 90 degrees of the circle are seen: widen arc_deg")
-		}
 		e.shape = refineCircle(e.shape, e.inliers)
 	}
 	return e, nil
 }
 
-// scans returns up to n scans through an area: rays towards the centre of a circle, or else parallel lines.
-func (f feature) scans(area inspection.Area, centre point, n int) []scan {
+// scans returns up to n scans through an area: rays towards the centre of a circle, or else parallel lines. Of the
+// expected shape, only the centre need be known.
+func (f feature) scans(area inspection.Area, expected shape, n int) []scan {
 	scans := make([]scan, n)
 	from, to := project(area, f.direction*1i)
 	most := 0.0
 	for i := range scans {
 		share := (float64(i) + 0.5) / float64(n)
 		if f.arcDeg > 0 {
-			scans[i] = chord(area, centre, -f.direction*cmplx.Rect(1, share*f.arcDeg*degree))
+			scans[i] = chord(area, expected.centre, -f.direction*cmplx.Rect(1, share*f.arcDeg*degree))
 			scans[i].to = 0
 		} else {
 			scans[i] = chord(area, scaled(f.direction*1i, mix(from, to, share)), f.direction)
@@ -127,7 +125,13 @@ func (f feature) scans(area inspection.Area, centre point, n int) []scan {
 		}
 	}
 	// A line that cuts only a corner of a polygon need not meet the edge.
-	return slices.DeleteFunc(scans, func(s scan) bool { return s.to-s.from < 0.8*most })
+	return slices.DeleteFunc(scans, func(s scan) bool {
+		if s.to-s.from >= 0.8*most {
+			return false
+		}
+		at := expected.crossing(s)
+		return expected.normal == 0 || at < s.from+reachPx || at > s.to-reachPx
+	})
 }
 
 // chord returns a line from where it first enters an area to where it last leaves.

@@ -153,6 +153,9 @@ func (c *checker) conversion(pxPerMM float64) (scale, offset float64, err error)
 			return 0, 0, errors.New("the masters contradict each other: check their sizes, and measure them again")
 		}
 	}
+	if c.unit == "mm" && pxPerMM > 0 && math.Abs(scale*pxPerMM-1) > maxScaleError {
+		return 0, 0, fmt.Errorf("the masters give %.4g px per mm: check their sizes and px_per_mm", 1/scale)
+	}
 	hasDatum := c.measure == centreX || c.measure == centreY
 	if px := math.Abs(offset / scale); !hasDatum && px > maxOffsetPx+maxScaleError*mean.Reading {
 		return 0, 0, fmt.Errorf("the masters ask for an offset of %.0f px: check their sizes and px_per_mm", px)
@@ -162,7 +165,7 @@ func (c *checker) conversion(pxPerMM float64) (scale, offset float64, err error)
 
 // regress returns the mean master, and the slope of size over reading. That is 0 where the readings are too alike.
 func regress(masters []master) (mean master, slope float64) {
-	const minSpread = 0.2
+	const minSpread = 0.15 // sizes that differ by a fifth, less the error of their readings
 	lowest := math.Inf(1)
 	highest := 0.0
 	for _, m := range masters {

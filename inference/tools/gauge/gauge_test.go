@@ -98,6 +98,9 @@ func TestFaultOfFormFailsAndLeavesTheSize(t *testing.T) {
 			}
 		}
 	}
+	diagonal := shoot(func(x, y float64) float64 { return min(bar(x, y), math.Hypot(x-20, y-55)-4) }, 45, 1)
+	diagonal.Pose = inspection.Pose{}
+	diagonal.Judge(t, region, inPx(width, 40, "object: dark, direction_deg: 45")).Want(t, inspection.Fail, "deviation")
 	taper := func(x, y float64) float64 { return bar(x, y) + y/30 }
 	shoot(taper, 0, 1).Judge(t, region, barWidth).Want(t, inspection.Fail, "deviation")
 	broken := func(x, y float64) float64 { return max(bar(x, y), 99*(4-math.Abs(y))) }
@@ -122,7 +125,7 @@ func TestWhatCannotBeMeasuredHasNoValue(t *testing.T) {
 		"a slot":            {func(x, y float64) float64 { return -bar(x, y) }, barWidth},
 		"a straight arc": {
 			func(x, _ float64) float64 { return x - 30 },
-			inPx(diameter, 9, "object: dark, arc_deg: [-50, 50]"),
+			inPx(diameter, 9, "object: dark, arc_deg: [-65, 65]"),
 		},
 	} {
 		got := shoot(test.part, 0, 1).Judge(t, region, test.tool)
@@ -146,6 +149,8 @@ func TestMastersCorrectAnOverexposedWidth(t *testing.T) {
 	measure(6, 10, master(4, 4)).Want(t, inspection.Pass, "")
 	measure(6, 0, master(4, 4)+master(9, 9)).Want(t, inspection.Pass, "")
 	measure(6, 0, master(4, 4)+master(4.1, 4.1)).Want(t, inspection.Undetermined, "need a scale")
+	measure(6, 0, master(5, 5)+master(6, 6)).Want(t, inspection.Pass, "")
+	measure(6, 12, master(4, 4)+master(9, 9)).Want(t, inspection.Undetermined, "px per mm")
 	measure(6, 10, master(4, 40)).Want(t, inspection.Undetermined, "an offset of")
 	measure(6, 10, master(4, 4)+master(4, 4.9)).Want(t, inspection.Undetermined, "contradict")
 	measure(6, 10, master(4, 9)+master(9, 4)).Want(t, inspection.Undetermined, "contradict")

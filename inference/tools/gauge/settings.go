@@ -32,13 +32,14 @@ type gaugeKeys struct {
 	// A value further from `nominal`, either way, is FAIL. Values: in `unit`, or degrees. Required.
 	Tolerance float64 `yaml:"tolerance"`
 	// An edge point further from the fitted shape is FAIL: a burr, a notch or a taper. Where the edge has a gap, the
-	// defect is `edge_gap`, with REVIEW. Values: in `unit`. Required.
+	// defect is `edge_gap`, with REVIEW. Only the steepest step of a scan line counts, so translucent flash can pass.
+	// Values: in `unit`. Required.
 	MaxDeviation float64 `yaml:"max_deviation"`
 	// How the area between the edges, or within the circle, looks. Values: `dark`, `bright`. Required without `from`.
 	Object string `yaml:"object"`
 	// In which a width is scanned: 0 is to the right, and 90 is down. Values: degrees, -360 to 360. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
-	// The part of a circle that is scanned, clockwise from the right. Values: `[from, to]` in degrees, 90 to 360 apart.
+	// The part of a circle that is scanned, clockwise from the right. Values: `[from, to]` in degrees, 130 to 360 apart.
 	// Default: all of it.
 	ArcDeg []float64 `yaml:"arc_deg"`
 	// A weaker step is no edge. Values: grey values, 5 to 250. Default: 20.
@@ -160,7 +161,7 @@ func parseFeature(s recipe.Settings, round bool) feature {
 	f.direction = cmplx.Rect(1, degree*ends[0])
 	f.arcDeg = ends[1] - ends[0]
 	if f.arcDeg < minArcDeg || f.arcDeg > 360 {
-		s.Fail("arc_deg", "let it span 90 to 360 degrees: a shorter arc gives no radius", "it spans %g", f.arcDeg)
+		s.Fail("arc_deg", "let it span 130 to 360 degrees: a shorter arc gives no radius", "it spans %g", f.arcDeg)
 	}
 	return f
 }

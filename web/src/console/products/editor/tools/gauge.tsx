@@ -10,25 +10,37 @@ import { listAt, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
 
+/** Limits that are left as they are must be tight, in either unit. */
+const firstLimits = { tolerance: 0.1, max_deviation: 0.1 }
+
 function GaugeSettings({ path, region }: ToolFormProps) {
   const { gauge: text, object, objects } = useTexts(texts)
-  const { recipe } = useEditing()
+  const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'gauge', key]
   const limit = (key: string) => ({ path: at(key), step: 0.001, required: true })
   const measure = textAt(recipe, at('measure'))
   const hasFeatures = valueAt(recipe, at('from')) !== undefined
+  // A tolerance of 2 px must not become one of 2 mm.
+  const setUnit = (unit: string) =>
+    changeText((yaml) =>
+      Object.entries({ unit, ...firstLimits }).reduce(
+        (edited, [key, value]) => setValue(edited, at(key), value),
+        removeValue(yaml, at('masters')),
+      ),
+    )
   return (
     <>
       {hasFeatures && <Note tone="neutral">{text.featuresInYaml}</Note>}
       <div className="pair">
-        <NumberSetting label={text.nominal} {...limit('nominal')} />
-        <NumberSetting label={text.tolerance} {...limit('tolerance')} />
-        <NumberSetting label={text.maxDeviation} {...limit('max_deviation')} />
         <ChoiceSetting
           label={text.unit}
           path={at('unit')}
           options={['mm', 'px'].map((unit) => [unit, unit])}
+          onChosen={setUnit}
         />
+        <NumberSetting label={text.nominal} {...limit('nominal')} />
+        <NumberSetting label={text.tolerance} {...limit('tolerance')} />
+        <NumberSetting label={text.maxDeviation} {...limit('max_deviation')} />
         {!hasFeatures && (
           <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
         )}
@@ -91,16 +103,8 @@ export default {
   presets: (['width', 'diameter'] as const).map((measure) => ({
     name: measure,
     title: (text) => text.newTools[measure],
-    // Limits that are left as they are must be tight, in either unit.
     settings: () => ({
-      gauge: {
-        measure,
-        object: 'dark',
-        unit: 'px',
-        nominal: 0,
-        tolerance: 0.1,
-        max_deviation: 0.1,
-      },
+      gauge: { measure, object: 'dark', unit: 'px', nominal: 0, ...firstLimits },
     }),
   })),
 } satisfies ToolKind
