@@ -48,7 +48,7 @@ func TestRoundObjects(t *testing.T) {
 		detail  string
 	}{
 		"three touch":              {[]shape{a, b, c}, inspection.Pass, ""},
-		"shadows narrow their gap": {[]shape{disc(40, 40, 21.6), disc(80, 40, 21.6), disc(60, 74.6, 21.6)}, inspection.Pass, ""},
+		"shadows narrow their gap": {[]shape{disc(40, 40, 22.1), disc(80, 40, 22.1), disc(60, 74.6, 22.1)}, inspection.Pass, ""},
 		"washers touch":            {[]shape{washer(40, 40), washer(80, 40), washer(60, 74.6)}, inspection.Pass, ""},
 		"dust":                     {[]shape{a, b, c, disc(150, 50, 4)}, inspection.Pass, ""},
 		"one is missing":           {[]shape{a, b}, inspection.Fail, "count 2 "},

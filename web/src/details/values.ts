@@ -14,8 +14,8 @@ function formatValue(value: ToolValue, t: Texts): string {
 }
 
 /** The values of one region. A single one needs no name. */
-export const formatValues = (values: ToolValue[], t: Texts) =>
-  values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(', ')
+export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>
+  values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(separator)
 
 export const valuesTitle = (values: ToolValue[], t: Texts) =>
   values.some((it) => it.number !== undefined) ? t.measured : t.textRead

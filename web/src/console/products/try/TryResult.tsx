@@ -132,9 +132,9 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
     count ? `${builtInLabel(name, t)}: ${count.class}` : builtInLabel(name, t)
   const foundIn = (row: Row) => {
     const own = defects.filter((d) => d.called && (!row.name || d.region === row.name))
-    return [...new Set([formatValues(row.values, t), ...own.map(describe)])]
+    return [...new Set([formatValues(row.values, t, '\n'), ...own.map(describe)])]
       .filter(Boolean)
-      .join(', ')
+      .join('\n')
   }
   return (
     <div className="findings">
