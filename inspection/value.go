@@ -18,6 +18,7 @@ type Value struct {
 }
 
 // Rounded returns a number or a limit for a Value, with so many decimals.
+// Halves are rounded away from zero.
 func Rounded(x float64, decimals int) *float64 {
 	scale := math.Pow10(decimals)
 	if x = math.Round(x*scale) / scale; x == 0 {
