@@ -71,7 +71,9 @@ export const test = base.extend<TestFixtures, { nodePool: NodePool }>({
     { timeout: 3 * waitTimeout },
   ],
 
-  review: async ({ page, operator }, provide) => {
+  review: async ({ page, operator, shareNode }, provide) => {
+    // A claim outlasts its test by a minute. The next test's operator would be shown another part.
+    if (shareNode) await page.context().route('**/claim?*', (route) => route.abort())
     await prepareContext(page.context(), operator)
     await provide(new ReviewPage(page))
   },
