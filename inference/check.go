@@ -106,7 +106,7 @@ func anomalyLabels(m *models.Manifest) []string {
 }
 
 // checkTools loads each tool of a recipe, and checks it against its model. sources are in the order of Recipe.Models.
-func checkTools(r *inspection.Recipe, sources []*models.Model) error {
+func checkTools(r *inspection.Recipe, sources []*models.Model, networks inspection.NetworkRuntime) error {
 	if len(r.Tools) == 0 {
 		return CheckRecipe(r, sources[0])
 	}
@@ -117,7 +117,7 @@ func checkTools(r *inspection.Recipe, sources []*models.Model) error {
 			return fmt.Errorf("%w: tool %s is of no known kind: read the recipe with recipe.Parse",
 				inspection.ErrInvalid, name)
 		}
-		err := t.Checker.Load()
+		err := t.Checker.Load(networks)
 		if err == nil && t.Model.Name != "" {
 			err = checkTool(r.ForTool(name), sources[slices.Index(r.Models(), t.Model)])
 		}

@@ -21,6 +21,8 @@ import (
 
 // Config configures an Engine.
 type Config struct {
+	// Calibration is inspection.Crop.Calibration. It must not wait. nil: no camera is calibrated.
+	Calibration func(inspection.Optics) (*inspection.Calibration, error)
 	// Threads is the number of native threads that decode or infer at the same time. 0 means GOMAXPROCS.
 	Threads       int
 	Queue         int            // frames of each class that may wait for a thread; 0: 1024
@@ -45,6 +47,7 @@ func (c Config) orDefault() Config {
 type Engine struct {
 	node         string
 	runtime      Runtime
+	calibration  func(inspection.Optics) (*inspection.Calibration, error)
 	models       *models.Repository
 	log          *slog.Logger
 	metrics      *metrics
@@ -100,6 +103,7 @@ func New(
 	e := &Engine{
 		node:        node,
 		runtime:     rt,
+		calibration: config.Calibration,
 		models:      repo,
 		log:         log,
 		metrics:     newMetrics(reg),

@@ -66,7 +66,8 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions str
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	if err := checkTools(r, sources); err != nil {
+	networks, _ := e.runtime.(inspection.NetworkRuntime)
+	if err := checkTools(r, sources, networks); err != nil {
 		return inspection.ModelRef{}, err
 	}
 	key := instanceKey{r.Digest, ref.Digest}

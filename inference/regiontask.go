@@ -149,6 +149,15 @@ func (c *regionCrop) cut() error {
 
 func (c *regionCrop) Region() inspection.Region { return c.task.region }
 
+func (c *regionCrop) Optics() inspection.Optics { return c.task.frame.optics }
+
+func (c *regionCrop) Calibration(o inspection.Optics) (*inspection.Calibration, error) {
+	if find := c.task.frame.engine.calibration; find != nil {
+		return find(o)
+	}
+	return nil, nil
+}
+
 func (c *regionCrop) Grey() (*image.Gray, error) {
 	if err := c.cut(); err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ type toolFrame struct {
 	reference *reference
 	opts      TaskOptions
 	image     inspection.Image // holds a reference to its bytes
+	optics    inspection.Optics
 	pixels    *imaging.Image
 	refs      atomic.Int64 // unreleased tasks, plus the caller
 
@@ -111,6 +112,7 @@ func (e *Engine) inspectTools(
 ) (inspection.Judgement, error) {
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
+	f.optics = job.Frame.Optics()
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()
 	defer endReservations()
@@ -248,6 +250,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 		Compared:   f.in.usesReference,
 		NotLocated: f.notLocated,
 		Stated:     job.Frame.Identity(),
+		Marking:    inspection.Marking{Time: job.Frame.LocalTime},
 		Regions:    make(map[string]inspection.Observation, len(f.regions)),
 	}
 	timings := f.timings

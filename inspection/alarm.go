@@ -21,6 +21,7 @@ const (
 	AlarmChallengeOverdue   AlarmKind = "challenge_overdue"   // the recipe
 	AlarmChallengeFailed    AlarmKind = "challenge_failed"    // the recipe
 	AlarmCameraAway         AlarmKind = "camera_away"         // the camera
+	AlarmValueDrift         AlarmKind = "value_drift"         // the value, as RECIPE/CAMERA/VIEW/REGION/NAME
 )
 
 // AlarmKinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
@@ -28,6 +29,7 @@ func AlarmKinds() []AlarmKind {
 	return []AlarmKind{
 		AlarmConsecutiveDefects, AlarmRepeatedLocation, AlarmLateAnswers, AlarmNoFrames, AlarmFrozenCamera,
 		AlarmDiskSpace, AlarmConsumerFailing, AlarmChallengeOverdue, AlarmChallengeFailed, AlarmCameraAway,
+		AlarmValueDrift,
 	}
 }
 

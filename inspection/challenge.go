@@ -42,30 +42,42 @@ func (c *Challenge) master(serial string) (Master, bool) {
 	return Master{}, false
 }
 
-// expectedLot returns the lot that the codes in a view's regions must have. A master keeps the lot that it was made
-// in, so its own is expected. The recipe alone decides that, and so a peer judges a forwarded frame alike.
-func (r *Recipe) expectedLot(o Observation, regions []Region) string {
-	if r.Challenge == nil {
-		return o.Stated.Lot
-	}
-	serial := o.Stated.Serial
-	lot := ""
+// expected returns the lot that the codes in a view's regions must have, and what a product's print must show. A master
+// keeps the lot that it was made in. The recipe alone decides that, and so a peer judges a forwarded frame alike.
+func (r *Recipe) expected(o Observation, regions []Region) (lot string, m Marking) {
+	m = Marking{Identity: o.Stated, Time: o.Marking.Time, AnyIfUnknown: r.OnlyStated}
 	for _, g := range regions {
-		if read := r.Tools[g.Tool].judge(o.Regions[g.Name], o.Stated).Reading; read != nil {
-			serial = cmp.Or(serial, read.Serial)
+		tool := r.Tools[g.Tool]
+		if tool.Identity == (IdentityRule{}) {
+			continue
+		}
+		if read := tool.judge(o.Regions[g.Name], o.Stated).Reading; read != nil {
+			m.Serial = cmp.Or(m.Serial, read.Serial)
 			lot = cmp.Or(lot, read.Lot)
 		}
 	}
-	if r.Challenge.HasMaster(serial) {
-		return lot
+	m.Lot = cmp.Or(m.Lot, lot)
+	if r.Challenge.HasMaster(m.Serial) {
+		return lot, m
 	}
-	return o.Stated.Lot
+	return o.Stated.Lot, m
 }
 
-// calls returns a master's called defects, without a mismatch of its lot. expectedLot cannot prevent that one if the
+// markingOf lets a master have any lot and date, except in the region that it is to fail.
+func (r *Recipe) markingOf(region string, m Marking) Marking {
+	if master, ok := r.Challenge.master(m.Serial); ok && master.Region != region {
+		return Marking{Identity: Identity{Serial: m.Serial}, AnyIfUnknown: true}
+	}
+	return m
+}
+
+// calls returns a master's called defects, without a mismatch of its lot or date. expected cannot prevent one if the
 // serial comes from another view, or is bound later.
 func (m Master) calls(j Judgement) []Defect {
 	return slices.DeleteFunc(slices.Clone(j.Called()), func(d Defect) bool {
+		if d.Class == ClassLotOrDate {
+			return d.Region != m.Region
+		}
 		return d.Class == ClassCodeMismatch && slices.ContainsFunc(j.Codes, func(c CodeReading) bool {
 			agrees := !m.contradicts(c) && !slices.ContainsFunc(j.Codes, c.contradicts)
 			return c.Region == d.Region && c.Lot != "" && agrees

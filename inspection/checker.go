@@ -1,19 +1,43 @@
 package inspection
 
-import "image"
+import (
+	"image"
+	"time"
+)
 
 // Checker is the part of a Tool that its kind supplies. It holds the kind's settings, is read-only, and is used by
 // several goroutines at once. Equal settings must be equal by reflect.DeepEqual. The kinds are in inference/tools.
 type Checker interface {
 	// Load makes the kind ready on this node, before its recipe gets frames. It may be called often. The error wraps
-	// ErrNotReady, and says what to install.
-	Load() error
+	// ErrNotReady or ErrUnavailable, and says what to install. The runtime is nil where none can open a network.
+	Load(NetworkRuntime) error
 	// Run works on the pixels of one region, on an inference thread. Its output must not refer to them. An error gives
 	// the frame its fallback.
 	Run(Crop) (output any, err error)
 	// Judge turns the observation of one region into a result. It is a quick and pure function.
 	Judge(Observation) ToolResult
 }
+
+// NetworkRuntime runs networks for a kind that prepares their input and reads their output itself.
+type NetworkRuntime interface {
+	// OpenNetwork loads an ONNX graph with one input and one output, both float32, for the life of the process. It also
+	// returns the graph's metadata.
+	OpenNetwork(graph []byte) (Network, map[string]string, error)
+}
+
+// Network runs on the calling thread. Several goroutines may call it at once.
+type Network func(input []float32, shape ...int64) (output []float32, outputShape []int64, err error)
+
+// Marking is what the print on a part may be compared with. A zero field is unknown.
+type Marking struct {
+	Identity           // as stated, or else as a code in the frame has it
+	Time     time.Time // Frame.LocalTime
+	// AnyIfUnknown lets an unknown field have any text. That is for master parts and test files.
+	AnyIfUnknown bool
+}
+
+// ClassLotOrDate is the defect of a print that would be right in another lot or on another day.
+const ClassLotOrDate = "wrong_lot_or_date"
 
 // Crop is the image of one region: Region.Rect, cut upright from the located part, at the frame's resolution.
 type Crop interface {
@@ -24,6 +48,10 @@ type Crop interface {
 	// Frame returns the whole frame, neither resampled nor masked, and the pose that maps the region into it. The
 	// region may reach beyond the frame; the recipe then refuses it. The pixels are valid as those of Grey.
 	Frame() (Pixels, Pose)
+	// Optics returns those of the frame.
+	Optics() Optics
+	// Calibration returns the one that optics name, or nil for none. ErrNotReady: this node lacks that revision.
+	Calibration(Optics) (*Calibration, error)
 }
 
 // Pixels is a decoded image with 8 bits a channel, row after row without padding.
@@ -59,6 +87,16 @@ type ToolResult struct {
 	Reading *CodeReading
 	// Undetermined says why the region cannot be judged, and the remedy. Empty: it can.
 	Undetermined string
+	// Edges and Warning are shown to people, and decide nothing. See RegionResult.
+	Edges   []Edge
+	Warning string
+}
+
+// Edge is a straight edge or a circle that a tool has found, in px of the frame.
+type Edge struct {
+	From   Point   `json:"from"` // one end, or the centre
+	To     Point   `json:"to,omitzero"`
+	Radius float64 `json:"radius,omitempty"` // 0: it is straight
 }
 
 // RegionDefect is a defect that a tool calls without a score.

@@ -2,8 +2,10 @@ package inspection_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -11,8 +13,8 @@ import (
 // answering is a kind of tool that always gives one result.
 type answering inspection.ToolResult
 
-func (answering) Load() error                      { return nil }
-func (answering) Run(inspection.Crop) (any, error) { return nil, nil }
+func (answering) Load(inspection.NetworkRuntime) error { return nil }
+func (answering) Run(inspection.Crop) (any, error)     { return nil, nil }
 func (a answering) Judge(inspection.Observation) inspection.ToolResult {
 	return inspection.ToolResult(a)
 }
@@ -75,5 +77,29 @@ func TestImageOfAnotherSizeGivesNoValue(t *testing.T) {
 	o.Facts.Width *= 2
 	if got := r.Judge(o); got.Verdict != inspection.Undetermined || got.Regions[0].Values != nil {
 		t.Errorf("got %s with %v, want UNDETERMINED without values", summary(got), got.Regions[0].Values)
+	}
+}
+
+// echoing is a kind of tool that reports the marking that it is given.
+type echoing struct{ answering }
+
+func (echoing) Judge(o inspection.Observation) inspection.ToolResult {
+	text := fmt.Sprint(o.Marking.Identity, !o.Marking.Time.IsZero(), o.Marking.AnyIfUnknown)
+	return inspection.ToolResult{Values: []inspection.Value{{Text: text}}}
+}
+
+func TestOnlyAMasterMayHaveAnyLotAndDate(t *testing.T) {
+	r := parseTools(t)
+	r.Tools["serial"] = inspection.Tool{Checker: echoing{}}
+	r.Challenge = &inspection.Challenge{
+		Masters: []inspection.Master{{Serial: "G"}, {Serial: "B", Bad: true, Region: "mark"}},
+	}
+	for serial, want := range map[string]string{"P": "{P L7} true false", "G": "{G } false true", "B": "{B L7} true false"} {
+		o := goodPump("bottom", nil)
+		o.Stated = inspection.Identity{Serial: serial, Lot: "L7"}
+		o.Marking.Time = time.Now()
+		if got := r.Judge(o).Regions[0].Values[0].Text; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

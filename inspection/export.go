@@ -3,7 +3,7 @@ package inspection
 // ExportRequest selects the content and format of an export. See docs/how-to/export.md.
 type ExportRequest struct {
 	Table  string // parts, results, defects, values or labels
-	Format string // csv, ndjson or parquet; for labels coco or yolo
+	Format string // csv, ndjson or parquet; for values also dfq; for labels coco or yolo
 	Query  Query  // its paging and sort order are ignored
 }
 

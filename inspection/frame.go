@@ -155,6 +155,14 @@ type Frame struct {
 	Simulated  bool          // from an evaluation, a benchmark or setup mode; recorded separately
 	Image      Image
 
+	// Sensor is the camera's text for its sensor region and binning, such as 1280x960+320+0. Empty: it states none.
+	Sensor string `json:",omitzero"`
+	// Calibration is the revision of the camera's calibration at capture, or 0. The receiving node sets it.
+	Calibration int `json:",omitzero"`
+	// LocalTime is what the plant's clock showed at capture, to the second, as a time in UTC. The receiving node sets it,
+	// unless the day is in doubt.
+	LocalTime time.Time `json:",omitzero"`
+
 	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node
 	// checks it against the recipe, and does not record it.
 	Segments uint32 `json:"-"`
@@ -186,6 +194,7 @@ func (f Frame) Validate() error {
 		{"work_order", f.WorkOrder},
 		{"product", f.Product},
 		{"recipe", f.Recipe},
+		{"sensor", f.Sensor},
 	} {
 		if err := ValidName(n.name, n.value); err != nil {
 			return err

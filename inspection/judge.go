@@ -114,6 +114,8 @@ type evaluation struct {
 	regions       []RegionResult
 	codes         []CodeReading
 	values        []Value
+	edges         []Edge
+	warning       string
 }
 
 // refusal is a reason that rules out PASS.

@@ -19,7 +19,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 	if c.recipe.Reference.Align == AlignRigid && (c.facts == nil || c.facts.Pose == nil) {
 		return // checkImageFacts has refused the frame, and the regions are nowhere
 	}
-	o.Stated.Lot = c.recipe.expectedLot(o, regions)
+	o.Stated.Lot, o.Marking = c.recipe.expected(o, regions)
 	var counted []Defect // max_count holds for all regions of a tool together
 	for i := range regions {
 		g := &regions[i]
@@ -35,6 +35,7 @@ func (c *evaluation) evaluateTools(o Observation) {
 		}
 		output := o.Regions[g.Name]
 		output.PxPerMM = c.scale
+		output.Marking = c.recipe.markingOf(g.Name, o.Marking)
 		switch {
 		case !c.geometryValid && len(c.refusals) > 0 && !output.Completed: // the reason is known
 			c.regions = append(c.regions, part.regionResult())
@@ -104,6 +105,8 @@ func (c *evaluation) regionResult() RegionResult {
 		Crop:    BoxOf(crop),
 		Verdict: Pass,
 		Values:  c.values,
+		Edges:   c.edges,
+		Warning: c.warning,
 	}
 	if len(c.refusals) > 0 || !c.geometryValid {
 		out.Verdict = Undetermined
@@ -175,6 +178,8 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 	if !c.geometryValid { // the tool has looked at another place
 		return
 	}
+	c.edges = result.Edges
+	c.warning = result.Warning
 	for _, v := range result.Values {
 		if !v.isValid() {
 			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)

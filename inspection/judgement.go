@@ -225,6 +225,7 @@ type Observation struct {
 	Output  any      // of Checker.Run, for a region
 	Stated  Identity // the serial and the lot that the frame came with
 	PxPerMM float64  // Recipe.Scale of the view, for Checker.Judge
+	Marking Marking  // the engine sets its Time, and the recipe completes it for Checker.Judge
 }
 
 // Ruling is the result of Recipe.Judge.

@@ -29,6 +29,8 @@ type PartFindings struct {
 	Class, Code string // of the worst called defect: highest severity, then highest score; empty: none
 	FailedTools uint32 // by Tool.Bit
 	ReadSerial  string // empty: none was read, or the images disagree
+	// Values has the first MaxPartValues, or is nil. It is a pointer, so that states can be compared.
+	Values *[]PartValue
 
 	severity int
 	score    float64
@@ -50,6 +52,27 @@ func (f *PartFindings) AddSerial(j *Judgement) {
 	f.disagree = f.disagree || serial != "" && serial != f.ReadSerial
 	if f.disagree {
 		f.ReadSerial = ""
+	}
+}
+
+// MaxPartValues bounds the state of a handshake, which is sent ten times a second.
+const MaxPartValues = 1024
+
+// PartValue is a value with its place on the part.
+type PartValue struct {
+	View, Region string
+	Value
+}
+
+// AddValues adds the values of a frame.
+func (f *PartFindings) AddValues(r *Result) {
+	for _, g := range r.MeasuredRegions() {
+		for _, v := range g.Values {
+			if f.Values = cmp.Or(f.Values, new([]PartValue)); len(*f.Values) < MaxPartValues {
+				v.Text = TruncateDetail(v.Text)
+				*f.Values = append(*f.Values, PartValue{r.Frame.View, g.Name, v})
+			}
+		}
 	}
 }
 
@@ -89,6 +112,16 @@ func (r *Recipe) toolMask(tool string) uint32 {
 func (r *Recipe) ReadsIdentity() bool {
 	for _, t := range r.Tools {
 		if t.Identity != (IdentityRule{}) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasValues reports whether one of the recipe's tools may give values.
+func (r *Recipe) HasValues() bool {
+	for _, t := range r.Tools {
+		if len(t.Classes) == 0 {
 			return true
 		}
 	}

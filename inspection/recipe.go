@@ -49,6 +49,8 @@ type Recipe struct {
 
 	Release  *ReleaseRule // what the next change must show; nil: only that it passes no confirmed defect
 	Replaces string       // the recipe whose release rule and test sets it inherits; empty: none
+
+	OnlyStated bool // set for a test item: print is compared only with what the frame states
 }
 
 // Ref returns the reference that a judgement carries.

@@ -21,6 +21,8 @@ const (
 	RevisionActivation RevisionKind = "activation"
 	// RevisionSettings is a section of the plant's settings. Name is the section's, and Body is its YAML.
 	RevisionSettings RevisionKind = "settings"
+	// RevisionCalibration is a camera's calibration. Name is LINE/STATION/CAMERA, and Body is JSON.
+	RevisionCalibration RevisionKind = "calibration"
 )
 
 // Revision is one state of one part of the plant's configuration. It never changes. Of the revisions of one kind and

@@ -107,7 +107,9 @@ type RegionResult struct {
 	Verdict Verdict  `json:"verdict"`        // of this region alone
 	Score   float64  `json:"score"`          // the highest of a defect class, called or not; 0 below report_at
 
-	Values []Value `json:"values,omitempty"`
+	Values  []Value `json:"values,omitempty"`
+	Edges   []Edge  `json:"edges,omitempty"`
+	Warning string  `json:"warning,omitempty"` // a code for what makes the values less reliable, such as overexposed
 }
 
 // Box returns the smallest box around the region.

@@ -128,6 +128,8 @@ func TestRoundTrips(t *testing.T) {
 		roundTrip(t, func(f *inspection.Frame) {
 			key = f.Key
 			f.Capture = inspection.Capture{}
+			f.Calibration = 0 // a camera cannot state these two
+			f.LocalTime = time.Time{}
 			f.Attempt = max(f.Attempt, 1)
 			f.Budget = max(f.Budget, 0)
 		}, func(f inspection.Frame) inspection.Frame { return proto.ToFrame(key, wire(proto.FromFrame(f)), nil) })

@@ -57,6 +57,7 @@ func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 		Budget:      FromDuration(f.Budget),
 		Simulated:   f.Simulated,
 		Segments:    f.Segments,
+		Sensor:      f.Sensor,
 		Exposure:    FromDuration(f.Exposure),
 		Format:      FromImageFormat(f.Image.Format),
 		PixelFormat: uint32(f.Image.PixelFormat),
@@ -87,6 +88,7 @@ func ToFrame(key inspection.FrameKey, h *assayv1.FrameHeader, image *inspection.
 		Budget:     toBudget(h.GetBudget()),
 		Simulated:  h.GetSimulated(),
 		Segments:   h.GetSegments(),
+		Sensor:     h.GetSensor(),
 		Exposure:   ToDuration(h.GetExposure()),
 		Image: inspection.Image{
 			Format:      ToImageFormat(h.GetFormat()),

@@ -950,7 +950,7 @@ paths:
     get:
       tags:
         - Results
-      description: Streams new and changed results as server-sent events. The events are named `result`, `health` and `status`, and their data is the JSON of that field of ResultEvent. Each event's id is a cursor.
+      description: 'Streams new and changed results as server-sent events. The events are named `result`, `health` and `status`, and their data is the JSON of that field of ResultEvent. Each event''s id is a cursor, which holds at any node. After a restore it may get 400: list again, and watch without one. Follow the review queue with `flagged`: with `open`, a result that leaves it is not sent. Results come at most every 250 ms, and not for a change of the image''s state alone. `health` comes every 3 s, so reconnect after a long silence. `status` comes after changes, at most once a second.'
       operationId: watchResults
       parameters:
         - name: Last-Event-ID
@@ -1693,7 +1693,7 @@ paths:
     put:
       tags:
         - Review
-      description: 'Claims a result''s part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.'
+      description: 'Claims a result''s part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition. Skip the result if the claim is not granted, or if it has been decided.'
       operationId: claimResult
       parameters:
         - name: id
@@ -1742,7 +1742,7 @@ paths:
     post:
       tags:
         - Review
-      description: Ends the caller's own claim.
+      description: Ends the caller's own claim. Send it after the disposition is recorded.
       operationId: removeClaim
       parameters:
         - name: id
@@ -1787,7 +1787,7 @@ paths:
     post:
       tags:
         - Review
-      description: 'Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.'
+      description: 'Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call. It skips a result that is unknown or has changed, or whose REAL, ESCAPE or JUDGED_BAD it would soften. JUDGED_GOOD also skips a fault of an armed station, a frame that never had an image, and another person''s hold unless an engineer gives a comment. A later judgement that is not PASS withdraws JUDGED_GOOD from its result. ALREADY_EXISTS if the id was used for a different decision.'
       operationId: recordBulkDecision
       parameters:
         - name: id
@@ -1836,7 +1836,7 @@ paths:
     post:
       tags:
         - Review
-      description: Withdraws all dispositions of a bulk decision. Only its author may.
+      description: Withdraws all dispositions of a bulk decision. NOT_FOUND for all but its author.
       operationId: removeBulkDecision
       parameters:
         - name: id
@@ -2128,6 +2128,479 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Undo containment
+  /v1/calibrations/grid:
+    get:
+      tags:
+        - Gauging
+      description: Returns a dot grid to print.
+      operationId: getDotGrid
+      parameters:
+        - name: pitch_mm
+          in: query
+          description: 'From one dot''s centre to the next: 1 to 15.'
+          schema:
+            type: number
+            format: double
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DotGrid'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get dot grid
+  /v1/calibrations:
+    get:
+      tags:
+        - Gauging
+      description: Returns the revisions of a station's cameras, the newest of each first.
+      operationId: listCalibrations
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListCalibrationsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List calibrations
+    post:
+      tags:
+        - Gauging
+      description: Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+      operationId: calibrateCamera
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CalibrateCameraRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Calibration'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Calibrate camera
+  /v1/calibrations/remove:
+    post:
+      tags:
+        - Gauging
+      description: Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters. FAILED_PRECONDITION outside setup mode.
+      operationId: removeCalibration
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveCalibrationRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Calibration'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove calibration
+  /v1/studies/{id}/samples/{result}/view:
+    get:
+      tags:
+        - Gauging
+      description: Returns the image of a study's sample, or a crop of it, as JPEG.
+      operationId: getStudyImageView
+      parameters:
+        - name: id
+          in: path
+          description: The study's id.
+          required: true
+          schema:
+            type: string
+        - name: result
+          in: path
+          description: The sample's result.
+          required: true
+          schema:
+            type: string
+        - name: width
+          in: query
+          description: The greatest width in px, 1 to 4096. The image is never enlarged.
+          schema:
+            type: integer
+            format: int32
+            minimum: 1
+            maximum: 4096
+        - name: box
+          in: query
+          description: 'The crop in px of the image: x1,y1,x2,y2. Default: the whole image.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get study image view
+  /v1/characteristics:
+    get:
+      tags:
+        - Gauging
+      description: Returns a control chart and the capability of each number. It reads the latest 1000 frames of each active recipe, without master parts and setup frames.
+      operationId: listCharacteristics
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: lot
+          in: query
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: By time of receipt; from is inclusive, to exclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          schema:
+            type: string
+            format: date-time
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListCharacteristicsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List characteristics
+  /v1/studies:
+    get:
+      tags:
+        - Gauging
+      description: Returns a page of a station's studies without their samples, the newest first.
+      operationId: listStudies
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: page_size
+          in: query
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListStudiesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List studies
+    post:
+      tags:
+        - Gauging
+      description: Plans a study.
+      operationId: createStudy
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateStudyRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Study'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create study
+  /v1/studies/{id}:
+    get:
+      tags:
+        - Gauging
+      description: Returns a study with its samples.
+      operationId: getStudy
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Study'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get study
+  /v1/studies/{id}/samples:
+    post:
+      tags:
+        - Gauging
+      description: Takes the next sample from a frame. A repeat changes nothing. FAILED_PRECONDITION for a frame that was used, is older than the last one, or has another camera, calibration, recipe revision or model.
+      operationId: addStudySample
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AddStudySampleRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Study'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Add study sample
+  /v1/studies/{id}/withdraw:
+    post:
+      tags:
+        - Gauging
+      description: Withdraws the last sample of an unfinished study, as after a wrong part. The report lists it.
+      operationId: withdrawStudySample
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/WithdrawStudySampleRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Study'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Withdraw study sample
   /v1/agents:
     get:
       tags:
@@ -3221,13 +3694,14 @@ paths:
               - labels
         - name: format
           in: query
-          description: csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive.
+          description: csv (the default over HTTP), ndjson or parquet. For values also dfq, for Q-DAS. For labels coco or yolo, which give a ZIP archive.
           schema:
             type: string
             enum:
               - csv
               - ndjson
               - parquet
+              - dfq
               - coco
               - yolo
         - name: serial
@@ -3351,6 +3825,10 @@ paths:
                 type: string
                 format: binary
             application/vnd.apache.parquet:
+              schema:
+                type: string
+                format: binary
+            text/plain:
               schema:
                 type: string
                 format: binary
@@ -7377,6 +7855,19 @@ components:
         by:
           type: string
           description: Who adds it. A credential's name replaces it.
+    AddStudySampleRequest:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The id of a frame of setup mode.
+        taken:
+          type: integer
+          description: Study.taken, as the caller has seen it.
+          format: int32
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
     AddTestFilesResponse:
       type: object
       properties:
@@ -7542,7 +8033,7 @@ components:
           description: A UUID, the same in both events.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed or camera_away. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -7953,10 +8444,102 @@ components:
           example: "17"
         shown:
           type: boolean
-          description: The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment.
+          description: 'The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. It is the client''s statement: it prevents mistakes, and is no access control.'
       required:
         - id
         - revision
+    CalibrateCameraRequest:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The id of a result whose image shows at least 100 dark dots of a square grid. It names the camera.
+        pitchMm:
+          type: number
+          description: From one dot's centre to the next, as measured on the print.
+          format: double
+        dryRun:
+          type: boolean
+          description: Only fit, in any mode.
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+    Calibration:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        camera:
+          type: string
+        revision:
+          type: integer
+          description: 0 after a dry run.
+          format: int32
+        by:
+          type: string
+        at:
+          type: string
+          format: date-time
+          nullable: true
+        warning:
+          type: string
+          description: 'Names the nodes that a change has not reached. Empty: all have it.'
+        removed:
+          type: boolean
+          description: The camera has no calibration, and the fields below are empty.
+        sensor:
+          type: string
+          description: It holds only for frames with this sensor text, and this size in px.
+        width:
+          type: integer
+          format: int32
+        height:
+          type: integer
+          format: int32
+        pitchMm:
+          type: number
+          format: double
+        pxPerMm:
+          type: number
+          description: The mean over the grid.
+          format: double
+        dots:
+          type: integer
+          format: int32
+        errorPx:
+          type: number
+          description: The root mean square of the errors of every second dot, when only the others are fitted.
+          format: double
+        worstPx:
+          type: number
+          description: The largest of those errors.
+          format: double
+        area:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: Around the dots, in px. An edge outside is not measured.
+      description: One revision of a camera's calibration.
+      required:
+        - line
+        - station
+        - camera
+        - revision
+        - by
+        - at
+        - warning
+        - removed
+        - sensor
+        - width
+        - height
+        - pitchMm
+        - pxPerMm
+        - dots
+        - errorPx
+        - worstPx
+        - area
     CameraActionRequest:
       type: object
       properties:
@@ -8348,6 +8931,100 @@ components:
     ChangePasswordResponse:
       type: object
       properties: {}
+    Characteristic:
+      type: object
+      properties:
+        camera:
+          type: string
+          description: LINE/STATION/CAMERA.
+        recipe:
+          type: string
+        view:
+          type: string
+        region:
+          type: string
+        value:
+          allOf:
+            - $ref: '#/components/schemas/ToolValue'
+          description: The latest, with its name, unit and limits.
+          nullable: true
+        count:
+          type: integer
+          description: The values that all figures come from.
+          format: int32
+        outside:
+          type: integer
+          description: Of those, the ones outside the limits.
+          format: int32
+        since:
+          type: string
+          description: The plant's clock at the first of them, as FrameInfo.local_time.
+        mean:
+          type: number
+          format: double
+        meanMovingRange:
+          type: number
+          format: double
+        lowerControlLimit:
+          type: number
+          description: The control limits of individuals, and the upper one of moving ranges.
+          format: double
+        upperControlLimit:
+          type: number
+          format: double
+        movingRangeLimit:
+          type: number
+          format: double
+        cp:
+          type: number
+          description: Each is absent without its limits, without any spread, or for fewer than 20 values.
+          format: double
+        cpk:
+          type: number
+          format: double
+        pp:
+          type: number
+          format: double
+        ppk:
+          type: number
+          format: double
+        latest:
+          type: array
+          items:
+            type: number
+            format: double
+          description: The latest 125 values, the oldest first.
+        histogram:
+          type: array
+          items:
+            type: integer
+            format: int32
+          description: Counts of equal bins, from histogram_from to histogram_to.
+        histogramFrom:
+          type: number
+          format: double
+        histogramTo:
+          type: number
+          format: double
+      description: One number of one camera. Other limits make another characteristic. See docs/reference/statistics.md.
+      required:
+        - camera
+        - recipe
+        - view
+        - region
+        - value
+        - count
+        - outside
+        - since
+        - mean
+        - meanMovingRange
+        - lowerControlLimit
+        - upperControlLimit
+        - movingRangeLimit
+        - latest
+        - histogram
+        - histogramFrom
+        - histogramTo
     CheckDraftResponse:
       type: object
       properties:
@@ -9131,6 +9808,17 @@ components:
           nullable: true
       required:
         - station
+    CreateStudyRequest:
+      type: object
+      properties:
+        plan:
+          $ref: '#/components/schemas/StudyPlan'
+        result:
+          type: string
+          description: The id of a frame of setup mode. It gives camera, calibration, recipe revision and limits, and is no sample.
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
     Defect:
       type: object
       properties:
@@ -9400,12 +10088,12 @@ components:
       description: |-
         What an operator decided, and about what.
 
-        - `DISPOSITION_KIND_REAL`: A called defect is real.
+        - `DISPOSITION_KIND_REAL`: A called defect is real. The frame is FAIL.
         - `DISPOSITION_KIND_FALSE_CALL`: A called defect is a false call.
-        - `DISPOSITION_KIND_ESCAPE`: The model missed a defect.
+        - `DISPOSITION_KIND_ESCAPE`: The model missed a defect. The frame is FAIL.
         - `DISPOSITION_KIND_JUDGED_GOOD`: The whole frame is good.
         - `DISPOSITION_KIND_JUDGED_BAD`: The whole frame is bad.
-        - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer.
+        - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer, and is at least REVIEW.
         - `DISPOSITION_KIND_WITHDRAWN`: Cancels another disposition.
         - `DISPOSITION_KIND_CONTAINED`: A containment holds the frame until a later disposition decides it. bulk is the containment's id, and judgement the replay's, or 0. Only ContainmentService records and withdraws it.
       enum:
@@ -9419,6 +10107,15 @@ components:
         - DISPOSITION_KIND_WITHDRAWN
         - DISPOSITION_KIND_CONTAINED
       type: string
+    DotGrid:
+      type: object
+      properties:
+        pdf:
+          type: string
+          description: One A4 page. Print it at its actual size.
+          format: byte
+      required:
+        - pdf
     Draft:
       type: object
       properties:
@@ -9544,6 +10241,27 @@ components:
         - DRAFT_STATE_RELEASED
         - DRAFT_STATE_DISCARDED
       type: string
+    Edge:
+      type: object
+      properties:
+        from:
+          allOf:
+            - $ref: '#/components/schemas/Point'
+          description: One end, or the centre.
+          nullable: true
+        to:
+          allOf:
+            - $ref: '#/components/schemas/Point'
+          nullable: true
+        radius:
+          type: number
+          description: '0: it is straight.'
+          format: double
+      description: A straight edge or a circle, in pixels of the frame.
+      required:
+        - from
+        - to
+        - radius
     EditedRecipe:
       type: object
       properties:
@@ -9747,6 +10465,16 @@ components:
           description: As the camera stated it; absent where the recipe's budget applied.
           example: 1.5s
           nullable: true
+        sensor:
+          type: string
+          description: The sensor's region and binning, if the camera states them.
+        calibration:
+          type: integer
+          description: 'The revision of the camera''s calibration at capture. 0: it had none.'
+          format: int32
+        localTime:
+          type: string
+          description: What the plant's clock showed at capture, such as 2026-01-31 08:00:00. Printed dates are compared with it.
       description: The frame's metadata.
       required:
         - view
@@ -9760,6 +10488,9 @@ components:
         - capturedAt
         - attempt
         - budget
+        - sensor
+        - calibration
+        - localTime
     FrameKey:
       type: object
       properties:
@@ -11105,6 +11836,15 @@ components:
       required:
         - entries
         - nextPageToken
+    ListCalibrationsResponse:
+      type: object
+      properties:
+        calibrations:
+          type: array
+          items:
+            $ref: '#/components/schemas/Calibration'
+      required:
+        - calibrations
     ListCertificatesResponse:
       type: object
       properties:
@@ -11144,6 +11884,15 @@ components:
             $ref: '#/components/schemas/Challenge'
       required:
         - challenges
+    ListCharacteristicsResponse:
+      type: object
+      properties:
+        characteristics:
+          type: array
+          items:
+            $ref: '#/components/schemas/Characteristic'
+      required:
+        - characteristics
     ListContainmentItemsResponse:
       type: object
       properties:
@@ -11404,6 +12153,18 @@ components:
           description: By line and name.
       required:
         - stations
+    ListStudiesResponse:
+      type: object
+      properties:
+        studies:
+          type: array
+          items:
+            $ref: '#/components/schemas/Study'
+        nextPageToken:
+          type: string
+      required:
+        - studies
+        - nextPageToken
     ListTestSetsResponse:
       type: object
       properties:
@@ -11841,6 +12602,23 @@ components:
         - OBJECTION_CAUSE_TOO_SLOW
         - OBJECTION_CAUSE_DROPS_TEST_SETS
       type: string
+    Optics:
+      type: object
+      properties:
+        camera:
+          type: string
+          description: LINE/STATION/CAMERA.
+        sensor:
+          type: string
+          description: These two are as in FrameInfo.
+        calibration:
+          type: integer
+          format: int32
+      description: What decides the size of things in an image.
+      required:
+        - camera
+        - sensor
+        - calibration
     Part:
       type: object
       properties:
@@ -12201,6 +12979,11 @@ components:
         readSerial:
           type: string
           description: The serial that a tool read from an image.
+        values:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartValue'
+          description: The first 1024 values, by view, and then in the recipe's order.
       description: What a part's images showed, in the terms of a PLC.
       required:
         - defectClass
@@ -12208,6 +12991,7 @@ components:
         - defectNumber
         - failedTools
         - readSerial
+        - values
     PartRequest:
       type: object
       properties:
@@ -12953,6 +13737,14 @@ components:
           items:
             $ref: '#/components/schemas/ToolValue'
           description: What the tool has measured or read.
+        edges:
+          type: array
+          items:
+            $ref: '#/components/schemas/Edge'
+          description: What the tool has measured from.
+        warning:
+          type: string
+          description: 'A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does.'
       description: What a tool found in one of its regions.
       required:
         - name
@@ -12963,6 +13755,8 @@ components:
         - verdict
         - score
         - values
+        - edges
+        - warning
     ReleaseDraftRequest:
       type: object
       properties:
@@ -13032,6 +13826,20 @@ components:
         operator:
           type: string
           description: Required without a credential. With one, its name or empty.
+    RemoveCalibrationRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        camera:
+          type: string
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
     RemoveClaimResponse:
       type: object
       properties: {}
@@ -14798,6 +15606,206 @@ components:
         - images
         - results
         - full
+    Study:
+      type: object
+      properties:
+        id:
+          type: string
+        plan:
+          allOf:
+            - $ref: '#/components/schemas/StudyPlan'
+          nullable: true
+        line:
+          type: string
+        station:
+          type: string
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: These four are the same for all samples.
+          nullable: true
+        view:
+          type: string
+        recipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          nullable: true
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          nullable: true
+        value:
+          allOf:
+            - $ref: '#/components/schemas/ToolValue'
+          description: Name, unit and limits. Empty for attribute agreement.
+          nullable: true
+        by:
+          type: string
+        at:
+          type: string
+          format: date-time
+          nullable: true
+        samples:
+          type: array
+          items:
+            $ref: '#/components/schemas/StudySample'
+          description: All that are planned, in their order. Each appraiser gets the parts shuffled in each trial.
+        taken:
+          type: integer
+          description: So many of them are taken.
+          format: int32
+        withdrawn:
+          type: array
+          items:
+            $ref: '#/components/schemas/StudySample'
+        report:
+          allOf:
+            - $ref: '#/components/schemas/StudyReport'
+          description: Absent until all are taken.
+          nullable: true
+        result:
+          type: string
+          description: The result that it was planned from. That is no sample.
+      required:
+        - id
+        - plan
+        - line
+        - station
+        - optics
+        - view
+        - recipe
+        - model
+        - value
+        - by
+        - at
+        - samples
+        - taken
+        - withdrawn
+        - report
+        - result
+    StudyKind:
+      description: |-
+        - `STUDY_KIND_TYPE1`: One part of known size: Cg and Cgk.
+        - `STUDY_KIND_GRR`: Gauge R&R by ANOVA.
+        - `STUDY_KIND_ATTRIBUTE`: Attribute agreement with known good and bad parts.
+      enum:
+        - STUDY_KIND_UNSPECIFIED
+        - STUDY_KIND_TYPE1
+        - STUDY_KIND_GRR
+        - STUDY_KIND_ATTRIBUTE
+      type: string
+    StudyPlan:
+      type: object
+      properties:
+        kind:
+          $ref: '#/components/schemas/StudyKind'
+        region:
+          type: string
+          description: 'For attribute agreement it may be empty: the whole frame.'
+        value:
+          type: string
+          description: The name of a number of that region. Empty for attribute agreement.
+        reference:
+          type: number
+          description: 'For type 1: the part''s true value.'
+          format: double
+        parts:
+          type: integer
+          description: 1 for type 1, else at least 5. They are numbered from 1.
+          format: int32
+        goodParts:
+          type: integer
+          description: 'For attribute agreement: so many parts are good, from the first on. The others are bad.'
+          format: int32
+        appraisers:
+          type: array
+          items:
+            type: string
+          description: Who places the parts; 1 for type 1, else 1 to 5 names.
+        trials:
+          type: integer
+          description: 'How often each places each part: at least 25 for type 1, else 2.'
+          format: int32
+      description: What is studied, with at most 1000 samples.
+      required:
+        - kind
+        - region
+        - value
+        - parts
+        - goodParts
+        - appraisers
+        - trials
+    StudyRating:
+      description: '- `STUDY_RATING_UNSPECIFIED`: The values do not vary, so they prove nothing.'
+      enum:
+        - STUDY_RATING_UNSPECIFIED
+        - STUDY_RATING_ACCEPTABLE
+        - STUDY_RATING_MARGINAL
+        - STUDY_RATING_UNACCEPTABLE
+      type: string
+    StudyReport:
+      type: object
+      properties:
+        rating:
+          $ref: '#/components/schemas/StudyRating'
+        figures:
+          type: object
+          additionalProperties:
+            type: number
+            format: double
+          description: 'One that is not defined is left out. Shares are from 0 to 1, and T is the width of the tolerance. Type 1: mean, sd, bias, cg = 0.2 T / 6 sd, cgk = (0.1 T - abs(bias)) / 3 sd. Gauge R&R: the standard deviations ev, av, interaction, grr, pv and tv; interaction_p, above 0.25 of which it is pooled; grr_of_total, grr_of_tolerance = 6 grr / T, ndc. Attribute agreement: miss_rate, false_alarm_rate, kappa against the truth, effectiveness (parts that are always right), missed_parts_limit (the upper end of the 95 % interval of bad parts that ever pass).'
+      description: Formulas and ratings are those of AIAG's MSA manual, 4th edition. Type 1 is acceptable from a Cgk of 1.33.
+      required:
+        - rating
+        - figures
+    StudySample:
+      type: object
+      properties:
+        part:
+          type: integer
+          description: These three count from 1.
+          format: int32
+        appraiser:
+          type: integer
+          format: int32
+        trial:
+          type: integer
+          format: int32
+        result:
+          type: string
+          description: Empty until it is taken. The result itself is deleted soon.
+        order:
+          type: string
+          description: The result's place in the order of recording.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        localTime:
+          type: string
+          description: As in FrameInfo.
+        number:
+          type: number
+          description: 0 for attribute agreement.
+          format: double
+        verdict:
+          $ref: '#/components/schemas/Verdict'
+        image:
+          allOf:
+            - $ref: '#/components/schemas/ImageInfo'
+          nullable: true
+        by:
+          type: string
+      description: One placing of a part. The image of a taken one is at /v1/studies/{id}/samples/{result}/view.
+      required:
+        - part
+        - appraiser
+        - trial
+        - result
+        - order
+        - localTime
+        - number
+        - verdict
+        - image
+        - by
     SuspectRange:
       type: object
       properties:
@@ -15504,10 +16512,16 @@ components:
           type: string
           description: The recipe's budget.
           example: 1.5s
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: Of the tried result. Empty for a file.
+          nullable: true
       required:
         - judgement
         - regions
         - budget
+        - optics
     UndoContainmentRequest:
       type: object
       properties:
@@ -15690,6 +16704,15 @@ components:
       required:
         - parts
         - cursor
+    WithdrawStudySampleRequest:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The result of the last sample.
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
     WriteHandshakeRequest:
       type: object
       properties:
@@ -15841,6 +16864,8 @@ tags:
     description: For operators who share the review queue.
   - name: Containments
     description: 'Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is none of PLANNING, APPLYING and UNDOING.'
+  - name: Gauging
+    description: Calibrations, control charts, and studies of a measurement system.
   - name: Cameras
     description: The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that changes something needs `inProduction` and a reason.
   - name: Stations

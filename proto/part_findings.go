@@ -10,11 +10,18 @@ func FromFindings(s inspection.ArmState) *assayv1.PartFindings {
 	if s.Phase != inspection.ArmDecided {
 		return nil
 	}
+	var values []*assayv1.PartValue
+	if s.Findings.Values != nil {
+		for _, v := range *s.Findings.Values {
+			values = append(values, &assayv1.PartValue{View: v.View, Region: v.Region, Value: FromValue(v.Value)})
+		}
+	}
 	return &assayv1.PartFindings{
 		DefectClass:  s.Findings.Class,
 		DefectCode:   s.Findings.Code,
 		DefectNumber: uint32(s.Findings.DefectNumber()),
 		FailedTools:  s.Findings.FailedTools,
 		ReadSerial:   s.Findings.ReadSerial,
+		Values:       values,
 	}
 }

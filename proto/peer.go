@@ -24,6 +24,8 @@ func FromJob(job inspection.Job, reserve time.Duration) *assayv1.Frame {
 		Key:         FromKey(job.Frame.Key),
 		ModelDigest: job.Model.Digest,
 		Class:       FromClass(job.Class),
+		Calibration: int32(job.Frame.Calibration),
+		LocalTime:   FromLocalTime(job.Frame.LocalTime),
 	}
 	if job.Recipe != nil {
 		m.RecipeDigest = job.Recipe.Digest
@@ -44,6 +46,8 @@ func ToJob(f *assayv1.Frame, image *inspection.Buffer, received time.Time) inspe
 		Received: received,
 	}
 	job.Frame.Key.Seq = m.GetKey().GetSeq()
+	job.Frame.Calibration = int(m.GetCalibration())
+	job.Frame.LocalTime = toLocalTime(m.GetLocalTime())
 	if left := toBudget(m.GetTimeLeft()); left > 0 {
 		job.Deadline = received.Add(left)
 	}

@@ -52,6 +52,8 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Verdict: FromVerdict(g.Verdict),
 		Score:   g.Score,
 		Values:  MapSlice(g.Values, FromValue),
+		Edges:   MapSlice(g.Edges, fromEdge),
+		Warning: g.Warning,
 	}
 }
 
@@ -65,6 +67,8 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 		Verdict: ToVerdict(m.GetVerdict()),
 		Score:   m.GetScore(),
 		Values:  MapSlice(m.GetValues(), ToValue),
+		Edges:   MapSlice(m.GetEdges(), toEdge),
+		Warning: m.GetWarning(),
 	}
 }
 

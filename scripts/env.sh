@@ -28,6 +28,9 @@ export ASSAY_ZXING_VERSION=3.1.1
 export ASSAY_ZXING_OWN="$ASSAY_ROOT/.tools/zxing/$ASSAY_ZXING_VERSION/libZXing.so.4"
 export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
 
+# The model of the tool `text` that tests use. See scripts/text-model.sh.
+export ASSAY_TEST_TEXT_MODEL="$ASSAY_ROOT/.tools/text-model"
+
 # The brokers that scripts/setup.sh provides for tests and demos.
 export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_ROOT/.tools/mosquitto/usr/sbin/mosquitto}"
 export ASSAY_PGBOUNCER="${ASSAY_PGBOUNCER:-$ASSAY_ROOT/.tools/pgbouncer/usr/sbin/pgbouncer}"

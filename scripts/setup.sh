@@ -146,6 +146,7 @@ if [ -n "$zxing" ]; then # it compiles while the rest downloads
 fi
 install_onnxruntime
 if [ "${1:-}" = tests ]; then unpack_server nginx; fi
+if [ "${1:-}" = tests ]; then scripts/text-model.sh; fi
 if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi

@@ -19,8 +19,8 @@ import (
 
 const assemblyProduct = "housing"
 
-// assemblyRecipe takes the regions and the serial's pattern. It is written before any part is drawn: 0.5 is the
-// threshold that teaching proposes.
+// assemblyRecipe takes the regions, the serial's pattern and the lot's tool. It is written before any part is drawn:
+// 0.5 is the threshold that teaching proposes.
 const assemblyRecipe = `name: ` + assemblyProduct + `
 noun: {en: housing, zh-CN: 泵壳}
 reference:
@@ -37,6 +37,8 @@ regions:
   seal: {model: seal-seat, classes: {"*": {reject_at: 0.5}}}
   surface: {model: pump-face, classes: {"*": {reject_at: 0.5}}}
   serial: {code: {format: datamatrix, pattern: %q}, sets: serial}
+  bore: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 5.6, tolerance: 0.05, max_deviation: 0.1}}
+%spx_per_mm: 10
 budget: 2s
 fallback: REVIEW
 keep: {pass: all}
@@ -51,10 +53,10 @@ const (
 	numbersPerSeed = 1000 // the first half is for teaching
 )
 
-// runAssembly sets up a product with four tools from labelled images, and inspects a lot that teaching has not seen.
-func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) error {
+// runAssembly sets up a product from labelled images, and inspects a lot that teaching has not seen.
+func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64, textModel string) error {
 	fmt.Fprintf(a.Out, "Drawing pump housings at any angle into %s ...\n", o.Dir)
-	recipe, err := writeAssemblyRecipe(filepath.Join(o.Dir, "recipes"))
+	recipe, err := writeAssemblyRecipe(filepath.Join(o.Dir, "recipes"), textModel)
 	if err != nil {
 		return err
 	}
@@ -84,7 +86,13 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) e
 	}
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
-	lot := newHousingLot(seed*numbersPerSeed + numbersPerSeed/2)
+	faults := append(assembly.Faults(), assembly.WideBore)
+	if textModel == "" {
+		fmt.Fprintln(a.Out, "\nThe printed lot is skipped: it needs --text-model FOLDER. See docs/how-to/gauging.md.")
+	} else {
+		faults = append(faults, assembly.OldLot)
+	}
+	lot := newHousingLot(seed*numbersPerSeed+numbersPerSeed/2, faults)
 	fmt.Fprintf(a.Out, "\nA node is up. %d new housings and an empty belt pass its camera, which sends no serials.\n\n",
 		len(lot)-1)
 	if err := inspectHousings(ctx, a, lot); err != nil {
@@ -102,15 +110,25 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) e
 }
 
 // writeAssemblyRecipe writes what an engineer would: a recipe, and one image of a good part as its template.
-func writeAssemblyRecipe(dir string) (text string, _ error) {
+func writeAssemblyRecipe(dir, textModel string) (text string, _ error) {
+	checked := append(assembly.Regions(), assembly.BoreAndLot()[0])
+	lotTool := ""
+	if textModel != "" {
+		folder, err := filepath.Abs(textModel)
+		if err != nil {
+			return "", err
+		}
+		checked = append(checked, assembly.BoreAndLot()[1])
+		lotTool = fmt.Sprintf("  lot: {text: {expect: \"LOT {lot}\", model_dir: %q}}\n", folder)
+	}
 	var regions strings.Builder
-	for _, r := range assembly.Regions() {
+	for _, r := range checked {
 		b := r.Box
 		fmt.Fprintf(&regions, "  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n",
 			r.Name, r.Tool, b.X1, b.Y1, b.X2, b.Y2)
 	}
-	text = fmt.Sprintf(assemblyRecipe, regions.String(), assembly.SerialPattern)
-	upright, err := assembly.Template().Draw()
+	text = fmt.Sprintf(assemblyRecipe, regions.String(), assembly.SerialPattern, lotTool)
+	upright, err := assembly.Template().WithBoreAndLot().Draw()
 	if err != nil {
 		return "", err
 	}
@@ -142,8 +160,8 @@ func writeLabelledHousings(dir string, first uint64) error {
 	return nil
 }
 
-func newHousingLot(first uint64) []assembly.Part {
-	round := slices.Concat(slices.Repeat([]assembly.Fault{assembly.Good}, lotGood/lotPerFault), assembly.Faults())
+func newHousingLot(first uint64, faults []assembly.Fault) []assembly.Part {
+	round := slices.Concat(slices.Repeat([]assembly.Fault{assembly.Good}, lotGood/lotPerFault), faults)
 	return housings(first, append(slices.Repeat(round, lotPerFault), assembly.Absent))
 }
 
@@ -151,7 +169,7 @@ func newHousingLot(first uint64) []assembly.Part {
 func housings(first uint64, faults []assembly.Fault) []assembly.Part {
 	parts := make([]assembly.Part, len(faults))
 	for i, fault := range faults {
-		parts[i] = assembly.New(first+uint64(i), fault)
+		parts[i] = assembly.New(first+uint64(i), fault).WithBoreAndLot()
 	}
 	return parts
 }

@@ -47,6 +47,7 @@ func inspectHousings(ctx context.Context, a *cli.App, lot []assembly.Part) (err 
 			return err
 		}
 		ticket, err := s.Send(ctx, inspection.Frame{
+			Lot:    assembly.Lot,
 			Budget: demo.FrameTimeout,
 			Image:  inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
 		})
@@ -76,6 +77,7 @@ type housingRow struct {
 // housingScore compares judgements with the truth.
 type housingScore struct {
 	rows                map[assembly.Fault]*housingRow
+	faults              []assembly.Fault // of the parts, in the order of their first
 	falseCalls          int
 	offsetPx, offsetDeg float64 // the largest errors of a pose
 	failures            []string
@@ -96,6 +98,9 @@ func (s *housingScore) add(p assembly.Part, j inspection.Judgement, serial strin
 			fail("got %s, want UNDETERMINED", j.Verdict)
 		}
 		return
+	}
+	if row.parts == 1 {
+		s.faults = append(s.faults, p.Fault)
 	}
 	if j.Source != inspection.SourceModel || j.Facts == nil || j.Facts.Pose == nil {
 		fail("was not judged: %s %s", j.Reason, j.Detail)
@@ -141,7 +146,7 @@ func liesIn(b inspection.Box, p assembly.Part, region string) bool {
 	origin := p.ToImage(inspection.Point{})
 	drawn := inspection.Pose{X: origin.X, Y: origin.Y, Angle: p.Angle}
 	at := drawn.ToTemplate(inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2})
-	return slices.ContainsFunc(assembly.Regions(), func(r assembly.Region) bool {
+	return slices.ContainsFunc(append(assembly.Regions(), assembly.BoreAndLot()...), func(r assembly.Region) bool {
 		return r.Name == region && r.Box.X1 <= at.X && at.X <= r.Box.X2 && r.Box.Y1 <= at.Y && at.Y <= r.Box.Y2
 	})
 }
@@ -155,7 +160,7 @@ func (s *housingScore) report(a *cli.App, parts int) error {
 		columns = append(columns, cli.Column{Name: name})
 	}
 	var cells [][]string
-	for _, fault := range slices.Concat([]assembly.Fault{assembly.Good}, assembly.Faults()) {
+	for _, fault := range s.faults {
 		r := s.rows[fault]
 		line := []string{faultName(fault)}
 		for _, n := range []int{r.parts, r.verdicts[inspection.Pass], r.verdicts[inspection.Fail], r.found, r.falseCalls, r.serials} {

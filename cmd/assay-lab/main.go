@@ -46,15 +46,19 @@ const exitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage, 3 a c
 
 func assemblyCommand(a *cli.App) *cobra.Command {
 	var seed uint64
-	run := func(ctx context.Context, a *cli.App, o demo.Options) error { return runAssembly(ctx, a, o, seed) }
+	var textModel string
+	run := func(ctx context.Context, a *cli.App, o demo.Options) error {
+		return runAssembly(ctx, a, o, seed, textModel)
+	}
 	cmd := demoCommand(a, &demo.Options{}, run, &cobra.Command{
 		Use:   "assembly",
-		Short: "Teach and inspect assemblies at any angle: four screws, a seal, a surface and a Data Matrix",
+		Short: "Teach and inspect assemblies at any angle: four screws, a seal, a surface, a bore and a Data Matrix",
 		Long: "Draw pump housings at any angle, teach a recipe's tools from some, and inspect others. The demo\n" +
 			"checks that each fault is rejected in its region, and that serials come from the images.\n\n" +
 			exitStatusHelp,
 	})
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "selects the parts, both for teaching and for the lot")
+	cmd.Flags().StringVar(&textModel, "text-model", "", "folder of PP-OCR's recogniser, to verify the printed lot too")
 	return cmd
 }
 

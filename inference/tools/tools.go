@@ -11,4 +11,5 @@ import (
 	_ "github.com/assay-vision/assay/inference/tools/count"
 	_ "github.com/assay-vision/assay/inference/tools/gauge"
 	_ "github.com/assay-vision/assay/inference/tools/model"
+	_ "github.com/assay-vision/assay/inference/tools/text"
 )

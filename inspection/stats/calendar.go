@@ -38,8 +38,8 @@ func NewCalendar(zone string, shifts []string) (c Calendar, err error) {
 
 func (c Calendar) local(t time.Time) time.Time { return t.In(cmp.Or(c.zone, time.UTC)) }
 
-// wallClock returns the reading of the plant's clock at t, as a time in UTC.
-func (c Calendar) wallClock(t time.Time) time.Time {
+// WallClock returns the reading of the plant's clock at t, as a time in UTC.
+func (c Calendar) WallClock(t time.Time) time.Time {
 	_, offset := c.local(t).Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)
 }
@@ -48,7 +48,7 @@ func (c Calendar) wallClock(t time.Time) time.Time {
 // time.Date is unspecified for times that daylight saving skips or repeats.
 func (c Calendar) firstInstantAt(reading time.Time) time.Time {
 	t := reading.Add(-15 * time.Hour) // no zone is further ahead
-	for c.wallClock(t).Before(reading) {
+	for c.WallClock(t).Before(reading) {
 		t = t.Add(Step)
 	}
 	return c.local(t)
@@ -69,7 +69,7 @@ func (c Calendar) span(t time.Time, starts []time.Duration) (from, to time.Time)
 	if len(starts) == 0 {
 		starts = []time.Duration{0}
 	}
-	for day := c.wallClock(t).Truncate(24*time.Hour).AddDate(0, 0, -1); ; day = day.AddDate(0, 0, 1) {
+	for day := c.WallClock(t).Truncate(24*time.Hour).AddDate(0, 0, -1); ; day = day.AddDate(0, 0, 1) {
 		for _, start := range starts {
 			if from, to = to, c.firstInstantAt(day.Add(start)); to.After(t) {
 				return from, to
@@ -89,7 +89,7 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 		from, to = c.span(now, nil)
 	case "week":
 		from, to = c.span(now, nil)
-		from = c.firstInstantAt(c.wallClock(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
+		from = c.firstInstantAt(c.WallClock(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
 	default:
 		return from, to, fmt.Errorf("%w: period %q: use shift, day, week, last_shift, last_day or last_week",
 			inspection.ErrInvalid, name)
@@ -103,9 +103,9 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 // hour returns the bounds of the local hour that contains a step. An hour that daylight saving repeats counts as two
 // separate hours.
 func (c Calendar) hour(step time.Time) (from, to time.Time) {
-	reading := c.wallClock(step)
+	reading := c.WallClock(step)
 	within := func(t time.Time) bool {
-		return c.wallClock(t).Hour() == reading.Hour() && c.wallClock(t).Sub(reading) == t.Sub(step)
+		return c.WallClock(t).Hour() == reading.Hour() && c.WallClock(t).Sub(reading) == t.Sub(step)
 	}
 	for from = step; within(from.Add(-Step)); {
 		from = from.Add(-Step)

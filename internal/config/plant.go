@@ -68,8 +68,8 @@ type Alarms struct {
 	// The alarms to raise: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line: line-1, for: 2m}]. On by
 	// default, with their limits: camera_away (for 30s), disk_space (days 7), consumer_failing (for 5m). Off until a
 	// rule names them: consecutive_defects (count 3), repeated_location (count 3, of 10, radius_px 20), late_answers
-	// (count 5, of 100), no_frames (for 5m), frozen_camera (count 3). line and station narrow a rule. disabled: true
-	// turns the kind off there, or everywhere: {kind: camera_away, disabled: true}.
+	// (count 5, of 100), no_frames (for 5m), frozen_camera (count 3), value_drift (count 15, of 50). line and station
+	// narrow a rule. disabled: true turns the kind off there, or everywhere: {kind: camera_away, disabled: true}.
 	Rules List[AlarmRule] `koanf:"rules"`
 	// How long the trouble must be over before its alarm is cleared. 0: no delay.
 	ClearAfter time.Duration `koanf:"clear_after"`
@@ -87,7 +87,8 @@ type AlarmRule struct {
 	Disabled bool `koanf:"disabled" json:"disabled,omitempty"`
 	// How many parts, frames or answers raise the alarm. Default: by kind.
 	Count int `koanf:"count" json:"count,omitempty"`
-	// Among how many of the latest ones they are counted. Default: by kind.
+	// Among how many of the latest ones they are counted. For value_drift: the first so many give the baseline.
+	// Default: by kind.
 	Of int `koanf:"of" json:"of,omitempty"`
 	// How close defects must lie to count as one location. Values: px. Default: 20.
 	Radius float64 `koanf:"radius_px" json:"radius_px,omitempty"`

@@ -4,15 +4,18 @@ import (
 	"cmp"
 	"context"
 	"runtime"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/release"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -52,12 +55,13 @@ func (n *Node) openFeatures(images testset.Images) {
 		Log:       n.log,
 	})
 	trials := trial.New(trial.Deps{
-		Node:    n.cfg.Name(),
-		Catalog: n.catalog,
-		Engine:  n.engine,
-		Teacher: learner,
-		Store:   n.store,
-		Images:  images,
+		Node:      n.cfg.Name(),
+		Catalog:   n.catalog,
+		Engine:    n.engine,
+		Teacher:   learner,
+		LocalTime: func() time.Time { return n.localTime(0) },
+		Store:     n.store,
+		Images:    images,
 	})
 	n.onClose(func(context.Context) error {
 		trials.Close()
@@ -81,7 +85,26 @@ func (n *Node) openFeatures(images testset.Images) {
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.outbox.Feature(),
 		containment.New(n.store, replays, n.log).Feature(),
+		n.calibrations.Feature(n.store, images),
+		study.Feature(n.store, sets, images),
+		spc.Feature(n.store, n.catalog),
 	}
+}
+
+// stamp notes what held when a frame was captured. Peers and replays judge it by the same.
+func (n *Node) stamp(f *inspection.Frame) {
+	f.Calibration = n.calibrations.At(f.Key.CameraName(), n.store.CaptureTime(f.Capture))
+	age := f.Capture.Age + time.Since(f.Capture.Received)
+	f.LocalTime = n.localTime(age)
+	// A file may have waited since yesterday, or its camera's clock may be wrong. Neither date can then be trusted.
+	midnight := f.LocalTime.Truncate(24 * time.Hour)
+	if f.Capture.Doubt > f.LocalTime.Sub(midnight)+time.Minute {
+		f.LocalTime = time.Time{}
+	}
+}
+
+func (n *Node) localTime(ago time.Duration) time.Time {
+	return n.calendar().WallClock(n.store.WallClock().Add(-ago)).Truncate(time.Second)
 }
 
 func (n *Node) testSetStore() testset.SQLStore {

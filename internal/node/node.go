@@ -25,6 +25,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
 	"github.com/assay-vision/assay/internal/plant/revisions"
@@ -53,32 +54,33 @@ type Node struct {
 	log     *slog.Logger
 	reg     *prometheus.Registry
 
-	store      *store.Store
-	journal    *store.Journal // nil: there is no shared database
-	audit      *audit.Log
-	images     *images.Store
-	plant      *revisions.Log // the plant's configuration
-	settings   *settings.Service
-	runtime    *ort.Runtime
-	engine     *inference.Engine
-	pipeline   *pipeline.Coordinator
-	models     *registry.Registry
-	versions   *catalog.Versions
-	catalog    *catalog.Catalog
-	served     *catalog.ServedModels
-	alarms     *alarm.Monitor
-	server     *server.Server
-	members    *cluster.Membership // nil: standalone
-	router     *routing.Router     // nil: standalone
-	outbox     *delivery.Outbox
-	features   []api.Feature
-	jobs       *jobOrders
-	cameras    *cameras.Registry
-	peers      *cluster.Peers // nil: standalone
-	access     *access.Registry
-	firstAdmin *access.FirstAdmin
-	shared     *sharedRecordCache // nil: there is no shared database
-	certs      *certs.Manager     // nil: only local clients can connect
+	store        *store.Store
+	journal      *store.Journal // nil: there is no shared database
+	audit        *audit.Log
+	images       *images.Store
+	plant        *revisions.Log // the plant's configuration
+	calibrations *calibration.Revisions
+	settings     *settings.Service
+	runtime      *ort.Runtime
+	engine       *inference.Engine
+	pipeline     *pipeline.Coordinator
+	models       *registry.Registry
+	versions     *catalog.Versions
+	catalog      *catalog.Catalog
+	served       *catalog.ServedModels
+	alarms       *alarm.Monitor
+	server       *server.Server
+	members      *cluster.Membership // nil: standalone
+	router       *routing.Router     // nil: standalone
+	outbox       *delivery.Outbox
+	features     []api.Feature
+	jobs         *jobOrders
+	cameras      *cameras.Registry
+	peers        *cluster.Peers // nil: standalone
+	access       *access.Registry
+	firstAdmin   *access.FirstAdmin
+	shared       *sharedRecordCache // nil: there is no shared database
+	certs        *certs.Manager     // nil: only local clients can connect
 
 	testSetKeeper testset.Keeper
 	liveFrames    replay.Tap
@@ -191,7 +193,9 @@ func (n *Node) openEngine(context.Context) (err error) {
 	c := n.cfg.Inference
 	devices := n.deviceConfig()
 	runtime := withSimulatedGPU(withSleep(n.runtime), &devices)
+	n.calibrations = calibration.NewRevisions(n.plant)
 	n.engine, err = inference.New(inference.Config{
+		Calibration:   n.calibrations.Find,
 		Threads:       c.Threads,
 		Queue:         c.Queue,
 		MaxBatchDelay: c.MaxBatchDelay,
@@ -282,6 +286,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	}
 	deps := server.Deps{
 		Pipeline:   n.pipeline,
+		Stamp:      n.stamp,
 		Catalog:    n.catalog,
 		Versions:   n.versions,
 		JobOrders:  n.jobs,

@@ -196,6 +196,9 @@ var auditedRoutes = map[string][]string{
 	"containment.plan":       {"CreateContainment"},
 	"containment.apply":      {"ApplyContainment"},
 	"containment.undo":       {"UndoContainment"},
+	"calibration.change":     {"CalibrateCamera", "RemoveCalibration"},
+	"study.create":           {"CreateStudy"},
+	"study.withdraw":         {"WithdrawStudySample"},
 	"station.create":         {"CreateStation"},
 	"station.mode":           {"SetStationMode"},
 	"station.remove":         {"RemoveStation"},
@@ -232,6 +235,7 @@ var unauditedRoutes = map[string][]string{
 		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
+	"a study keeps each sample, with its author": {"AddStudySample"},
 	"it changes nothing": {
 		"POST /v1/recipes/check", "POST /v1/try",
 		"POST /v1/models/{name}/import",

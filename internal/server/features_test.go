@@ -10,12 +10,16 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
+	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
@@ -33,6 +37,8 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 	replays := replay.New(
 		replay.Deps{Store: replay.SQLStore{Store: st}, Catalog: noRecipes{}, TestSets: sets, Log: log},
 	)
+	plant, err := revisions.Open(t.Context(), st, t.TempDir(), log)
+	noError(t, err)
 	echo := echoRecipe{&fakeCatalog{ready: true}}
 	return []api.Feature{
 		sets.Feature(log),
@@ -44,6 +50,9 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
 		containment.New(st, replays, log).Feature(),
+		calibration.NewRevisions(plant).Feature(st, fakeImages{}),
+		study.Feature(st, sets, fakeImages{}),
+		spc.Feature(st, noRecipes{}),
 	}
 }
 

@@ -51,6 +51,7 @@ var listedRules = map[rule][]string{
 		"GET /v1/results/{id}/view",
 		"GET /v1/results/{id}/tiles/{level}/{place}",
 		"GET /v1/stats",
+		"GET /v1/studies/{id}/samples/{result}/view",
 	},
 	{right: access.Read, scope: scopeNode}: {
 		"GET /v1/replays/{id}/images/{result}",

@@ -119,6 +119,7 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 		Cameras:      w.deps.Cameras,
 		Stations:     w.deps.Stations.Stations,
 		SharedMemory: w.shared,
+		Stamp:        w.deps.Stamp,
 		Budget:       budget,
 		Drain:        w.Drain,
 		Errors:       w.Errors,

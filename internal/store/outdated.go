@@ -16,7 +16,7 @@ import (
 // passes later by the replaced one does not pass the interlock. That happens where it is cut off from the database.
 const ChangeGrace = 3 * time.Second
 
-// outdatedJudgement is one whose recipe revision or model version was no longer the active one.
+// outdatedJudgement is one whose recipe revision, model version or calibration was no longer the active one.
 type outdatedJudgement struct {
 	node           string
 	recipe         inspection.RecipeRef
@@ -24,6 +24,7 @@ type outdatedJudgement struct {
 	recipeReplaced bool
 	modelsReplaced string // their names, joined by inspection.ModelSeparator
 	recipeYAML     []byte
+	recalibrated   bool // its camera was
 }
 
 // isReplaced is SQL for whether content with a digest was replaced before an instant, and has not been active since.
@@ -66,8 +67,8 @@ func replacedModels(instant string) string {
 	)
 }
 
-// readOutdated is a read that puts a run in doubt if one of its frames was judged by a recipe revision or model
-// version that had been replaced ChangeGrace before the run reached its node.
+// readOutdated is a read that puts a run in doubt if one of its frames was judged by a recipe revision, model version
+// or calibration that had been replaced ChangeGrace before the run reached its node.
 // Its verdict does not matter: a FAIL may be cleared, or leave other units of a panel good.
 func readOutdated(d Dialect, p *partRow) batchedRead {
 	frames, args := p.framesClause(d)
@@ -78,9 +79,14 @@ func readOutdated(d Dialect, p *partRow) batchedRead {
 	modelsReplaced := replacedModels(instant)
 	recipeYAML := fmt.Sprintf(`(SELECT c.body FROM config_revisions c
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
-	from := fmt.Sprintf("(SELECT r.n FROM %s LIMIT %d) f", frames, maxPartResults) +
+	recalibrated := fmt.Sprintf(`EXISTS (SELECT 1 FROM config_revisions c
+		WHERE c.kind = '%s' AND c.name = f.camera AND c.revision > f.calibration AND c.since < %s)`,
+		inspection.RevisionCalibration, instant)
+	const ofFrame = "r.n, r.calibration, r.line || '/' || r.station || '/' || r.camera AS camera"
+	from := fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) f", ofFrame, frames, maxPartResults) +
 		d.LookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
-		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" + recipeReplaced + " OR " + modelsReplaced + " <> '')"
+		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" +
+		recalibrated + " OR " + recipeReplaced + " OR " + modelsReplaced + " <> '')"
 
 	return SelectRows(func(o *outdatedJudgement) []Column {
 		return []Column{
@@ -92,10 +98,11 @@ func readOutdated(d Dialect, p *partRow) batchedRead {
 			{recipeReplaced, &o.recipeReplaced},
 			{modelsReplaced, &o.modelsReplaced},
 			{recipeYAML, &o.recipeYAML},
+			{recalibrated, &o.recalibrated},
 		}
 	}, from, args...).then(func(found []outdatedJudgement) {
 		for _, o := range found {
-			if o.recipeReplaced || o.followsReplacedModel() {
+			if o.recipeReplaced || o.recalibrated || o.followsReplacedModel() {
 				p.InDoubt = o.doubt()
 			}
 		}
@@ -121,6 +128,9 @@ func (o outdatedJudgement) followsReplacedModel() bool {
 
 func (o outdatedJudgement) doubt() string {
 	by := "model " + o.model.Label()
+	if o.recalibrated {
+		by = "an earlier calibration"
+	}
 	if o.recipeReplaced {
 		by = fmt.Sprintf("revision %d of recipe %q", o.recipe.Revision, o.recipe.Name)
 	}

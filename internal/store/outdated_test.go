@@ -117,3 +117,20 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	revise(t, a.store, recipe, "board", loose.Digest, 2)
 	a.answers("A", "ROLLED-BACK", yes)
 }
+
+func TestIntegrationPassByAReplacedCalibrationDoesNotCount(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := startNode(t, db, "a")
+	before := entryAt("A", "BEFORE", good)
+	a.commit(before)
+	revise(t, a.store, inspection.RevisionCalibration, before.Key.CameraName().String(), "{}", 0)
+	a.answers("A", "BEFORE", yes)
+	execShared(t, db, "UPDATE config_revisions SET since = since - 3600000000")
+	for revision, want := range []string{"an earlier calibration", yes} {
+		e := entryAt("A", fmt.Sprint("BY-", revision), good)
+		e.Frame.Calibration = revision
+		a.commit(e)
+		a.answers("A", e.Frame.Serial, want)
+	}
+}

@@ -111,11 +111,17 @@ func (r *resultRow) isSetup() bool {
 	})
 }
 
+// failsInSetup overlooks an old lot or date. A study takes good parts of earlier days, and must not withdraw them.
+func failsInSetup(j inspection.Judgement) bool {
+	isOfPart := func(d inspection.Defect) bool { return d.Class != inspection.ClassLotOrDate }
+	return j.CallsDefect() && (len(j.Called()) == 0 || slices.ContainsFunc(j.Called(), isOfPart))
+}
+
 // failedSetupSerials returns the serials that a setup frame may show, if j or another view under its run id calls a
 // defect. Setup frames form no parts, and the code may be in another view than the defect.
 func (t *Tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([]string, error) {
 	serials := append(j.ReadSerials(), f.Serial)
-	failed := j.CallsDefect()
+	failed := failsInSetup(*j)
 	var views []*resultRow
 	if f.RunID != "" {
 		from := t.Dialect().Indexed("results r", "results_run") +
@@ -135,7 +141,7 @@ func (t *Tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([
 		serials = append(serials, r.Frame.Serial)
 		for _, other := range r.Judgements {
 			serials = append(serials, other.ReadSerials()...)
-			failed = failed || other.CallsDefect()
+			failed = failed || failsInSetup(other)
 		}
 	}
 	if !failed {

@@ -7,9 +7,9 @@ choice_teach() { # Teach a product from 20 good images, learn from an operator, 
   bin/assay demo --teach --dir build/demo-teach
 }
 
-choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, surface and serial (SEED=2 draws others)
+choice_assembly() { # Teach and inspect assemblies at any angle: screws, seal, surface, bore, serial (SEED=2; TEXT_MODEL=FOLDER adds the lot)
   scripts/setup.sh codes
-  bin/assay-lab assembly ${SEED:+--seed "$SEED"}
+  bin/assay-lab assembly ${SEED:+--seed "$SEED"} ${TEXT_MODEL:+--text-model "$TEXT_MODEL"}
 }
 
 choice_cluster() { # Three nodes share one camera, and lose nothing when one is killed

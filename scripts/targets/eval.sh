@@ -36,10 +36,12 @@ choice_codes() { # Real and generated codes, read through a node
   go test -vet=off -run '^$' -bench Read -benchtime 5x ./inference/tools/code
 }
 
-choice_tools() { # Real parts, measured and counted through a node
+choice_tools() { # Real parts, dot grids and prints, through a node
   make -s setup
+  scripts/text-model.sh
   INSPECTION_DATA=$(realpath -m "${INSPECTION_DATA:-../shared/data}") \
-    go_acceptance -p 1 -run '^(TestToolBars|TestCirclesOfNIST)$' ./inference/tools/gauge ./test/acceptance
+    go_acceptance -p 1 -run '^(TestToolBars|TestCirclesOfNIST|TestExampleOfAIAG|TestCapabilityOfWashers)$' \
+    ./inference/tools/gauge ./internal/quality/study ./internal/report/spc ./test/acceptance
 }
 
 choose SUITE "$1"

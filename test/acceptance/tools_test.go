@@ -60,6 +60,8 @@ func TestToolBars(t *testing.T) {
 			atMost(t, c.file+": error of the count", math.Abs(valueOf(t, j, "count")-c.want), 0)
 		}
 	})
+	t.Run("dots", func(t *testing.T) { dotGrids(t, filepath.Join(data, "dots")) })
+	t.Run("text", func(t *testing.T) { printedLines(t, filepath.Join(data, "..", "text")) })
 	t.Run("located", locatedGauges)
 }
 

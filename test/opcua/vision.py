@@ -198,9 +198,34 @@ async def check_transitions(plc):
             same(await plc.name_of(event[f"{field}/0:Id"]), event[field].Text)
 
 
+LAMP = f"""\
+name: lamp
+budget: 20s
+image: {{size: [{SIDE}, {SIDE}]}}
+regions: [{{name: led, tool: lit, box: [0, 0, 16, 16]}}]
+tools: {{lit: {{brightness: {{min: 100}}}}}}
+"""
+
+
+async def check_values(plant, plc):
+    """A good part has its values too."""
+    await plc.listen()
+    source = {"line": LINE, "station": OTHER_STATION, "camera": "c", "recipe": "lamp"}
+    with assay_camera.connect(credential=plant.camera_credential, **source) as camera:
+        await plc.reach(INNER, "Ready")
+        job, _ = await plc.start("SN-lamp")
+        await asyncio.to_thread(camera.inspect, paint(1, random.Random(1)), pixels="Mono8", size=(SIDE, SIDE))
+        got = content((await plc.event(RESULT_READY, job))["3:ResultContent"])
+        (number,) = await plc.read("LastRequest")
+        want = [[number, 230, 100, float("inf")], [str(number), "led/brightness", "", ""]]
+        same((got[0], got[8:]), (True, want))
+        same(await plc.read(f"Slot{number % 8}/Values", f"Slot{number % 8}/ValueTexts"), want)
+
+
 async def main(plant):
     (plant.folder / "recipes").mkdir()
     (plant.folder / "recipes/tiny.yaml").write_text(RECIPE)
+    (plant.folder / "recipes/lamp.yaml").write_text(LAMP)
     await plant.start_node([STATION, OTHER_STATION], f"models.dir={ROOT}/benchmarks/models", "arming.timeout=2m")
     await plant.start_gateway()
     login = plant.create_key("plc")
@@ -220,6 +245,7 @@ async def main(plant):
         await inspect(plc, camera, "SN-unseen", None)
     await plc.reach(OUTER, "Error")  # its camera has gone
     await check_transitions(plc)
+    await check_values(plant, other)
     plant.node.kill()
     for machine in (OUTER, INNER):
         await plc.reach(machine, "BadNoCommunication")

@@ -167,6 +167,7 @@ class Camera:
         product: str = "",
         recipe: str = "",
         encoder: int | None = None,
+        sensor: str = "",
         simulated: bool = False,
         pixels: str = "",
         size: tuple[int, int] = (0, 0),
@@ -182,6 +183,7 @@ class Camera:
         measurement.
         exposure: the exposure time in seconds. State it only if age counts from the end of the exposure: an armed
         station then detects an image that was triggered after the next request.
+        sensor: any text that changes with the sensor's region or binning. A calibration holds only for the same text.
 
         It may be called by several threads at once, one for each part on its way. ValueError: `pixels` is wrong.
         RuntimeError: the camera was closed.
@@ -191,7 +193,7 @@ class Camera:
         header.MergeFrom(
             pb.FrameHeader(
                 serial=serial, view=view, reference=reference, run_id=run_id, lot=lot, work_order=work_order,
-                product=product, recipe=recipe, encoder=encoder, simulated=simulated,
+                product=product, recipe=recipe, encoder=encoder, simulated=simulated, sensor=sensor,
             )
         )  # fmt: skip
         if exposure > 0:

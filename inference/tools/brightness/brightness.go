@@ -36,7 +36,7 @@ type checker struct{ min, max *float64 }
 // total is the sum of the grey values of a region, and their number.
 type total struct{ sum, pixels int64 }
 
-func (checker) Load() error { return nil }
+func (checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run adds up the pixels whose centres lie in the region.
 func (checker) Run(crop inspection.Crop) (any, error) {

@@ -47,7 +47,7 @@ func (c Symbol) Text() string {
 }
 
 // Load implements inspection.Checker.
-func (s *Spec) Load() error { return Load() }
+func (s *Spec) Load(inspection.NetworkRuntime) error { return Load() }
 
 // Run implements inspection.Checker. Its output is a []Symbol.
 func (s *Spec) Run(crop inspection.Crop) (any, error) {

@@ -74,7 +74,7 @@ const (
 	minWhite = 0.127
 )
 
-func (checker) Load() error { return nil }
+func (checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run averages in linear RGB, as a lens that is out of focus does.
 func (c checker) Run(crop inspection.Crop) (any, error) {

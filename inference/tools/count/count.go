@@ -93,7 +93,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 // census has areas in square px.
 type census struct{ objects, unknown []int }
 
-func (checker) Load() error { return nil }
+func (checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run finds the objects among the pixels whose centres lie in the region.
 func (c checker) Run(crop inspection.Crop) (any, error) {

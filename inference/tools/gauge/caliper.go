@@ -19,9 +19,14 @@ type caliper struct {
 	frame       inspection.Pixels
 	turn, shift point // from the template to the frame
 	minContrast float64
+	lens        *inspection.Calibration // nil: points stay as they are found
+
+	steps, clipped int // that were found, and those of them that reach white
 
 	profile, slope []float64 // reused
 }
+
+func (c *caliper) toFrame(p point) point { return c.turn*p + c.shift }
 
 // sighting says what a scan shows.
 type sighting int
@@ -64,6 +69,10 @@ func (c *caliper) find(s scan, bright bool) (point, sighting) {
 	if isCutOff || high-low < c.minContrast {
 		return 0, noEdge
 	}
+	c.steps++
+	if max(high, -low) > math.MaxUint8-1 {
+		c.clipped++
+	}
 	seen := oneEdge
 	for i, slope := range c.slope {
 		if slope > rivalSlope*peak && (i < first || i > last) {
@@ -86,10 +95,20 @@ func (c *caliper) sample(s scan, bright bool) (steepest int) {
 		sign = 1
 	}
 	p := c.profile[:0]
-	at := c.turn*s.at(s.from) + c.shift - complex(0.5, 0.5) // from the centre of the first pixel
+	at := c.toFrame(s.at(s.from)) - complex(0.5, 0.5) // from the centre of the first pixel
 	step := c.turn * s.direction
+	f := &c.frame
 	for t := s.from; t <= s.to; t++ {
-		p = append(p, sign*c.bilinear(real(at), imag(at)))
+		x := int(real(at))
+		y := int(imag(at))
+		if f.Channels == 1 && x > 0 && y > 0 && x < f.Width-1 && y < f.Height-1 { // the usual case, without a call
+			four := f.Bytes[y*f.Width+x:]
+			upper := mix(float64(four[0]), float64(four[1]), real(at)-float64(x))
+			lower := mix(float64(four[f.Width]), float64(four[f.Width+1]), real(at)-float64(x))
+			p = append(p, sign*mix(upper, lower, imag(at)-float64(y)))
+		} else {
+			p = append(p, sign*c.bilinear(real(at), imag(at)))
+		}
 		at += step
 	}
 	c.profile = p
@@ -113,14 +132,9 @@ func (c *caliper) bilinear(x, y float64) float64 {
 	x1 := min(max(int(left)+1, 0), c.frame.Width-1)
 	y0 := min(max(int(top), 0), c.frame.Height-1)
 	y1 := min(max(int(top)+1, 0), c.frame.Height-1)
-	var upper, lower float64
-	if f := &c.frame; f.Channels == 1 {
-		upper = mix(float64(f.Bytes[y0*f.Width+x0]), float64(f.Bytes[y0*f.Width+x1]), x-left)
-		lower = mix(float64(f.Bytes[y1*f.Width+x0]), float64(f.Bytes[y1*f.Width+x1]), x-left)
-	} else {
-		upper = mix(luma(f.RGB(x0, y0)), luma(f.RGB(x1, y0)), x-left)
-		lower = mix(luma(f.RGB(x0, y1)), luma(f.RGB(x1, y1)), x-left)
-	}
+	f := &c.frame
+	upper := mix(luma(f.RGB(x0, y0)), luma(f.RGB(x1, y0)), x-left)
+	lower := mix(luma(f.RGB(x0, y1)), luma(f.RGB(x1, y1)), x-left)
 	return mix(upper, lower, y-top)
 }
 

@@ -24,6 +24,10 @@ type edge struct {
 	points  []point // all, also those that do not fit
 	inliers []point
 	hasGap  bool
+
+	// The fields above may be rectified. These two are always in px of the template.
+	seen shape
+	ends [2]point
 }
 
 const (
@@ -64,7 +68,7 @@ func (f feature) find(c *caliper, region inspection.Region) (edge, error) {
 		extent = to - from
 	}
 	dense := f.scans(area, coarse.shape, max(int(extent/pitchPx), coarseScans))
-	return f.trace(dense, func(s scan) (point, sighting) {
+	e, err := c.traceRectified(f, dense, func(s scan) (point, sighting) {
 		expected := coarse.crossing(s)
 		near := s
 		near.from = max(s.from, expected-reachPx)
@@ -74,6 +78,16 @@ func (f feature) find(c *caliper, region inspection.Region) (edge, error) {
 		}
 		return c.find(s, f.bright) // a large burr, or a soft edge
 	})
+	if err != nil {
+		return e, err
+	}
+	if e.seen = e.shape; c.lens != nil {
+		e.seen = coarse.shape
+	}
+	for i, s := range [...]scan{dense[0], dense[len(dense)-1]} {
+		e.ends[i] = s.at(e.seen.crossing(s))
+	}
+	return e, nil
 }
 
 // trace fits the feature to what the scans show.

@@ -3,6 +3,7 @@
 package gauge
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -13,6 +14,9 @@ import (
 
 // ClassEdgeGap is the defect of an edge that is partly not seen, so that its deviation there is unknown.
 const ClassEdgeGap = "edge_gap"
+
+// WarningOverexposed says that most edges reach white. They then move with the light.
+const WarningOverexposed = "overexposed"
 
 type checker struct {
 	measure, unit      string
@@ -28,12 +32,17 @@ type measurement struct {
 	reading, deviation float64
 	hasGap             bool
 	refusal            error
+
+	optics  inspection.Optics
+	pxPerMM float64 // of the calibration; 0: none was used
+	edges   []inspection.Edge
+	warning string
 }
 
-func (*checker) Load() error { return nil }
+func (*checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run finds the features, and measures between them.
-func (c *checker) Run(crop inspection.Crop) (any, error) {
+func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 	frame, pose := crop.Frame()
 	tool := caliper{
 		frame:       frame,
@@ -41,27 +50,50 @@ func (c *checker) Run(crop inspection.Crop) (any, error) {
 		shift:       complex(pose.X, pose.Y),
 		minContrast: c.minContrast,
 	}
-	var m measurement
+	m := measurement{optics: c.opticsOf(crop)}
+	if c.unit == "mm" || c.measure == angle {
+		if tool.lens, err = crop.Calibration(m.optics); err != nil {
+			return nil, err
+		}
+	}
+	if m.refusal = checkLens(tool.lens, m.optics, frame.Size); m.refusal != nil {
+		return m, nil
+	}
+	if tool.lens != nil {
+		m.pxPerMM = tool.lens.PxPerMM
+	}
 	edges := make([]edge, len(c.features))
 	for i, f := range c.features {
 		if edges[i], m.refusal = f.find(&tool, crop.Region()); m.refusal != nil {
 			return m, nil
 		}
 	}
+	return c.between(edges, &tool, m), nil
+}
+
+// between completes a measurement from its edges.
+func (c *checker) between(edges []edge, tool *caliper, m measurement) measurement {
+	if 2*tool.clipped > tool.steps {
+		m.warning = WarningOverexposed
+	}
 	if c.measure == width { // so that a taper shows as a deviation
 		makeParallel(&edges[0], &edges[1])
 	}
 	for _, e := range edges {
+		m.edges = append(m.edges, tool.outline(e))
 		m.hasGap = m.hasGap || e.hasGap
 		for _, p := range e.points {
 			m.deviation = max(m.deviation, math.Abs(e.depth(p)))
 		}
 	}
+	if c.measure == centreX || c.measure == centreY {
+		edges[0].centre = tool.position(edges[0])
+	}
 	m.reading = c.read(edges[0].shape, edges[len(edges)-1].shape)
 	if c.measure == width && m.reading <= 0 {
 		m.refusal = errors.New("the object lies outside its two edges: swap dark and bright, or move the region")
 	}
-	return m, nil
+	return m
 }
 
 func (c *checker) read(a, b shape) float64 {
@@ -95,7 +127,9 @@ func (c *checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	if m.refusal != nil {
 		return inspection.ToolResult{Undetermined: m.refusal.Error()}
 	}
-	if scale, offset, err := c.conversion(o.PxPerMM); err != nil {
+	r.Edges = m.edges
+	r.Warning = m.warning
+	if scale, offset, err := c.conversion(m.optics, cmp.Or(m.pxPerMM, o.PxPerMM)); err != nil {
 		r.Undetermined = err.Error()
 	} else {
 		r.Values = c.values(m, scale, offset)
@@ -136,29 +170,37 @@ const (
 )
 
 // conversion returns the scale in units a px and the offset in units, by least squares over the masters.
-func (c *checker) conversion(pxPerMM float64) (scale, offset float64, err error) {
-	mean, scale := regress(c.masters)
+func (c *checker) conversion(o inspection.Optics, pxPerMM float64) (scale, offset float64, err error) {
+	masters, err := c.mastersFor(o)
+	if err != nil {
+		return 0, 0, err
+	}
+	mean, scale := regress(masters)
 	switch {
 	case c.unit == "px":
 		scale = 1
 	case scale != 0:
 	case pxPerMM > 0:
 		scale = 1 / pxPerMM
+	case o.Camera == "":
+		return 0, 0, errors.New(
+			"millimetres need a scale, and a file has none: add a master from the camera, or state px_per_mm",
+		)
 	default:
-		return 0, 0, errors.New("millimetres need a scale: state px_per_mm, or add masters of two sizes")
+		return 0, 0, errors.New("millimetres need a scale: calibrate the camera, or state px_per_mm")
 	}
 	offset = mean.Size - scale*mean.Reading
-	for _, m := range c.masters {
+	for _, m := range masters {
 		if !(math.Abs(scale*m.Reading+offset-m.Size) <= maxDisagreementPx*scale) {
 			return 0, 0, errors.New("the masters contradict each other: check their sizes, and measure them again")
 		}
 	}
 	if c.unit == "mm" && pxPerMM > 0 && math.Abs(scale*pxPerMM-1) > maxScaleError {
-		return 0, 0, fmt.Errorf("the masters give %.4g px per mm: check their sizes and px_per_mm", 1/scale)
+		return 0, 0, fmt.Errorf("the masters give %.4g px per mm: check their sizes and the scale", 1/scale)
 	}
 	hasDatum := c.measure == centreX || c.measure == centreY
 	if px := math.Abs(offset / scale); !hasDatum && px > maxOffsetPx+maxScaleError*mean.Reading {
-		return 0, 0, fmt.Errorf("the masters ask for an offset of %.0f px: check their sizes and px_per_mm", px)
+		return 0, 0, fmt.Errorf("the masters ask for an offset of %.0f px: check their sizes and the scale", px)
 	}
 	return scale, offset, nil
 }

@@ -25,7 +25,8 @@ type gaugeKeys struct {
 	// 10 px beyond each edge. A centre is in the coordinates of the regions. A distance or an angle needs `from` and `to`.
 	// Values: `width`, `diameter`, `centre_x`, `centre_y`, `distance`, `angle`. Required.
 	Measure string `yaml:"measure"`
-	// Of all lengths. Millimetres need `px_per_mm`, or masters of two sizes. Values: `mm`, `px`. Required.
+	// Of all lengths. Millimetres need a calibrated camera, else `px_per_mm`, or masters of two sizes.
+	// Values: `mm`, `px`. Required.
 	Unit string `yaml:"unit"`
 	// The middle of the tolerance. Values: in `unit`, or degrees. Required.
 	Nominal float64 `yaml:"nominal"`
@@ -50,7 +51,8 @@ type gaugeKeys struct {
 	// The second feature. Required for a distance or an angle.
 	To featureKeys `yaml:"to"`
 	// Parts of known size. They give the offset, and also the scale if their sizes differ by a fifth. Measure them again
-	// after any change of light, exposure or focus. Default: none, and a width can be over 1 px off.
+	// after any change of light, exposure or focus. Only those with the frame's camera, sensor and calibration count, and
+	// without one the frame is UNDETERMINED. A file has those of the last master. Default: none, and a width can be over 1 px off.
 	Masters []master `yaml:"masters"`
 }
 
@@ -72,6 +74,12 @@ type master struct {
 	Size float64 `yaml:"size"`
 	// The `reading` that this tool gave for it. Values: px. Required.
 	Reading float64 `yaml:"reading"`
+	// That took its image. Values: `LINE/STATION/CAMERA`. Default: any camera that was never calibrated.
+	Camera string `yaml:"camera"`
+	// The region and binning, as in that image's result. Default: none, or any without `camera`.
+	Sensor string `yaml:"sensor"`
+	// The revision, as in that image's result. Default: 0.
+	Calibration int `yaml:"calibration"`
 }
 
 // What a gauge measures.
@@ -124,7 +132,13 @@ func parse(tool recipe.Settings) inspection.Tool {
 	for _, m := range s.Mappings("masters", master{}) {
 		m.Require("size", "write the master's true dimension")
 		m.Require("reading", "try an image of the master, and copy its reading")
-		c.masters = append(c.masters, master{m.Number("size", -longest, longest), m.Number("reading", 0, longest)})
+		c.masters = append(c.masters, master{
+			Size:        m.Number("size", -longest, longest),
+			Reading:     m.Number("reading", 0, longest),
+			Camera:      m.Text("camera", "write LINE/STATION/CAMERA"),
+			Sensor:      m.Text("sensor", "copy it from the master's result"),
+			Calibration: int(m.Number("calibration", 0, math.MaxInt32)),
+		})
 	}
 	return inspection.Tool{Checker: c}
 }

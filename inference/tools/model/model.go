@@ -26,7 +26,7 @@ func parse(s recipe.Settings) inspection.Tool {
 type Checker struct{}
 
 // Load implements inspection.Checker. The engine loads Tool.Model.
-func (Checker) Load() error { return nil }
+func (Checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run implements inspection.Checker. The engine runs Tool.Model, in batches.
 func (Checker) Run(inspection.Crop) (any, error) { return nil, nil }

@@ -30,6 +30,9 @@ type Frame struct {
 	Pixels  inspection.Pixels
 	Pose    inspection.Pose // only for a tool that reads Crop.Frame
 	PxPerMM float64
+
+	Optics      inspection.Optics
+	Calibration *inspection.Calibration // whichever revision is asked for
 }
 
 // Ruling is the recipe's answer.
@@ -102,6 +105,15 @@ type crop struct {
 func (c crop) Region() inspection.Region { return c.region }
 
 func (c crop) Frame() (inspection.Pixels, inspection.Pose) { return c.frame.Pixels, c.frame.Pose }
+
+func (c crop) Optics() inspection.Optics { return c.frame.Optics }
+
+func (c crop) Calibration(o inspection.Optics) (*inspection.Calibration, error) {
+	if o.Calibration == 0 {
+		return nil, nil
+	}
+	return c.frame.Calibration, nil
+}
 
 func (c crop) Grey() (*image.Gray, error) {
 	p := c.frame.Pixels

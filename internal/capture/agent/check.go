@@ -185,6 +185,7 @@ func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 		Budget:    c.Wait,
 		Recipe:    frame.Recipe,
 		Segments:  frame.Segments,
+		Sensor:    frame.Sensor,
 		View:      cmp.Or(frame.View, c.cam.View),
 		Reference: cmp.Or(frame.Reference, c.cam.Reference),
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -116,6 +117,22 @@ func (s *configurator) configure() (layout, error) {
 		err = invalid("%w: replace %s by a Mono, Bayer, RGB8 or YUV422 format", err, name)
 	}
 	return l, err
+}
+
+// describeReadout names the region, and each setting that moves or scales its pixels. Calibrations depend on the text.
+func (s *configurator) describeReadout(r region) string {
+	words := []string{r.String()}
+	for _, name := range []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"} {
+		if factor := s.text(name); factor != "" && factor != "1" {
+			words = append(words, name+"="+factor)
+		}
+	}
+	for _, name := range []string{"ReverseX", "ReverseY"} {
+		if on := s.text(name); on == "true" || on == "1" {
+			words = append(words, name)
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 // reset undoes what a viewer program may have left behind.

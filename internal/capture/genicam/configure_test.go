@@ -93,6 +93,14 @@ func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
 	}
 }
 
+func TestFramesStateWhatACalibrationDependsOn(t *testing.T) {
+	cam := gvtest.Start(t, gvtest.Config{})
+	got := image(t, open(t, cam, genicam.Config{Region: "16x8+2+3", Features: set("ReverseX=true")})).Frame.Sensor
+	if want := "16x8+2+3 ReverseX"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFormatAndOffsetReachTheImage(t *testing.T) {
 	cam := gvtest.Start(t, gvtest.Config{Colour: true})
 	im := image(t, open(t, cam, genicam.Config{PixelFormat: "BayerRG8", Region: "8x8+1+0"})).Frame.Image

@@ -164,6 +164,7 @@ func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	if acq.Frame.Image, err = r.layout.convert(data, padding); err != nil {
 		return acq, err
 	}
+	acq.Frame.Sensor = r.readout
 	acq.Chunks = &camera.Chunks{Connection: r.connection}
 	if r.reader != nil {
 		err = r.reader.read(buffer, r.layout.height, &acq)

@@ -27,6 +27,7 @@ type session struct {
 	buffers        int
 	lineScan       bool
 	exposure       time.Duration // at the start
+	readout        string        // inspection.Frame.Sensor
 	transport      string
 	tickRate       uint64 // of the camera's clock, in Hz
 	started        time.Time
@@ -72,6 +73,7 @@ func (s *session) start() (err error) {
 	}
 	s.payload, s.lineScan = s.int("PayloadSize"), s.text("DeviceScanType") == "Linescan" || s.cfg.Strips
 	l := s.layout
+	s.readout = s.describeReadout(l.region)
 	badSize := min(l.width, l.height) < 1 || max(l.width, l.height) > 1<<24
 	if badSize || s.payload < l.size(0) || s.payload > maxPayload {
 		s.fail(

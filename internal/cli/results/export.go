@@ -55,7 +55,8 @@ func ExportCommand(a *cli.App) *cobra.Command {
 		},
 	}
 	flags.register(cmd)
-	cmd.Flags().StringVar(&format, "format", "", "csv, ndjson or parquet (default: the extension of --out, else csv)")
+	cmd.Flags().
+		StringVar(&format, "format", "", "csv, ndjson or parquet, or dfq for values (default: the extension of --out, else csv)")
 	cmd.Flags().StringVar(&labels, "labels", "", "write training data instead of a table: coco or yolo")
 	cmd.Flags().
 		StringVarP(&out, "out", "o", "", "the file, or - for standard output (default: assay-TABLE-TIME.FORMAT)")
@@ -75,8 +76,12 @@ func exportRequest(args []string, format, labels, out string) (_ *assayv1.Export
 			usage.Err)
 	}
 	format = cmp.Or(format, strings.ToLower(strings.TrimPrefix(filepath.Ext(out), ".")), "csv")
-	if !slices.Contains([]string{"csv", "ndjson", "parquet"}, format) {
-		return nil, "", fmt.Errorf("%w: format %q: give --format csv, ndjson or parquet", usage.Err, format)
+	if !slices.Contains([]string{"csv", "ndjson", "parquet", "dfq"}, format) {
+		return nil, "", fmt.Errorf(
+			"%w: format %q: give --format csv, ndjson or parquet, or dfq for values",
+			usage.Err,
+			format,
+		)
 	}
 	return &assayv1.ExportRequest{Table: args[0], Format: format}, format, nil
 }

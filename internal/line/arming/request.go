@@ -177,11 +177,11 @@ func (s *Station) decide(
 	return state
 }
 
-// readEvidence sets Defects, Fault and Findings. Frames that are PASS are read only for their codes.
+// readEvidence sets Defects, Fault and Findings. Frames that are PASS are read only for their codes and values.
 func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) error {
 	recipe := s.recipes(ctx, state.Part.Recipe, state.Part.RecipeRevision)
 	for _, view := range state.Part.Views {
-		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsIdentity() {
+		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsIdentity() && !recipe.HasValues() {
 			continue
 		}
 		for _, id := range view.Results {
@@ -196,6 +196,7 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 }
 
 func (s *Station) addEvidence(ctx context.Context, state *inspection.ArmState, result *inspection.Result) {
+	state.Findings.AddValues(result)
 	passed := result.Effective.Verdict == inspection.Pass
 	for _, j := range result.Judgements {
 		state.Findings.AddSerial(&j)

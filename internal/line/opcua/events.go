@@ -21,6 +21,7 @@ const (
 
 func resultFields(slot *assayv1.HandshakeSlot) []ua.Field {
 	found := slot.GetFindings()
+	numbers, texts := ValuesOf(slot)
 	return []ua.Field{
 		{Name: "Number", Like: uint16(slot.GetNumber())},
 		{Name: "Serial", Like: slot.GetSerial()},
@@ -34,6 +35,8 @@ func resultFields(slot *assayv1.HandshakeSlot) []ua.Field {
 		{Name: "ReadSerial", Like: found.GetReadSerial()},
 		{Name: "PartId", Like: slot.GetPartId()},
 		{Name: "Detail", Like: slot.GetDetail()},
+		{Name: "Values", Like: numbers},
+		{Name: "ValueTexts", Like: texts},
 	}
 }
 

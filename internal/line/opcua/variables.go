@@ -85,9 +85,12 @@ func variablesOf(state *assayv1.HandshakeState) []variable {
 		if state != nil && decided(state.GetSlots()[i]) {
 			slot = state.GetSlots()[i]
 		}
+		numbers, texts := ValuesOf(slot)
 		variables = append(variables,
 			variable{fmt.Sprintf("Slot%d/Result", i), resultOf(slot), resultLayout},
 			variable{fmt.Sprintf("Slot%d/Text", i), textOf(slot), textLayout},
+			variable{fmt.Sprintf("Slot%d/Values", i), numbers, valuesLayout},
+			variable{fmt.Sprintf("Slot%d/ValueTexts", i), texts, valueTextsLayout},
 		)
 	}
 	return variables

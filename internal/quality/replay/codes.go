@@ -10,6 +10,7 @@ import (
 // matchingOnlyStated returns a recipe that compares a code only with the values that a frame states. A file has no
 // announced serial, so each would fail, whatever the model sees.
 func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
+	r.OnlyStated = true
 	r.Tools = maps.Clone(r.Tools)
 	for name, tool := range r.Tools {
 		for _, use := range []*inspection.IdentityUse{&tool.Identity.Serial, &tool.Identity.Lot} {

@@ -272,7 +272,7 @@ func (r *runner) inspect(
 ) (j inspection.Judgement, err error) {
 	job := inspection.Job{
 		Frame: inspection.Frame{
-			Key:       inspection.FrameKey{Line: im.Line, Station: im.Station},
+			Key:       inspection.FrameKey{Line: im.Line, Station: im.Station, Camera: im.Camera},
 			View:      im.View,
 			Reference: im.Reference,
 			Serial:    im.Stated.Serial,
@@ -280,6 +280,10 @@ func (r *runner) inspect(
 			Recipe:    with.Recipe.Name,
 			Simulated: true, // it says nothing about the line's lighting of today
 			Image:     image,
+
+			Sensor:      im.Sensor,
+			Calibration: im.Calibration,
+			LocalTime:   im.LocalTime,
 		},
 		Recipe:   with.Recipe,
 		Model:    with.Model,

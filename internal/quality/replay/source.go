@@ -124,6 +124,11 @@ func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) ReplayImage {
 		RunID:     f.RunID,
 		Stated:    f.Identity(),
 		Budget:    f.Budget,
+
+		Camera:      f.Key.Camera,
+		Sensor:      f.Sensor,
+		Calibration: f.Calibration,
+		LocalTime:   f.LocalTime,
 	}
 }
 

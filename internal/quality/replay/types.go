@@ -227,6 +227,12 @@ type ReplayImage struct {
 	Repeated  bool                `json:"repeated,omitempty"` // see Job.Repeated
 	Budget    time.Duration       `json:"budget_ns,omitempty"`
 
+	// These are as in the frame.
+	Camera      string    `json:"camera,omitempty"`
+	Sensor      string    `json:"sensor,omitempty"`
+	Calibration int       `json:"calibration,omitempty"`
+	LocalTime   time.Time `json:"local_time,omitzero"`
+
 	// Draft and Baseline are nil where that side gave no judgement. They have no heatmap. To keep a long time range
 	// small, a PASS of a frame that a filter selected has only its verdict, source and timings.
 	Draft    *inspection.Judgement `json:"draft,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -88,6 +89,11 @@ func (s *Service) Image(ctx context.Context, info inspection.ImageInfo) (inspect
 // Keep stores an image that is in no set for a day, so that each node can read it with Image.
 func (s *Service) Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
 	return s.put(ctx, im, keepGiven)
+}
+
+// KeepForGood is Keep for an image that is never deleted.
+func (s *Service) KeepForGood(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
+	return s.put(ctx, im, math.MaxInt64)
 }
 
 func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Duration) (inspection.ImageInfo, error) {

@@ -109,7 +109,7 @@ func (s handlers) try(
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
-		j, judgedBy, err := s.trials.Try(ctx, edited, frame, result)
+		j, judgedBy, err := s.trials.Try(ctx, edited, &frame, result)
 		if err != nil {
 			return nil, err
 		}
@@ -118,6 +118,7 @@ func (s handlers) try(
 			Judgement: proto.FromJudgement(j),
 			Regions:   shown.GetRegions(),
 			Budget:    shown.GetBudget(),
+			Optics:    proto.FromOptics(frame.Optics()),
 		}, nil
 	})
 }

@@ -35,6 +35,8 @@ type Deps struct {
 	Teacher *learn.Service
 	Store   *store.Store
 	Images  testset.Images
+
+	LocalTime func() time.Time // now, as inspection.Frame.LocalTime
 }
 
 // Service is safe for concurrent use.
@@ -109,11 +111,12 @@ func (s *Service) Check(ctx context.Context, edited inspection.DraftRequest) (re
 
 // Try judges one image as the line would with unlimited time, while the line does not need the engine. The recipe is
 // the active revision of f.Recipe, or without that name the one of edited. The image is that of a result, or without an
-// id f.Image; the fields that f has take the place of the recorded ones. An image that is at fault gets UNDETERMINED.
+// id f.Image; the fields that f has take the place of the recorded ones, and it gets the others. A file counts as
+// taken now. An image that is at fault gets UNDETERMINED.
 func (s *Service) Try(
 	ctx context.Context,
 	edited inspection.DraftRequest,
-	f inspection.Frame,
+	f *inspection.Frame,
 	result inspection.ResultID,
 ) (j inspection.Judgement, _ *inspection.Recipe, _ error) {
 	leave, err := s.enter(ctx)
@@ -126,6 +129,7 @@ func (s *Service) Try(
 		return j, nil, err
 	}
 	defer s.keep(unload)
+	f.LocalTime = s.deps.LocalTime()
 	if result != "" {
 		was, err := s.deps.Store.Get(ctx, result)
 		if err == nil {
@@ -140,10 +144,14 @@ func (s *Service) Try(
 		f.Reference = cmp.Or(f.Reference, was.Frame.Reference)
 		f.Serial = cmp.Or(f.Serial, stated.Serial)
 		f.Lot = cmp.Or(f.Lot, stated.Lot)
+		f.Key = was.Frame.Key
+		f.Sensor = was.Frame.Sensor
+		f.Calibration = was.Frame.Calibration
+		f.LocalTime = was.Frame.LocalTime
 	}
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // it says nothing about the line's lighting
-	job := inspection.Job{Frame: f, Recipe: resolved.Recipe, Model: resolved.Model, Class: inspection.ClassBulk}
+	job := inspection.Job{Frame: *f, Recipe: resolved.Recipe, Model: resolved.Model, Class: inspection.ClassBulk}
 	if err = f.Image.Validate(); err == nil {
 		j, err = s.deps.Engine.Inspect(ctx, job)
 	}

@@ -44,6 +44,7 @@ var defaults = map[inspection.AlarmKind]Rule{
 	inspection.AlarmDiskSpace:          {Days: 7},
 	inspection.AlarmConsumerFailing:    {For: 5 * time.Minute},
 	inspection.AlarmCameraAway:         {For: 30 * time.Second},
+	inspection.AlarmValueDrift:         {Count: 15, Of: 50},
 }
 
 // onByDefault are the kinds whose limits suit every plant. None of them reads results.

@@ -22,6 +22,8 @@ type station struct {
 	Answers recentSet `json:",omitzero"`
 	Late    []int64   `json:",omitempty"` // those of Answers that were late
 
+	Trends map[string]*trend `json:",omitempty"` // by the subject of their alarm
+
 	Cameras map[string]*camera
 	Gone    int64 // the last result of the cameras that were forgotten
 
@@ -78,6 +80,11 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	s.Silent = 0
 	s.Checked = false
 	tr.resolve(s.key(inspection.AlarmNoFrames, ""))
+	if rule, ok := tr.rules.find(s.key(inspection.AlarmValueDrift, "")); !ok {
+		s.Trends = nil
+	} else if !r.Master {
+		s.checkDrift(tr, rule, r)
+	}
 	c := s.track(r)
 	if rule, ok := tr.rules.find(s.key(inspection.AlarmFrozenCamera, "")); ok {
 		if c.Repeats >= rule.Count {

@@ -84,6 +84,10 @@ func (e *Exporter) Export(
 			})
 		})
 	case "values":
+		if req.Format == "dfq" {
+			sum.Rows, err = e.writeDFQ(ctx, q, out)
+			break
+		}
 		sum.Rows, err = writeTable(out, req.Format, func(write func(valueRow) error) error {
 			return e.eachResult(ctx, q, func(r inspection.Result) error { return eachValue(r, write) })
 		})

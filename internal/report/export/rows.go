@@ -192,6 +192,8 @@ type valueRow struct {
 	Max    *float64 `column:"max"`
 	Text   string   `column:"text"`
 	Fault  string   `column:"fault"`
+
+	Calibration *int `column:"calibration"`
 }
 
 // eachValue writes what tools have measured or read in a frame.
@@ -209,6 +211,7 @@ func eachValue(r inspection.Result, write func(valueRow) error) error {
 				Max:         v.Max,
 				Text:        v.Text,
 				Fault:       v.Fault(),
+				Calibration: nonZero(r.Frame.Calibration),
 			}
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version

@@ -74,7 +74,11 @@ func writeTable[Row any](w io.Writer, format string, each func(write func(Row) e
 	case "parquet":
 		enc = newParquet(w, columns)
 	default:
-		err = fmt.Errorf("%w: format %.40q: use csv, ndjson or parquet", inspection.ErrInvalid, format)
+		err = fmt.Errorf(
+			"%w: format %.40q: use csv, ndjson or parquet, or dfq for values",
+			inspection.ErrInvalid,
+			format,
+		)
 	}
 	if err != nil {
 		return 0, err

@@ -178,6 +178,7 @@ func setDownloadHeaders(h http.Header, req *assayv1.ExportRequest) {
 		"csv":     "text/csv; charset=utf-8",
 		"ndjson":  "application/x-ndjson",
 		"parquet": "application/vnd.apache.parquet",
+		"dfq":     "text/plain; charset=utf-8",
 	}[req.GetFormat()]
 	if !ok {
 		name = name + ".zip"

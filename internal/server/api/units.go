@@ -67,6 +67,7 @@ func (s *PartService) sumUp(ctx context.Context, p *inspection.Part) (*assayv1.P
 			if err != nil {
 				return nil, 0, fmt.Errorf("findings of part %q: %w", p.Serial, err)
 			}
+			sum.Findings.AddValues(&frame)
 			called := 0 // several judgements of a frame find the same defects
 			for _, j := range frame.Judgements {
 				sum.Findings.AddSerial(&j)

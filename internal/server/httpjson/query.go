@@ -120,6 +120,11 @@ func parserOf(field protoreflect.FieldDescriptor) parser {
 			n, err := strconv.ParseUint(text, 10, 64)
 			return protoreflect.ValueOfUint64(n), explain(err, text, "a number")
 		}
+	case protoreflect.DoubleKind:
+		return func(text string) (protoreflect.Value, error) {
+			x, err := strconv.ParseFloat(text, 64)
+			return protoreflect.ValueOfFloat64(x), explain(err, text, "a number")
+		}
 	case protoreflect.EnumKind:
 		return func(text string) (protoreflect.Value, error) { return parseEnum(field.Enum().Values(), text) }
 	case protoreflect.MessageKind:

@@ -256,6 +256,9 @@ func (st *stream) buildJob(
 	f.CleanNames()
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
+	if stamp := st.svc.deps.Stamp; stamp != nil {
+		stamp(f)
+	}
 
 	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
 	if !f.Simulated || f.Recipe == "" { // a simulated frame may use any recipe

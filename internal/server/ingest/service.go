@@ -90,6 +90,7 @@ type Deps struct {
 	Cluster      Cluster
 	Statistics   Statistics                        // may be nil
 	Recording    func() inspection.RecordingStatus // must not wait
+	Stamp        func(*inspection.Frame)           // sets Calibration and LocalTime; must not wait; may be nil
 	Cameras      *cameras.Registry
 	Stations     *arming.Stations // nil: no station is armed
 	SharedMemory *shm.Server      // nil: images come by gRPC only

@@ -37,9 +37,41 @@ const (
 	WrongCode      Fault = "wrong code" // another product's label: it does not match SerialPattern
 	UnreadableCode Fault = "unreadable code"
 	Absent         Fault = "empty belt" // no fault of a part, so Faults omits it
+
+	// These two need Part.WithBoreAndLot.
+	WideBore Fault = "wide bore"
+	OldLot   Fault = "last week's lot"
 )
 
-// Faults lists all that can be wrong with a part.
+// What Part.WithBoreAndLot gives a good part.
+const (
+	BoreMM  = 5.6
+	PxPerMM = 10 // at scale 1
+	Lot     = "26W52"
+)
+
+// WithBoreAndLot adds a bore, and prints the lot.
+func (p Part) WithBoreAndLot() Part {
+	p.BoreMM = BoreMM + 0.01*math.Sin(float64(p.Seed*p.Seed))
+	p.Lot = Lot
+	if p.Fault == WideBore {
+		p.BoreMM += 0.08
+	}
+	if p.Fault == OldLot {
+		p.Lot = "26W51"
+	}
+	return p
+}
+
+// BoreAndLot returns the regions bore and lot, whose tools have the same names.
+func BoreAndLot() []Region {
+	line := lot.square(lotHalfHeight)
+	line.X1 -= lotHalfWidth - lotHalfHeight
+	line.X2 += lotHalfWidth - lotHalfHeight
+	return []Region{{"bore", "bore", bore.square(40)}, {"lot", "lot", line}}
+}
+
+// Faults lists what can be wrong with any part.
 func Faults() []Fault {
 	return []Fault{MissingScrew, MissingSeal, Scratch, WrongCode, UnreadableCode}
 }
@@ -74,6 +106,8 @@ type Part struct {
 	Fault                 Fault
 	Screw                 int     // which one MissingScrew leaves out, 0 to 3
 	Scale                 float64 // px of the image for each px at scale 1; 0 means 1
+	BoreMM                float64 // 0: it has no bore
+	Lot                   string  // empty: none is printed
 }
 
 // New returns the part of a number, with a random pose. Its code is "PC" and the last eight digits of the number.
@@ -108,6 +142,10 @@ func (p Part) FaultyRegion() string {
 		return "face"
 	case WrongCode, UnreadableCode:
 		return "mark"
+	case WideBore:
+		return "bore"
+	case OldLot:
+		return "lot"
 	default:
 		return ""
 	}

@@ -2,6 +2,7 @@ package assembly
 
 import (
 	"fmt"
+	"image"
 	"image/color"
 	"math"
 	"math/rand/v2"
@@ -51,6 +52,8 @@ var (
 	label  = vec{118, 132}
 	vents  = vec{-112, 140}
 	notch  = vec{320, 24}
+	bore   = vec{-264, 0}
+	lot    = vec{-120, -172}
 )
 
 const (
@@ -59,6 +62,10 @@ const (
 	faceHalf   = 114
 	labelHalf  = 64
 	codeHalf   = 45
+
+	lotHalfWidth  = 96
+	lotHalfHeight = 20
+	lotSamples    = 4 // for each px
 )
 
 // housing holds what differs between parts.
@@ -67,6 +74,7 @@ type housing struct {
 	slots   [len(screws)]vec // direction of each screw's slot
 	grain   [256]float64     // of the milled face, one value for each px across it
 	modules [][]float64      // of the Data Matrix: 1 is dark
+	ink     *image.Gray      // of the lot, or nil
 	scratch struct {
 		centre, along    vec
 		half, bend, grey float64
@@ -99,7 +107,10 @@ func newHousing(p Part, r *rand.Rand) (*housing, error) {
 			}
 		}
 	}
-	return h, nil
+	if p.Lot != "" {
+		h.ink, err = Print("LOT "+p.Lot, 2*lotSamples*lotHalfWidth, 2*lotSamples*lotHalfHeight)
+	}
+	return h, err
 }
 
 // over lays the grey top over v where depth is positive, with an edge of one pixel of the image.
@@ -138,6 +149,12 @@ func (h *housing) greyAt(at vec, belt float64) float64 {
 	if d := at.minus(vents); d.within(90) {
 		d.y -= 32 * min(max(math.Round(d.y/32), -1), 1) // the nearest of three
 		return h.over(v, 40, d.depth(84, 8, 8))
+	}
+	if d := at.minus(bore); h.BoreMM > 0 && d.within(40) {
+		return h.over(v, 26, h.BoreMM*PxPerMM/2-d.length())
+	}
+	if d := at.minus(lot); h.ink != nil {
+		v -= 0.4 * float64(h.ink.GrayAt(int(lotSamples*(d.x+lotHalfWidth)), int(lotSamples*(d.y+lotHalfHeight))).Y)
 	}
 	return v
 }

@@ -54,6 +54,9 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ChallengeService/FreeSuspects",
 	"/assay.v1.DraftService/DiscardDraft",
 	"/assay.v1.JobService/SetJob",
+	"/assay.v1.CameraCalibrationService/CalibrateCamera", "/assay.v1.CameraCalibrationService/RemoveCalibration",
+	"/assay.v1.StudyService/CreateStudy", "/assay.v1.StudyService/WithdrawStudySample",
+	"/assay.v1.StudyService/AddStudySample", // and one image, written in pieces as for a test set
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",
 	"/assay.v1.HandshakeService/ReportEviction",
 	"/assay.v1.SetupService/CreateStation",

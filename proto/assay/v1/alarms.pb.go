@@ -80,7 +80,7 @@ type Alarm struct {
 	// A UUID, the same in both events.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing,
-	// challenge_overdue, challenge_failed or camera_away. Later versions may add kinds.
+	// challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds.
 	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// Both are empty for disk_space and consumer_failing, which concern all stations.

@@ -25,7 +25,8 @@ type ExportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// parts, results, defects, values or labels.
 	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	// csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive.
+	// csv (the default over HTTP), ndjson or parquet. For values also dfq, for Q-DAS. For labels coco or yolo, which
+	// give a ZIP archive.
 	Format string `protobuf:"bytes,2,opt,name=format,proto3" json:"format,omitempty"`
 	// For parts, only the fields that PartFilter has too.
 	Filter        *ResultFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`

@@ -2253,7 +2253,9 @@ type PartFindings struct {
 	// Bit i is set if tool i of the recipe did not pass.
 	FailedTools uint32 `protobuf:"varint,4,opt,name=failed_tools,json=failedTools,proto3" json:"failed_tools,omitempty"`
 	// The serial that a tool read from an image.
-	ReadSerial    string `protobuf:"bytes,5,opt,name=read_serial,json=readSerial,proto3" json:"read_serial,omitempty"`
+	ReadSerial string `protobuf:"bytes,5,opt,name=read_serial,json=readSerial,proto3" json:"read_serial,omitempty"`
+	// The first 1024 values, by view, and then in the recipe's order.
+	Values        []*PartValue `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2321,6 +2323,13 @@ func (x *PartFindings) GetReadSerial() string {
 		return x.ReadSerial
 	}
 	return ""
+}
+
+func (x *PartFindings) GetValues() []*PartValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
 }
 
 // One unit of a multi-unit part, such as one board of a panel.
@@ -2671,7 +2680,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"checked_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcheckedAt\x12*\n" +
 	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05units\x122\n" +
 	"\bfindings\x18\x15 \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x12\x18\n" +
-	"\adefects\x18\x16 \x01(\rR\adefects\"\xbb\x01\n" +
+	"\adefects\x18\x16 \x01(\rR\adefects\"\xe8\x01\n" +
 	"\fPartFindings\x12!\n" +
 	"\fdefect_class\x18\x01 \x01(\tR\vdefectClass\x12\x1f\n" +
 	"\vdefect_code\x18\x02 \x01(\tR\n" +
@@ -2679,7 +2688,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\rdefect_number\x18\x03 \x01(\rR\fdefectNumber\x12!\n" +
 	"\ffailed_tools\x18\x04 \x01(\rR\vfailedTools\x12\x1f\n" +
 	"\vread_serial\x18\x05 \x01(\tR\n" +
-	"readSerial\"N\n" +
+	"readSerial\x12+\n" +
+	"\x06values\x18\x06 \x03(\v2\x13.assay.v1.PartValueR\x06values\"N\n" +
 	"\n" +
 	"UnitResult\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
@@ -2803,29 +2813,30 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	31, // 36: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
 	27, // 37: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
 	26, // 38: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	13, // 39: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 40: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 41: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 42: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 43: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 44: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 45: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 46: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	28, // 47: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	14, // 48: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 49: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 50: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 51: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 52: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 53: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 54: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 55: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	29, // 56: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	48, // [48:57] is the sub-list for method output_type
-	39, // [39:48] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	5,  // 39: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
+	13, // 40: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 41: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 42: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 43: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 44: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 45: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 46: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 47: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	28, // 48: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 49: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 50: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 51: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 52: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 53: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 54: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 55: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 56: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	29, // 57: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	49, // [49:58] is the sub-list for method output_type
+	40, // [40:49] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }

@@ -524,58 +524,6 @@ func (x *Region) GetTool() string {
 	return ""
 }
 
-type Point struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	X             float64                `protobuf:"fixed64,1,opt,name=x,proto3" json:"x,omitempty"`
-	Y             float64                `protobuf:"fixed64,2,opt,name=y,proto3" json:"y,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Point) Reset() {
-	*x = Point{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Point) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Point) ProtoMessage() {}
-
-func (x *Point) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Point.ProtoReflect.Descriptor instead.
-func (*Point) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *Point) GetX() float64 {
-	if x != nil {
-		return x.X
-	}
-	return 0
-}
-
-func (x *Point) GetY() float64 {
-	if x != nil {
-		return x.Y
-	}
-	return 0
-}
-
 type ListRecipesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -584,7 +532,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -596,7 +544,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -609,7 +557,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
 }
 
 type ListRecipesResponse struct {
@@ -623,7 +571,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -635,7 +583,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -648,7 +596,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -676,7 +624,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +636,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +649,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -730,7 +678,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +690,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +703,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -794,7 +742,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -806,7 +754,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -819,7 +767,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -853,7 +801,7 @@ type ListRecipeRevisionsRequest struct {
 
 func (x *ListRecipeRevisionsRequest) Reset() {
 	*x = ListRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -865,7 +813,7 @@ func (x *ListRecipeRevisionsRequest) String() string {
 func (*ListRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -878,7 +826,7 @@ func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListRecipeRevisionsRequest) GetName() string {
@@ -896,7 +844,7 @@ type ListAllRecipeRevisionsRequest struct {
 
 func (x *ListAllRecipeRevisionsRequest) Reset() {
 	*x = ListAllRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +856,7 @@ func (x *ListAllRecipeRevisionsRequest) String() string {
 func (*ListAllRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +869,7 @@ func (x *ListAllRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAllRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListAllRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 type ListRecipeRevisionsResponse struct {
@@ -934,7 +882,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -946,7 +894,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -959,7 +907,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -980,7 +928,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +940,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +953,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -1035,7 +983,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1047,7 +995,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1060,7 +1008,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -1105,7 +1053,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1065,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1078,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1187,7 +1135,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1147,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1160,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1248,7 +1196,7 @@ type RollbackRecipeRequest struct {
 
 func (x *RollbackRecipeRequest) Reset() {
 	*x = RollbackRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1208,7 @@ func (x *RollbackRecipeRequest) String() string {
 func (*RollbackRecipeRequest) ProtoMessage() {}
 
 func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1221,7 @@ func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RollbackRecipeRequest) GetName() string {
@@ -1330,7 +1278,7 @@ type RollbackRecipeResponse struct {
 
 func (x *RollbackRecipeResponse) Reset() {
 	*x = RollbackRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1342,7 +1290,7 @@ func (x *RollbackRecipeResponse) String() string {
 func (*RollbackRecipeResponse) ProtoMessage() {}
 
 func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1355,7 +1303,7 @@ func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackRecipeResponse) GetRevision() *Revision {
@@ -1389,7 +1337,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1349,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[19]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1362,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1464,7 +1412,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[20]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1476,7 +1424,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[20]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1489,7 +1437,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1578,10 +1526,7 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\aexclude\x18\x03 \x01(\bR\aexclude\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
 	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
-	"\x04tool\x18\x06 \x01(\tR\x04tool\"#\n" +
-	"\x05Point\x12\f\n" +
-	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
-	"\x01y\x18\x02 \x01(\x01R\x01y\"\x14\n" +
+	"\x04tool\x18\x06 \x01(\tR\x04tool\"\x14\n" +
 	"\x12ListRecipesRequest\"]\n" +
 	"\x13ListRecipesResponse\x12*\n" +
 	"\arecipes\x18\x01 \x03(\v2\x10.assay.v1.RecipeR\arecipes\x12\x1a\n" +
@@ -1660,87 +1605,87 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                        // 0: assay.v1.Recipe
 	(*Tool)(nil),                          // 1: assay.v1.Tool
 	(*ClassRule)(nil),                     // 2: assay.v1.ClassRule
 	(*Region)(nil),                        // 3: assay.v1.Region
-	(*Point)(nil),                         // 4: assay.v1.Point
-	(*ListRecipesRequest)(nil),            // 5: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),           // 6: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),              // 7: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),             // 8: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                  // 9: assay.v1.TemplateFile
-	(*ListRecipeRevisionsRequest)(nil),    // 10: assay.v1.ListRecipeRevisionsRequest
-	(*ListAllRecipeRevisionsRequest)(nil), // 11: assay.v1.ListAllRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil),   // 12: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),           // 13: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),          // 14: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),            // 15: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),           // 16: assay.v1.ApplyRecipeResponse
-	(*RollbackRecipeRequest)(nil),         // 17: assay.v1.RollbackRecipeRequest
-	(*RollbackRecipeResponse)(nil),        // 18: assay.v1.RollbackRecipeResponse
-	(*RetireRecipeRequest)(nil),           // 19: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),          // 20: assay.v1.RetireRecipeResponse
-	nil,                                   // 21: assay.v1.Recipe.ClassesEntry
-	nil,                                   // 22: assay.v1.Recipe.PxPerMmEntry
-	nil,                                   // 23: assay.v1.Recipe.ToolsEntry
-	nil,                                   // 24: assay.v1.Recipe.NounEntry
-	nil,                                   // 25: assay.v1.Tool.ClassesEntry
-	nil,                                   // 26: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                     // 27: assay.v1.RecipeRef
-	(*ModelRef)(nil),                      // 28: assay.v1.ModelRef
-	(Verdict)(0),                          // 29: assay.v1.Verdict
-	(*durationpb.Duration)(nil),           // 30: google.protobuf.Duration
-	(*Revision)(nil),                      // 31: assay.v1.Revision
-	(*CountRange)(nil),                    // 32: assay.v1.CountRange
+	(*ListRecipesRequest)(nil),            // 4: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),           // 5: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),              // 6: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),             // 7: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                  // 8: assay.v1.TemplateFile
+	(*ListRecipeRevisionsRequest)(nil),    // 9: assay.v1.ListRecipeRevisionsRequest
+	(*ListAllRecipeRevisionsRequest)(nil), // 10: assay.v1.ListAllRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil),   // 11: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),           // 12: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),          // 13: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),            // 14: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),           // 15: assay.v1.ApplyRecipeResponse
+	(*RollbackRecipeRequest)(nil),         // 16: assay.v1.RollbackRecipeRequest
+	(*RollbackRecipeResponse)(nil),        // 17: assay.v1.RollbackRecipeResponse
+	(*RetireRecipeRequest)(nil),           // 18: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),          // 19: assay.v1.RetireRecipeResponse
+	nil,                                   // 20: assay.v1.Recipe.ClassesEntry
+	nil,                                   // 21: assay.v1.Recipe.PxPerMmEntry
+	nil,                                   // 22: assay.v1.Recipe.ToolsEntry
+	nil,                                   // 23: assay.v1.Recipe.NounEntry
+	nil,                                   // 24: assay.v1.Tool.ClassesEntry
+	nil,                                   // 25: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                     // 26: assay.v1.RecipeRef
+	(*ModelRef)(nil),                      // 27: assay.v1.ModelRef
+	(Verdict)(0),                          // 28: assay.v1.Verdict
+	(*durationpb.Duration)(nil),           // 29: google.protobuf.Duration
+	(*Revision)(nil),                      // 30: assay.v1.Revision
+	(*CountRange)(nil),                    // 31: assay.v1.CountRange
+	(*Point)(nil),                         // 32: assay.v1.Point
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	27, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	28, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	29, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	30, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	31, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	21, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	22, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	30, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	20, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	21, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	3,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	23, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
-	24, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	28, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
-	25, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
-	26, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	32, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
-	4,  // 14: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	22, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	23, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	27, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	24, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	25, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	31, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	32, // 14: assay.v1.Region.polygon:type_name -> assay.v1.Point
 	0,  // 15: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
 	0,  // 16: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	9,  // 17: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	31, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	31, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	9,  // 20: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	9,  // 21: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	31, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	31, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	8,  // 17: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	30, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	30, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	8,  // 20: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	8,  // 21: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	30, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	30, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	30, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
 	2,  // 25: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
 	1,  // 26: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
 	2,  // 27: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	5,  // 28: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	7,  // 29: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	10, // 30: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	11, // 31: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
-	13, // 32: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	15, // 33: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	17, // 34: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	19, // 35: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	6,  // 36: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	8,  // 37: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	12, // 38: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	12, // 39: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	14, // 40: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	16, // 41: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	18, // 42: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	20, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	4,  // 28: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	6,  // 29: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	9,  // 30: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
+	10, // 31: assay.v1.RecipeService.ListAllRecipeRevisions:input_type -> assay.v1.ListAllRecipeRevisionsRequest
+	12, // 32: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	14, // 33: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	16, // 34: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	18, // 35: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	5,  // 36: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	7,  // 37: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	11, // 38: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	11, // 39: assay.v1.RecipeService.ListAllRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	13, // 40: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	15, // 41: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	17, // 42: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	19, // 43: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
 	36, // [36:44] is the sub-list for method output_type
 	28, // [28:36] is the sub-list for method input_type
 	28, // [28:28] is the sub-list for extension type_name
@@ -1762,7 +1707,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

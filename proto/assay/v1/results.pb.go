@@ -29,17 +29,17 @@ type DispositionKind int32
 
 const (
 	DispositionKind_DISPOSITION_KIND_UNSPECIFIED DispositionKind = 0
-	// A called defect is real.
+	// A called defect is real. The frame is FAIL.
 	DispositionKind_DISPOSITION_KIND_REAL DispositionKind = 1
 	// A called defect is a false call.
 	DispositionKind_DISPOSITION_KIND_FALSE_CALL DispositionKind = 2
-	// The model missed a defect.
+	// The model missed a defect. The frame is FAIL.
 	DispositionKind_DISPOSITION_KIND_ESCAPE DispositionKind = 3
 	// The whole frame is good.
 	DispositionKind_DISPOSITION_KIND_JUDGED_GOOD DispositionKind = 4
 	// The whole frame is bad.
 	DispositionKind_DISPOSITION_KIND_JUDGED_BAD DispositionKind = 5
-	// The whole frame is held for an engineer.
+	// The whole frame is held for an engineer, and is at least REVIEW.
 	DispositionKind_DISPOSITION_KIND_INCONCLUSIVE DispositionKind = 6
 	// Cancels another disposition.
 	DispositionKind_DISPOSITION_KIND_WITHDRAWN DispositionKind = 7
@@ -338,7 +338,13 @@ type FrameInfo struct {
 	Encoder    *int64                 `protobuf:"varint,10,opt,name=encoder,proto3,oneof" json:"encoder,omitempty"`
 	Attempt    uint32                 `protobuf:"varint,11,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// As the camera stated it; absent where the recipe's budget applied.
-	Budget        *durationpb.Duration `protobuf:"bytes,12,opt,name=budget,proto3" json:"budget,omitempty"`
+	Budget *durationpb.Duration `protobuf:"bytes,12,opt,name=budget,proto3" json:"budget,omitempty"`
+	// The sensor's region and binning, if the camera states them.
+	Sensor string `protobuf:"bytes,13,opt,name=sensor,proto3" json:"sensor,omitempty"`
+	// The revision of the camera's calibration at capture. 0: it had none.
+	Calibration int32 `protobuf:"varint,14,opt,name=calibration,proto3" json:"calibration,omitempty"`
+	// What the plant's clock showed at capture, such as 2026-01-31 08:00:00. Printed dates are compared with it.
+	LocalTime     string `protobuf:"bytes,15,opt,name=local_time,json=localTime,proto3" json:"local_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -455,6 +461,27 @@ func (x *FrameInfo) GetBudget() *durationpb.Duration {
 		return x.Budget
 	}
 	return nil
+}
+
+func (x *FrameInfo) GetSensor() string {
+	if x != nil {
+		return x.Sensor
+	}
+	return ""
+}
+
+func (x *FrameInfo) GetCalibration() int32 {
+	if x != nil {
+		return x.Calibration
+	}
+	return 0
+}
+
+func (x *FrameInfo) GetLocalTime() string {
+	if x != nil {
+		return x.LocalTime
+	}
+	return ""
 }
 
 // The frame's image. Its bytes come with GetResult, or over HTTP: GET /v1/results/{id}/image.
@@ -1674,7 +1701,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
 	"superseded\x12\x16\n" +
-	"\x06master\x18\x11 \x01(\bR\x06master\"\x84\x03\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\"\xdd\x03\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +
@@ -1690,7 +1717,11 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\aencoder\x18\n" +
 	" \x01(\x03H\x00R\aencoder\x88\x01\x01\x12\x18\n" +
 	"\aattempt\x18\v \x01(\rR\aattempt\x121\n" +
-	"\x06budget\x18\f \x01(\v2\x19.google.protobuf.DurationR\x06budgetB\n" +
+	"\x06budget\x18\f \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x16\n" +
+	"\x06sensor\x18\r \x01(\tR\x06sensor\x12 \n" +
+	"\vcalibration\x18\x0e \x01(\x05R\vcalibration\x12\x1d\n" +
+	"\n" +
+	"local_time\x18\x0f \x01(\tR\tlocalTimeB\n" +
 	"\n" +
 	"\b_encoder\"\xa7\x02\n" +
 	"\tImageInfo\x12-\n" +

@@ -393,7 +393,8 @@ type BulkTarget struct {
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Required. A result that has changed since is skipped.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment.
+	// The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. It is the
+	// client's statement: it prevents mistakes, and is no access control.
 	Shown         bool `protobuf:"varint,3,opt,name=shown,proto3" json:"shown,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

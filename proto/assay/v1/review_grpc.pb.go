@@ -29,15 +29,20 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// For operators who share the review queue. See docs/reference/review-api.md.
+// For operators who share the review queue.
 type ReviewServiceClient interface {
-	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.
+	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition. Skip the
+	// result if the claim is not granted, or if it has been decided.
 	ClaimResult(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ClaimResponse, error)
-	// Ends the caller's own claim.
+	// Ends the caller's own claim. Send it after the disposition is recorded.
 	RemoveClaim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*RemoveClaimResponse, error)
-	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
+	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call. It skips a result
+	// that is unknown or has changed, or whose REAL, ESCAPE or JUDGED_BAD it would soften. JUDGED_GOOD also skips a fault of
+	// an armed station, a frame that never had an image, and another person's hold unless an engineer gives a comment. A
+	// later judgement that is not PASS withdraws JUDGED_GOOD from its result. ALREADY_EXISTS if the id was used for a
+	// different decision.
 	RecordBulkDecision(ctx context.Context, in *BulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
-	// Withdraws all dispositions of a bulk decision. Only its author may.
+	// Withdraws all dispositions of a bulk decision. NOT_FOUND for all but its author.
 	RemoveBulkDecision(ctx context.Context, in *RemoveBulkDecisionRequest, opts ...grpc.CallOption) (*BulkDecisionResponse, error)
 }
 
@@ -93,15 +98,20 @@ func (c *reviewServiceClient) RemoveBulkDecision(ctx context.Context, in *Remove
 // All implementations must embed UnimplementedReviewServiceServer
 // for forward compatibility.
 //
-// For operators who share the review queue. See docs/reference/review-api.md.
+// For operators who share the review queue.
 type ReviewServiceServer interface {
-	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.
+	// Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition. Skip the
+	// result if the claim is not granted, or if it has been decided.
 	ClaimResult(context.Context, *ClaimRequest) (*ClaimResponse, error)
-	// Ends the caller's own claim.
+	// Ends the caller's own claim. Send it after the disposition is recorded.
 	RemoveClaim(context.Context, *ClaimRequest) (*RemoveClaimResponse, error)
-	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
+	// Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call. It skips a result
+	// that is unknown or has changed, or whose REAL, ESCAPE or JUDGED_BAD it would soften. JUDGED_GOOD also skips a fault of
+	// an armed station, a frame that never had an image, and another person's hold unless an engineer gives a comment. A
+	// later judgement that is not PASS withdraws JUDGED_GOOD from its result. ALREADY_EXISTS if the id was used for a
+	// different decision.
 	RecordBulkDecision(context.Context, *BulkDecisionRequest) (*BulkDecisionResponse, error)
-	// Withdraws all dispositions of a bulk decision. Only its author may.
+	// Withdraws all dispositions of a bulk decision. NOT_FOUND for all but its author.
 	RemoveBulkDecision(context.Context, *RemoveBulkDecisionRequest) (*BulkDecisionResponse, error)
 	mustEmbedUnimplementedReviewServiceServer()
 }

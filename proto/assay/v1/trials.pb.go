@@ -366,7 +366,9 @@ type TryImageResponse struct {
 	// The recipe's regions, for their outlines.
 	Regions []*Region `protobuf:"bytes,2,rep,name=regions,proto3" json:"regions,omitempty"`
 	// The recipe's budget.
-	Budget        *durationpb.Duration `protobuf:"bytes,3,opt,name=budget,proto3" json:"budget,omitempty"`
+	Budget *durationpb.Duration `protobuf:"bytes,3,opt,name=budget,proto3" json:"budget,omitempty"`
+	// Of the tried result. Empty for a file.
+	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -418,6 +420,13 @@ func (x *TryImageResponse) GetRegions() []*Region {
 func (x *TryImageResponse) GetBudget() *durationpb.Duration {
 	if x != nil {
 		return x.Budget
+	}
+	return nil
+}
+
+func (x *TryImageResponse) GetOptics() *Optics {
+	if x != nil {
+		return x.Optics
 	}
 	return nil
 }
@@ -622,7 +631,7 @@ var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
+	"\x15assay/v1/trials.proto\x12\bassay.v1\x1a\x1bassay/v1/calibrations.proto\x1a\x17assay/v1/products.proto\x1a\x16assay/v1/recipes.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"p\n" +
 	"\fEditedRecipe\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x124\n" +
 	"\ttemplates\x18\x02 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x16\n" +
@@ -645,11 +654,12 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x05 \x01(\tR\treference\x12\x16\n" +
 	"\x06serial\x18\x06 \x01(\tR\x06serial\x12\x10\n" +
-	"\x03lot\x18\a \x01(\tR\x03lot\"\xa4\x01\n" +
+	"\x03lot\x18\a \x01(\tR\x03lot\"\xce\x01\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
-	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\"\xde\x02\n" +
+	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\xde\x02\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -695,10 +705,11 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*Judgement)(nil),           // 9: assay.v1.Judgement
 	(*Region)(nil),              // 10: assay.v1.Region
 	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
-	(*SampleLabel)(nil),         // 12: assay.v1.SampleLabel
-	(*ModelRef)(nil),            // 13: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 14: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),      // 15: assay.v1.TeachingReport
+	(*Optics)(nil),              // 12: assay.v1.Optics
+	(*SampleLabel)(nil),         // 13: assay.v1.SampleLabel
+	(*ModelRef)(nil),            // 14: assay.v1.ModelRef
+	(*ScreenedImage)(nil),       // 15: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),      // 16: assay.v1.TeachingReport
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
 	8,  // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
@@ -708,17 +719,18 @@ var file_assay_v1_trials_proto_depIdxs = []int32{
 	9,  // 4: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
 	10, // 5: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
 	11, // 6: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	0,  // 7: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	12, // 8: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	11, // 9: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	13, // 10: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	14, // 11: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	15, // 12: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	12, // 7: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	0,  // 8: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	13, // 9: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	11, // 10: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	14, // 11: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	15, // 12: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	16, // 13: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -726,6 +738,7 @@ func file_assay_v1_trials_proto_init() {
 	if File_assay_v1_trials_proto != nil {
 		return
 	}
+	file_assay_v1_calibrations_proto_init()
 	file_assay_v1_products_proto_init()
 	file_assay_v1_recipes_proto_init()
 	file_assay_v1_types_proto_init()

@@ -752,7 +752,11 @@ type RegionResult struct {
 	// The highest of a defect class, called or not; 0 below report_at.
 	Score float64 `protobuf:"fixed64,7,opt,name=score,proto3" json:"score,omitempty"`
 	// What the tool has measured or read.
-	Values        []*ToolValue `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty"`
+	Values []*ToolValue `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty"`
+	// What the tool has measured from.
+	Edges []*Edge `protobuf:"bytes,9,rep,name=edges,proto3" json:"edges,omitempty"`
+	// A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does.
+	Warning       string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -843,6 +847,135 @@ func (x *RegionResult) GetValues() []*ToolValue {
 	return nil
 }
 
+func (x *RegionResult) GetEdges() []*Edge {
+	if x != nil {
+		return x.Edges
+	}
+	return nil
+}
+
+func (x *RegionResult) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
+// A straight edge or a circle, in pixels of the frame.
+type Edge struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One end, or the centre.
+	From *Point `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	To   *Point `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// 0: it is straight.
+	Radius        float64 `protobuf:"fixed64,3,opt,name=radius,proto3" json:"radius,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Edge) Reset() {
+	*x = Edge{}
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Edge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Edge) ProtoMessage() {}
+
+func (x *Edge) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Edge.ProtoReflect.Descriptor instead.
+func (*Edge) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Edge) GetFrom() *Point {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Edge) GetTo() *Point {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *Edge) GetRadius() float64 {
+	if x != nil {
+		return x.Radius
+	}
+	return 0
+}
+
+type Point struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	X             float64                `protobuf:"fixed64,1,opt,name=x,proto3" json:"x,omitempty"`
+	Y             float64                `protobuf:"fixed64,2,opt,name=y,proto3" json:"y,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Point) Reset() {
+	*x = Point{}
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Point) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Point) ProtoMessage() {}
+
+func (x *Point) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Point.ProtoReflect.Descriptor instead.
+func (*Point) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Point) GetX() float64 {
+	if x != nil {
+		return x.X
+	}
+	return 0
+}
+
+func (x *Point) GetY() float64 {
+	if x != nil {
+		return x.Y
+	}
+	return 0
+}
+
 // A named output of a tool: a number with its unit and limits, or a text. A number outside its limits is also a defect,
 // of the class below_limit or above_limit.
 type ToolValue struct {
@@ -865,7 +998,7 @@ type ToolValue struct {
 
 func (x *ToolValue) Reset() {
 	*x = ToolValue{}
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +1010,7 @@ func (x *ToolValue) String() string {
 func (*ToolValue) ProtoMessage() {}
 
 func (x *ToolValue) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +1023,7 @@ func (x *ToolValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToolValue.ProtoReflect.Descriptor instead.
 func (*ToolValue) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ToolValue) GetName() string {
@@ -959,7 +1092,7 @@ type CodeReading struct {
 
 func (x *CodeReading) Reset() {
 	*x = CodeReading{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1104,7 @@ func (x *CodeReading) String() string {
 func (*CodeReading) ProtoMessage() {}
 
 func (x *CodeReading) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1117,7 @@ func (x *CodeReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
 func (*CodeReading) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CodeReading) GetTool() string {
@@ -1065,7 +1198,7 @@ type Pose struct {
 
 func (x *Pose) Reset() {
 	*x = Pose{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1077,7 +1210,7 @@ func (x *Pose) String() string {
 func (*Pose) ProtoMessage() {}
 
 func (x *Pose) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1090,7 +1223,7 @@ func (x *Pose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pose.ProtoReflect.Descriptor instead.
 func (*Pose) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Pose) GetX() float64 {
@@ -1134,7 +1267,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1279,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1292,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -1200,7 +1333,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1345,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1358,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -1281,7 +1414,7 @@ type ImageStats struct {
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1426,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1439,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -1396,7 +1529,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1541,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1554,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -1494,7 +1627,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1639,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1652,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1558,7 +1691,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1703,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1716,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1642,7 +1775,7 @@ type Judgement struct {
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1654,7 +1787,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1667,7 +1800,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -1808,7 +1941,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1953,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1966,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -1876,7 +2009,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +2021,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +2034,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -1962,7 +2095,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2107,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2120,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Rate) GetValue() float64 {
@@ -2066,7 +2199,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x94\x02\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xd4\x02\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -2075,7 +2208,17 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04crop\x18\x05 \x01(\v2\r.assay.v1.BoxR\x04crop\x12+\n" +
 	"\averdict\x18\x06 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x14\n" +
 	"\x05score\x18\a \x01(\x01R\x05score\x12+\n" +
-	"\x06values\x18\b \x03(\v2\x13.assay.v1.ToolValueR\x06values\"\xad\x01\n" +
+	"\x06values\x18\b \x03(\v2\x13.assay.v1.ToolValueR\x06values\x12$\n" +
+	"\x05edges\x18\t \x03(\v2\x0e.assay.v1.EdgeR\x05edges\x12\x18\n" +
+	"\awarning\x18\n" +
+	" \x01(\tR\awarning\"d\n" +
+	"\x04Edge\x12#\n" +
+	"\x04from\x18\x01 \x01(\v2\x0f.assay.v1.PointR\x04from\x12\x1f\n" +
+	"\x02to\x18\x02 \x01(\v2\x0f.assay.v1.PointR\x02to\x12\x16\n" +
+	"\x06radius\x18\x03 \x01(\x01R\x06radius\"#\n" +
+	"\x05Point\x12\f\n" +
+	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
+	"\x01y\x18\x02 \x01(\x01R\x01y\"\xad\x01\n" +
 	"\tToolValue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\x06number\x18\x02 \x01(\x01H\x00R\x06number\x88\x01\x01\x12\x12\n" +
@@ -2223,7 +2366,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2236,66 +2379,71 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*CountRange)(nil),            // 8: assay.v1.CountRange
 	(*WrongCount)(nil),            // 9: assay.v1.WrongCount
 	(*RegionResult)(nil),          // 10: assay.v1.RegionResult
-	(*ToolValue)(nil),             // 11: assay.v1.ToolValue
-	(*CodeReading)(nil),           // 12: assay.v1.CodeReading
-	(*Pose)(nil),                  // 13: assay.v1.Pose
-	(*Mask)(nil),                  // 14: assay.v1.Mask
-	(*Heatmap)(nil),               // 15: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 16: assay.v1.ImageStats
-	(*Timings)(nil),               // 17: assay.v1.Timings
-	(*ModelRef)(nil),              // 18: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 19: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 20: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 21: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 22: assay.v1.StationHolder
-	(*Rate)(nil),                  // 23: assay.v1.Rate
-	nil,                           // 24: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
+	(*Edge)(nil),                  // 11: assay.v1.Edge
+	(*Point)(nil),                 // 12: assay.v1.Point
+	(*ToolValue)(nil),             // 13: assay.v1.ToolValue
+	(*CodeReading)(nil),           // 14: assay.v1.CodeReading
+	(*Pose)(nil),                  // 15: assay.v1.Pose
+	(*Mask)(nil),                  // 16: assay.v1.Mask
+	(*Heatmap)(nil),               // 17: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 18: assay.v1.ImageStats
+	(*Timings)(nil),               // 19: assay.v1.Timings
+	(*ModelRef)(nil),              // 20: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 21: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 22: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 23: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 24: assay.v1.StationHolder
+	(*Rate)(nil),                  // 25: assay.v1.Rate
+	nil,                           // 26: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 27: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	14, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	16, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
 	9,  // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
 	8,  // 6: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	18, // 7: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	20, // 7: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
 	6,  // 8: assay.v1.RegionResult.box:type_name -> assay.v1.Box
 	6,  // 9: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 10: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	11, // 11: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	24, // 12: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 13: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	13, // 14: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	25, // 15: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	25, // 16: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	25, // 17: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	25, // 18: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	25, // 19: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	25, // 20: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	25, // 21: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	25, // 22: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 23: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 24: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 25: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 26: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	16, // 27: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	18, // 28: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	19, // 29: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	17, // 30: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	26, // 31: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	15, // 32: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	10, // 33: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	12, // 34: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 35: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 36: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	13, // 11: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	11, // 12: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
+	12, // 13: assay.v1.Edge.from:type_name -> assay.v1.Point
+	12, // 14: assay.v1.Edge.to:type_name -> assay.v1.Point
+	26, // 15: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 16: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	15, // 17: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	27, // 18: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	27, // 19: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	27, // 20: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	27, // 21: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	27, // 22: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	27, // 23: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	27, // 24: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	27, // 25: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 26: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 27: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 28: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 29: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	18, // 30: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	20, // 31: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	21, // 32: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	19, // 33: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	28, // 34: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	17, // 35: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	10, // 36: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	14, // 37: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 38: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 39: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2303,14 +2451,14 @@ func file_assay_v1_types_proto_init() {
 	if File_assay_v1_types_proto != nil {
 		return
 	}
-	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

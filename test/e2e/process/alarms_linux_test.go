@@ -60,10 +60,10 @@ func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
 	})
 }
 
-// ruleKinds returns the kinds that alarm rules turn on, except that of live cameras.
+// ruleKinds returns the kinds that alarm rules turn on, except those of live cameras and of values.
 func ruleKinds() []inspection.AlarmKind {
 	return slices.DeleteFunc(inspection.AlarmKinds(), func(k inspection.AlarmKind) bool {
-		return k.OfChallenge() || k == inspection.AlarmCameraAway
+		return k.OfChallenge() || k == inspection.AlarmCameraAway || k == inspection.AlarmValueDrift
 	})
 }
 

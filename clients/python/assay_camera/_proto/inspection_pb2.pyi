@@ -149,20 +149,24 @@ class SharedImage(_message.Message):
     def __init__(self, pool: _Optional[bytes] = ..., slot: _Optional[int] = ..., size: _Optional[int] = ...) -> None: ...
 
 class Job(_message.Message):
-    __slots__ = ("key", "recipe_digest", "model_digest", "time_left")
+    __slots__ = ("key", "recipe_digest", "model_digest", "time_left", "calibration", "local_time")
     KEY_FIELD_NUMBER: _ClassVar[int]
     RECIPE_DIGEST_FIELD_NUMBER: _ClassVar[int]
     MODEL_DIGEST_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
     TIME_LEFT_FIELD_NUMBER: _ClassVar[int]
+    CALIBRATION_FIELD_NUMBER: _ClassVar[int]
+    LOCAL_TIME_FIELD_NUMBER: _ClassVar[int]
     key: _types_pb2.FrameKey
     recipe_digest: str
     model_digest: str
     time_left: _duration_pb2.Duration
-    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., **kwargs) -> None: ...
+    calibration: int
+    local_time: str
+    def __init__(self, key: _Optional[_Union[_types_pb2.FrameKey, _Mapping]] = ..., recipe_digest: _Optional[str] = ..., model_digest: _Optional[str] = ..., time_left: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., calibration: _Optional[int] = ..., local_time: _Optional[str] = ..., **kwargs) -> None: ...
 
 class FrameHeader(_message.Message):
-    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure")
+    __slots__ = ("seq", "attempt", "view", "reference", "serial", "run_id", "lot", "work_order", "product", "recipe", "captured_at", "encoder", "budget", "simulated", "format", "pixel_format", "width", "height", "stride", "age", "sent", "segments", "exposure", "sensor")
     SEQ_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     VIEW_FIELD_NUMBER: _ClassVar[int]
@@ -186,6 +190,7 @@ class FrameHeader(_message.Message):
     SENT_FIELD_NUMBER: _ClassVar[int]
     SEGMENTS_FIELD_NUMBER: _ClassVar[int]
     EXPOSURE_FIELD_NUMBER: _ClassVar[int]
+    SENSOR_FIELD_NUMBER: _ClassVar[int]
     seq: int
     attempt: int
     view: str
@@ -209,7 +214,8 @@ class FrameHeader(_message.Message):
     sent: SendTime
     segments: int
     exposure: _duration_pb2.Duration
-    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ...) -> None: ...
+    sensor: str
+    def __init__(self, seq: _Optional[int] = ..., attempt: _Optional[int] = ..., view: _Optional[str] = ..., reference: _Optional[str] = ..., serial: _Optional[str] = ..., run_id: _Optional[str] = ..., lot: _Optional[str] = ..., work_order: _Optional[str] = ..., product: _Optional[str] = ..., recipe: _Optional[str] = ..., captured_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., encoder: _Optional[int] = ..., budget: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., simulated: bool = ..., format: _Optional[_Union[_types_pb2.ImageFormat, str]] = ..., pixel_format: _Optional[int] = ..., width: _Optional[int] = ..., height: _Optional[int] = ..., stride: _Optional[int] = ..., age: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sent: _Optional[_Union[SendTime, _Mapping]] = ..., segments: _Optional[int] = ..., exposure: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., sensor: _Optional[str] = ...) -> None: ...
 
 class Announced(_message.Message):
     __slots__ = ("seq", "verdict", "reason", "at", "simulated", "age", "sent")

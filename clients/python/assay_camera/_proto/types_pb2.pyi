@@ -142,7 +142,7 @@ class WrongCount(_message.Message):
     def __init__(self, found: _Optional[int] = ..., expected: _Optional[_Union[CountRange, _Mapping]] = ..., **kwargs) -> None: ...
 
 class RegionResult(_message.Message):
-    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values")
+    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score", "values", "edges", "warning")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOOL_FIELD_NUMBER: _ClassVar[int]
     MODEL_FIELD_NUMBER: _ClassVar[int]
@@ -151,6 +151,8 @@ class RegionResult(_message.Message):
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SCORE_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
+    EDGES_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     name: str
     tool: str
     model: ModelRef
@@ -159,7 +161,26 @@ class RegionResult(_message.Message):
     verdict: Verdict
     score: float
     values: _containers.RepeatedCompositeFieldContainer[ToolValue]
-    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ...) -> None: ...
+    edges: _containers.RepeatedCompositeFieldContainer[Edge]
+    warning: str
+    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ..., values: _Optional[_Iterable[_Union[ToolValue, _Mapping]]] = ..., edges: _Optional[_Iterable[_Union[Edge, _Mapping]]] = ..., warning: _Optional[str] = ...) -> None: ...
+
+class Edge(_message.Message):
+    __slots__ = ("to", "radius")
+    FROM_FIELD_NUMBER: _ClassVar[int]
+    TO_FIELD_NUMBER: _ClassVar[int]
+    RADIUS_FIELD_NUMBER: _ClassVar[int]
+    to: Point
+    radius: float
+    def __init__(self, to: _Optional[_Union[Point, _Mapping]] = ..., radius: _Optional[float] = ..., **kwargs) -> None: ...
+
+class Point(_message.Message):
+    __slots__ = ("x", "y")
+    X_FIELD_NUMBER: _ClassVar[int]
+    Y_FIELD_NUMBER: _ClassVar[int]
+    x: float
+    y: float
+    def __init__(self, x: _Optional[float] = ..., y: _Optional[float] = ...) -> None: ...
 
 class ToolValue(_message.Message):
     __slots__ = ("name", "number", "unit", "min", "max", "text")

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/opcua"
 	"github.com/assay-vision/assay/internal/line/opcua/ua"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -47,6 +48,7 @@ func resultState(decided bool, verdict assayv1.Verdict) int32 {
 func resultOfSlot(slot *assayv1.HandshakeSlot) result {
 	decided := slot.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED
 	f := slot.GetFindings()
+	numbers, texts := opcua.ValuesOf(slot)
 	return result{
 		id:      cmp.Or(slot.GetPartId(), slot.GetRunId()),
 		job:     slot.GetRunId(),
@@ -63,6 +65,8 @@ func resultOfSlot(slot *assayv1.HandshakeSlot) result {
 			f.GetDefectCode(),
 			f.GetFailedTools(),
 			f.GetReadSerial(),
+			numbers,
+			texts,
 		},
 	}
 }

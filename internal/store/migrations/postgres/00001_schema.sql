@@ -30,6 +30,9 @@ CREATE TABLE results (
     recipe            TEXT COLLATE "C" NOT NULL DEFAULT '',
     captured_at       BIGINT,
     encoder           BIGINT,
+    sensor            TEXT COLLATE "C" NOT NULL DEFAULT '',
+    calibration       BIGINT NOT NULL DEFAULT 0,
+    local_time        BIGINT,
     budget_ns         BIGINT NOT NULL DEFAULT 0,
     simulated         BIGINT NOT NULL DEFAULT 0 CHECK (simulated IN (0, 1)),
     image_format      TEXT COLLATE "C" NOT NULL DEFAULT 'unknown',
@@ -504,6 +507,17 @@ CREATE TABLE restore_waivers (
     reason           TEXT COLLATE "C" NOT NULL,
     at               BIGINT NOT NULL,
     PRIMARY KEY (restore_revision, serial)
+);
+
+-- == Studies of a measurement system (ADR 0098)
+
+-- Rows are never deleted. The images are in test_images.
+CREATE TABLE studies (
+    id      TEXT COLLATE "C" PRIMARY KEY,
+    n       BIGINT NOT NULL UNIQUE,
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    body    TEXT COLLATE "C" NOT NULL -- JSON of assay.v1.Study
 );
 
 -- == Containments

@@ -32,6 +32,9 @@ CREATE TABLE results (
     recipe            TEXT    NOT NULL DEFAULT '',
     captured_at       INTEGER,
     encoder           INTEGER,
+    sensor            TEXT    NOT NULL DEFAULT '',
+    calibration       INTEGER NOT NULL DEFAULT 0,
+    local_time        INTEGER, -- inspection.Frame.LocalTime
     budget_ns         INTEGER NOT NULL DEFAULT 0,
     simulated         INTEGER NOT NULL DEFAULT 0 CHECK (simulated IN (0, 1)),
     image_format      TEXT    NOT NULL DEFAULT 'unknown',
@@ -558,6 +561,17 @@ CREATE TABLE restore_waivers (
     reason           TEXT    NOT NULL,
     at               INTEGER NOT NULL,
     PRIMARY KEY (restore_revision, serial)
+);
+
+-- == Studies of a measurement system (ADR 0098)
+
+-- Rows are never deleted. The images are in test_images.
+CREATE TABLE studies (
+    id      TEXT    PRIMARY KEY,
+    n       INTEGER NOT NULL UNIQUE,
+    line    TEXT    NOT NULL,
+    station TEXT    NOT NULL,
+    body    TEXT    NOT NULL -- JSON of assay.v1.Study
 );
 
 -- == Containments

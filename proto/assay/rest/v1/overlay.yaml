@@ -155,6 +155,9 @@ tags:
     description: >-
       Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is
       none of PLANNING, APPLYING and UNDOING.
+  - name: Gauging
+    services: [CameraCalibrationService, CharacteristicService, StudyService]
+    description: Calibrations, control charts, and studies of a measurement system.
   - name: Cameras
     services: [CameraService]
     description: >-
@@ -221,7 +224,7 @@ parameters:
   by: { schema: { enum: [hour, day, lot, line, station, recipe, class, location] } }
   period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
   table: { schema: { enum: [parts, results, defects, values, labels] } }
-  format: { schema: { enum: [csv, ndjson, parquet, coco, yolo] } }
+  format: { schema: { enum: [csv, ndjson, parquet, dfq, coco, yolo] } }
 
 # The responses that operations have in common. An operation below may replace one, to say more.
 commonResponses:
@@ -312,6 +315,7 @@ operations:
   getReplayImageView: *resultCrop
   getTestImage: *image
   getTestImageView: *resultCrop
+  getStudyImageView: *resultCrop
   getTestImageTile: *resultCrop
   addTestResults:
     responses:
@@ -354,6 +358,7 @@ operations:
           text/csv: *binary
           application/x-ndjson: *binary
           application/vnd.apache.parquet: *binary
+          text/plain: *binary
           application/zip: *binary
   exportAudit:
     responses:

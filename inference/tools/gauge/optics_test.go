@@ -1,0 +1,74 @@
+package gauge
+
+import (
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// doubling makes everything twice as wide, and keeps its height.
+func doubling() *inspection.Calibration {
+	return &inspection.Calibration{
+		Sensor:  "200x200+0+0",
+		Size:    inspection.Size{Width: 200, Height: 200},
+		PxPerMM: 10,
+		Dots:    inspection.BoxArea(inspection.Box{X2: 200, Y2: 200}),
+		Terms:   [12]float64{4: 1},
+	}
+}
+
+const inMM = "gauge: {measure: width, object: dark, unit: mm, nominal: 8, tolerance: 0.2, max_deviation: 0.2, masters: [%s]}"
+
+var calibrated = inspection.Optics{Camera: "L/S/top", Sensor: "200x200+0+0", Calibration: 3}
+
+func TestCalibrationAppliesInTheFrame(t *testing.T) {
+	tool := fmt.Sprintf(inMM, "")
+	for turn, want := range map[float64]float64{0: 8.06, 90: 4.03} {
+		f := shoot(bar, turn, 1)
+		f.Optics = calibrated
+		f.Calibration = doubling()
+		f.PxPerMM = 3 // the calibration goes first
+		f.Judge(t, region, tool).WantNear(t, width, want, 0.01)
+		f.Judge(t, region, barWidth).WantNear(t, width, 40.3, 0.05)
+
+		f.Calibration.Dots = inspection.BoxArea(inspection.Box{X2: 150, Y2: 150})
+		f.Judge(t, region, tool).Want(t, inspection.Undetermined, "outside the calibrated area")
+		f.Optics.Sensor = "200x200+8+0"
+		f.Judge(t, region, tool).Want(t, inspection.Undetermined, "region or binning has changed")
+	}
+}
+
+func TestMastersHoldOnlyForTheirOptics(t *testing.T) {
+	f := shoot(bar, 0, 1)
+	f.Calibration = doubling()
+	tool := fmt.Sprintf(inMM, fmt.Sprintf("{size: 7.7, reading: 80.6}, {size: 8, reading: 80.6, %v}", calibrated))
+	for _, f.Optics = range []inspection.Optics{calibrated, {}} {
+		f.Judge(t, region, tool).WantNear(t, width, 8, 0.01)
+	}
+	for _, f.Optics = range []inspection.Optics{
+		{Camera: "L/S/top", Sensor: calibrated.Sensor, Calibration: 4},
+		{Camera: "L/S/side", Sensor: calibrated.Sensor, Calibration: 3},
+		{Camera: "L/S/top", Sensor: "200x200+0+0 BinningVertical=2", Calibration: 3},
+	} {
+		f.Calibration.Sensor = f.Optics.Sensor
+		f.Judge(t, region, tool).Want(t, inspection.Undetermined, "no master was measured with these optics")
+	}
+	f.Optics.Calibration = 0 // the master that names no camera
+	f.PxPerMM = 10
+	f.Judge(t, region, tool).WantNear(t, width, 4.03-0.36, 0.01)
+}
+
+func TestEdgesAreShownInTheFrame(t *testing.T) {
+	got := shoot(disc, 90, 1).Judge(t, region, discDiameter).Regions[0]
+	e := got.Edges[0]
+	if math.Hypot(e.From.X-102.3, e.From.Y-102.6) > 0.2 || math.Abs(e.Radius-50.2) > 0.2 || got.Warning != "" {
+		t.Errorf("got %+v", got)
+	}
+	got = shoot(bar, 90, 1.4).Judge(t, region, barWidth).Regions[0]
+	e = got.Edges[0]
+	if math.Abs(e.From.Y-79.5) > 1 || math.Abs(e.To.X-e.From.X) < 135 || got.Warning != WarningOverexposed {
+		t.Errorf("got %+v", got)
+	}
+}

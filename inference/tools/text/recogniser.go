@@ -1,0 +1,164 @@
+package text
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"io/fs"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/image/draw"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const modelRemedy = "put inference.onnx and inference.yml from huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx " +
+	"into a folder on each node, and name it in model_dir"
+
+const (
+	inputHeight   = 48
+	minInputWidth = 320 // as in PP-OCR, which pads a shorter line with 0
+	maxInputWidth = 3200
+	negligible    = 1e-6
+)
+
+// recogniser is a loaded model.
+type recogniser struct {
+	network    inspection.Network
+	characters []rune // by class
+}
+
+var (
+	recognisers sync.Map // by folder
+	loading     sync.Mutex
+)
+
+// loadRecogniser returns the model in a folder. Without a runtime, it must be loaded already.
+func loadRecogniser(dir string, runtime inspection.NetworkRuntime) (*recogniser, error) {
+	if runtime != nil { // frames do not wait for another model to load
+		loading.Lock()
+		defer loading.Unlock()
+	}
+	if known, ok := recognisers.Load(dir); ok {
+		return known.(*recogniser), nil
+	}
+	r, err := openRecogniser(os.DirFS(dir), runtime)
+	if err != nil {
+		return nil, fmt.Errorf(
+			"%w: no text model in %s (%s): %s",
+			inspection.ErrUnavailable,
+			dir,
+			err.Error(),
+			modelRemedy,
+		)
+	}
+	recognisers.Store(dir, r)
+	return r, nil
+}
+
+func openRecogniser(dir fs.FS, runtime inspection.NetworkRuntime) (*recogniser, error) {
+	graph, err := fs.ReadFile(dir, "inference.onnx")
+	if err != nil {
+		return nil, err
+	}
+	if runtime == nil {
+		return nil, errors.New("nothing here can run it")
+	}
+	network, metadata, err := runtime.OpenNetwork(graph)
+	if err != nil {
+		return nil, err
+	}
+	dictionary := slices.Collect(strings.Lines(metadata["character"])) // RapidOCR's copy has it, the makers' does not
+	if len(dictionary) == 0 {
+		if dictionary, err = readDictionary(dir); err != nil {
+			return nil, err
+		}
+	}
+	r := &recogniser{network: network, characters: []rune{blank}}
+	for _, entry := range append(dictionary, " ") {
+		first, _ := utf8.DecodeRuneInString(entry)
+		r.characters = append(r.characters, first)
+	}
+	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight))) // checks the graph, and warms it
+	return r, err
+}
+
+func readDictionary(dir fs.FS) ([]string, error) {
+	var config struct {
+		PostProcess struct {
+			Characters []yaml.Node `yaml:"character_dict"` // as a string, an unquoted ~ would be dropped
+		} `yaml:"PostProcess"`
+	}
+	text, err := fs.ReadFile(dir, "inference.yml")
+	if err == nil {
+		err = yaml.Unmarshal(text, &config)
+	}
+	var dictionary []string
+	for _, n := range config.PostProcess.Characters {
+		dictionary = append(dictionary, n.Value)
+	}
+	return dictionary, err
+}
+
+// read runs the network on an upright line. It takes [1, 3, 48, W] from -1 to 1, and gives [1, W/8, classes].
+func (r *recogniser) read(line *image.Gray) (l lattice, _ error) {
+	filled := min(max(line.Rect.Dx()*inputHeight/line.Rect.Dy(), 1), maxInputWidth)
+	scaled := image.NewRGBA(image.Rect(0, 0, filled, inputHeight)) // the only type that is scaled quickly
+	draw.BiLinear.Scale(scaled, scaled.Rect, line, line.Rect, draw.Src, nil)
+	width := max(filled, minInputWidth)
+	plane := make([]float32, width*inputHeight)
+	for i := range filled * inputHeight {
+		plane[i/filled*width+i%filled] = float32(scaled.Pix[4*i])/127.5 - 1
+	}
+	output, shape, err := r.network(slices.Repeat(plane, 3), 1, 3, inputHeight, int64(width))
+	if err != nil {
+		return l, err
+	}
+	if len(shape) != 3 || shape[2] != int64(len(r.characters)) {
+		return l, fmt.Errorf("its output has the shape %v, and its dictionary %d classes", shape, len(r.characters))
+	}
+	var best []rune
+	previous := 0
+	for classes := range slices.Chunk(output, len(r.characters)) {
+		step := map[rune]float64{}
+		top := 0
+		sum := 0.0
+		for i, p := range classes {
+			sum += math.Abs(float64(p))
+			if p > negligible {
+				step[fold(r.characters[i])] += float64(p)
+				if r.characters[i] == 'l' { // it is an L, and looks like a 1
+					step['1'] += float64(p)
+				}
+			}
+			if p > classes[top] {
+				top = i
+			}
+		}
+		if !(math.Abs(sum-1) < 0.01) {
+			return l, errors.New("its outputs are no probabilities")
+		}
+		if top != 0 && top != previous {
+			best = append(best, r.characters[top])
+		}
+		previous = top
+		l.steps = append(l.steps, step)
+	}
+	l.best = strings.TrimSpace(string(best))
+	return l, nil
+}
+
+func turnLeft(im *image.Gray) *image.Gray {
+	size := im.Rect.Size()
+	turned := image.NewGray(image.Rect(0, 0, size.Y, size.X))
+	for i := range turned.Pix {
+		turned.Pix[i] = im.Pix[i%size.Y*im.Stride+size.X-1-i/size.Y]
+	}
+	return turned
+}

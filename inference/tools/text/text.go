@@ -1,0 +1,179 @@
+// Package text is the kind of tool that verifies a printed line (OCV). It scores the expected text with PP-OCR's
+// recogniser, and does not compare the best guess. See ADR 0099.
+package text
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+func init() {
+	recipe.RegisterTool(recipe.ToolKind{Name: "text", Keys: toolKeys{}, Parse: parse})
+}
+
+type toolKeys struct {
+	// The tool verifies one line in each region. It gives the `text` that it read, the `expected` one, and the
+	// `probability` of that. Case, spaces, punctuation, O against 0, I against 1 and print quality are not verified.
+	// Required.
+	Text textKeys `yaml:"text"`
+}
+
+type textKeys struct {
+	// The whole line, in quotes. `{lot}` and `{serial}` are those of the frame, its job order, or a code in it. `{date}`
+	// is the day of capture in `stats.time_zone`. Without such a value the frame is UNDETERMINED. A master part may have
+	// any lot and date, except in a bad master's `region`. A test file may have any serial too. Required.
+	Expect string `yaml:"expect"`
+	// The folder on each node with PP-OCR's recogniser: `inference.onnx` and `inference.yml` from
+	// huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx. It is read once, so give another model another folder.
+	// Values: a full path. Required.
+	ModelDir string `yaml:"model_dir"`
+	// How `{date}` is printed. With a week, the year is that of the week. Values: `YYYY`, `YY`, `MM`, `MMM` (JAN), `DD`,
+	// `DDD` (day of the year), `WW` (ISO week), and punctuation. Required with `{date}`.
+	DateFormat string `yaml:"date_format"`
+	// Added to the day of capture, as for a best-before date. Values: whole days, -10000 to 10000. Default: 0.
+	OffsetDays float64 `yaml:"offset_days"`
+	// So long before and after midnight, both dates pass. Values: minutes, 0 to 720. Default: 10.
+	MidnightMinutes float64 `yaml:"midnight_minutes"`
+	// In which the line is read: 0 is to the right, and 90 is down. Values: 0, 90, 180, 270. Default: 0.
+	DirectionDeg float64 `yaml:"direction_deg"`
+	// The probability from which the line passes. Below it the defect is `text_doubtful`, with REVIEW. Below 0.5, if
+	// another text is read, it is `wrong_lot_or_date` or `text_wrong`, with FAIL. Values: 0.5 to 1. Default: 0.9.
+	PassAt float64 `yaml:"pass_at"`
+}
+
+// The defects, besides inspection.ClassLotOrDate.
+const (
+	ClassDoubtful = "text_doubtful"
+	ClassWrong    = "text_wrong"
+)
+
+const reviewAt = 0.5
+
+type checker struct {
+	template
+	modelDir     string
+	quarterTurns int
+	passAt       float64
+}
+
+func parse(tool recipe.Settings) inspection.Tool {
+	const example = `write the line in quotes, as in "LOT {lot}"`
+	s := tool.Mapping("text", textKeys{})
+	c := checker{
+		modelDir: s.Text("model_dir", "write a full path"),
+		passAt:   cmp.Or(s.Number("pass_at", reviewAt, 1), 0.9),
+	}
+	if s.Require("model_dir", modelRemedy) && !path.IsAbs(c.modelDir) {
+		s.Fail("model_dir", "write a full path", "%q is relative", c.modelDir)
+	}
+	c.modelDir = path.Clean(c.modelDir)
+	c.line = s.Text("expect", example)
+	switch {
+	case !s.Require("expect", example):
+	case strings.ContainsAny(field.ReplaceAllString(c.line, ""), "{}"):
+		s.Fail("expect", "use {lot}, {serial} or {date}", "%q has an unknown field", c.line)
+	case foldAll(c.line) == "":
+		s.Fail("expect", example, "it has no letter or digit, so an empty label would pass")
+	}
+	direction := s.Number("direction_deg", 0, 270)
+	if c.quarterTurns = int(direction / 90); float64(90*c.quarterTurns) != direction {
+		s.Fail("direction_deg", "write 0, 90, 180 or 270", "%g is no right angle", direction)
+	}
+	c.parseDate(s)
+	return inspection.Tool{Checker: c}
+}
+
+func (t *template) parseDate(s recipe.Settings) {
+	const remedy = "write it with YYYY, YY, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
+	if !strings.Contains(t.line, "{date}") {
+		for _, key := range []string{"date_format", "offset_days", "midnight_minutes"} {
+			if s.Has(key) {
+				s.Fail(key, "add {date} to expect, or remove it", "no date is expected")
+			}
+		}
+		return
+	}
+	t.dateFormat = s.Text("date_format", remedy)
+	rest := dateToken.ReplaceAllString(t.dateFormat, "")
+	isLatin := func(r rune) bool { return r < 128 && fold(r) != blank }
+	if s.Require("date_format", remedy) && (rest == t.dateFormat || strings.ContainsFunc(rest, isLatin)) {
+		s.Fail("date_format", remedy, "%q is no format", t.dateFormat)
+	}
+	days := s.Number("offset_days", -1e4, 1e4)
+	if t.offsetDays = int(days); float64(t.offsetDays) != days {
+		s.Fail("offset_days", "write whole days", "it is %g", days)
+	}
+	t.midnight = 10 * time.Minute
+	if s.Has("midnight_minutes") {
+		t.midnight = time.Duration(s.Number("midnight_minutes", 0, 720) * float64(time.Minute))
+	}
+}
+
+func (c checker) Load(runtime inspection.NetworkRuntime) error {
+	_, err := loadRecogniser(c.modelDir, runtime)
+	return err
+}
+
+// Run returns the region's lattice.
+func (c checker) Run(crop inspection.Crop) (any, error) {
+	model, err := loadRecogniser(c.modelDir, nil)
+	if err != nil {
+		return nil, err
+	}
+	grey, err := crop.Grey()
+	if err != nil {
+		return nil, err
+	}
+	for range c.quarterTurns {
+		grey = turnLeft(grey)
+	}
+	return model.read(grey)
+}
+
+// Judge adds up the probabilities of the lines that are right.
+func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
+	seen, ran := o.Output.(lattice)
+	if !ran {
+		return r
+	}
+	r.Values = []inspection.Value{{Name: "text", Text: seen.best}}
+	right, missing := c.lines(o.Marking)
+	if missing != "" && !o.Marking.AnyIfUnknown {
+		r.Undetermined = fmt.Sprintf("the frame has no %s to verify: send it with the frame or the job order", missing)
+		if missing == "date" {
+			r.Undetermined = "the day of capture is in doubt: check the camera's clock, and inspect the part again"
+		}
+		return r
+	}
+	expected := strings.Join(right, " or ")
+	var p float64
+	if missing == "" {
+		for _, line := range right {
+			p += seen.probability(line)
+		}
+	} else if c.allows(o.Marking, seen.best) {
+		p = seen.probability(seen.best)
+	}
+	shown := inspection.Rounded(min(p, 1), 3)
+	r.Values = append(r.Values, inspection.Value{Name: "expected", Text: expected},
+		inspection.Value{Name: "probability", Number: shown})
+	d := inspection.RegionDefect{Class: ClassWrong, Detail: fmt.Sprintf("read %q, expected %q", seen.best, expected)}
+	anyLotOrDate := inspection.Marking{Identity: inspection.Identity{Serial: o.Marking.Serial}}
+	switch {
+	case *shown >= c.passAt:
+		return r
+	case *shown >= reviewAt || c.allows(o.Marking, seen.best):
+		d.Class = ClassDoubtful
+		d.Review = true
+	case c.allows(anyLotOrDate, seen.best):
+		d.Class = inspection.ClassLotOrDate
+	}
+	r.Defects = []inspection.RegionDefect{d}
+	return r
+}

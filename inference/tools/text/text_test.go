@@ -1,0 +1,139 @@
+package text
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestProbabilitySumsAllPaths(t *testing.T) {
+	step := map[rune]float64{blank: 0.5, 'A': 0.3, 'B': 0.2}
+	l := lattice{steps: []map[rune]float64{step, step, step}}
+	for text, want := range map[string]float64{
+		"A":    3*0.3*0.25 + 2*0.09*0.5 + 0.027,
+		"AA":   0.3 * 0.5 * 0.3,
+		"a.b":  3*0.06*0.5 + 0.06*0.3 + 0.06*0.2,
+		"ABAB": 0,
+		"-":    0,
+	} {
+		if got := l.probability(text); math.Abs(got-want) > 1e-12 {
+			t.Errorf("%s: got %g, want %g", text, got, want)
+		}
+	}
+}
+
+// printed is sure of a text, but for the last character, which may as well be a Z.
+func printed(text string, last float64) lattice {
+	l := lattice{best: text}
+	for _, r := range text {
+		l.steps = append(l.steps, map[rune]float64{blank: 1}, map[rune]float64{fold(r): 1})
+	}
+	l.steps[len(l.steps)-1] = map[rune]float64{fold(rune(text[len(text)-1])): last, 'Z': 1 - last}
+	return l
+}
+
+func TestVerdicts(t *testing.T) {
+	c := checker{template: template{"{serial} LOT {lot} {date}", "DD.MM.YY", 30, 10 * time.Minute}, passAt: 0.9}
+	at := func(minutes int) inspection.Marking {
+		taken := time.Date(2026, 12, 31, 0, minutes, 0, 0, time.UTC)
+		return inspection.Marking{Identity: inspection.Identity{Serial: "S7", Lot: "A0"}, Time: taken}
+	}
+	noLot := at(600)
+	noLot.Lot = "-"
+	master := inspection.Marking{Identity: inspection.Identity{Serial: "S7"}, AnyIfUnknown: true}
+	for i, k := range []struct {
+		marking inspection.Marking
+		seen    lattice
+		want    string
+	}{
+		{at(600), printed("S7 lot AO 30/01/27", 1), ""},
+		{at(600), printed("S7 LOT A0 30.01.27", 0.8), ClassDoubtful + "?"},
+		{at(600), printed("S7 LOT A0 30.01.277", 1), inspection.ClassLotOrDate},
+		{at(600), printed("S7 LOT A2 30.01.27", 1), inspection.ClassLotOrDate},
+		{at(600), printed("S8 LOT A0 30.01.27", 1), ClassWrong},
+		{at(9), printed("S7 LOT A0 29.01.27", 1), ""},
+		{at(10), printed("S7 LOT A0 29.01.27", 1), inspection.ClassLotOrDate},
+		{at(-10), printed("S7 LOT A0 30.01.27", 1), ""},
+		{at(-11), printed("S7 LOT A0 30.01.27", 1), inspection.ClassLotOrDate},
+		{noLot, printed("S7 LOT 30.01.27", 1), "the frame has no lot to verify"},
+		{master, printed("S7 LOT B4 01.01.20", 1), ""},
+		{master, printed("S7 LOT", 1), ClassWrong},
+		{master, printed("S8 LOT B4 01.01.20", 1), ClassWrong},
+	} {
+		r := c.Judge(inspection.Observation{Output: k.seen, Marking: k.marking})
+		got, _, _ := strings.Cut(r.Undetermined, ":")
+		for _, d := range r.Defects {
+			got += d.Class + map[bool]string{true: "?"}[d.Review]
+		}
+		if got != k.want {
+			t.Errorf("%d, %s: got %q, want %q", i, k.seen.best, got, k.want)
+		}
+	}
+}
+
+func TestDateFormats(t *testing.T) {
+	day := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
+	for format, want := range map[string]string{"YYYY年MM月DD日": "2027年01月02日", "MMM YY DDD": "JAN 27 002", "YYWW": "2653"} {
+		if got := (template{dateFormat: format}).date(day); got != want {
+			t.Errorf("%s: got %s, want %s", format, got, want)
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	for keys, want := range map[string]string{
+		`expect: "{batch}"`:                   "unknown field",
+		`expect: "--"`:                        "an empty label would pass",
+		`expect: "{date}"`:                    "date_format",
+		`expect: "{date}", date_format: ddYY`: "is no format",
+		`expect: A, offset_days: 3`:           "no date is expected",
+		`expect: A, direction_deg: 45`:        "no right angle",
+	} {
+		tooltest.WantRefused(t, fmt.Sprintf("text: {model_dir: /m, %s}", keys), want)
+	}
+	err := checker{modelDir: t.TempDir()}.Load(constant{})
+	if !errors.Is(err, inspection.ErrUnavailable) || !strings.Contains(err.Error(), "huggingface.co/PaddlePaddle") {
+		t.Errorf("without a model: got %v", err)
+	}
+}
+
+// constant is a runtime whose graphs have no metadata, and one step of these classes.
+type constant []float32
+
+func (c constant) OpenNetwork([]byte) (inspection.Network, map[string]string, error) {
+	return func([]float32, ...int64) ([]float32, []int64, error) { return c, []int64{1, 1, int64(len(c))}, nil }, nil, nil
+}
+
+func TestDictionaryOfTheMakersFiles(t *testing.T) {
+	dir := fstest.MapFS{
+		"inference.onnx": {},
+		"inference.yml": {
+			Data: []byte("PostProcess:\n  name: CTCLabelDecode\n  character_dict:\n  - '0'\n  - ~\n  - 批\n"),
+		},
+	}
+	r, err := openRecogniser(dir, constant{0, 0, 0, 1, 0})
+	if err != nil || string(r.characters[1:]) != "0~批 " {
+		t.Errorf("got %+v, %v", r, err)
+	}
+	for _, other := range []constant{{0, 0, 0, 1}, {0, 0, 3, 1, 0}} {
+		if _, err := openRecogniser(dir, other); err == nil {
+			t.Errorf("a model that gives %v is taken", other)
+		}
+	}
+}
+
+func TestLineThatReadsDownIsTurnedUpright(t *testing.T) {
+	got := turnLeft(&image.Gray{Pix: []byte{4, 1, 0, 5, 2, 0, 6, 3}, Stride: 3, Rect: image.Rect(0, 0, 2, 3)})
+	if !slices.Equal(got.Pix, []byte{1, 2, 3, 4, 5, 6}) {
+		t.Errorf("got %v", got.Pix)
+	}
+}

@@ -1,0 +1,24 @@
+package tooltest
+
+import (
+	"image"
+	"math"
+	"math/cmplx"
+)
+
+// ThroughLens renders a backlit plane as a tilted camera with barrel distortion sees it: 480 x 360 px, and about 10 px
+// a millimetre. outside gives the distance from the dark object in mm, for a place in mm from the middle.
+func ThroughLens(outside func(x, y float64) float64) *image.Gray {
+	p := Render(480, 360, func(x, y float64) float64 {
+		at := complex(x-250, y-172) / 10
+		at *= complex(1+8e-5*real(at*cmplx.Conj(at)), 0)
+		at *= cmplx.Rect(1/(1+0.002*real(at)), 0.3)
+		return (1 - x/1600) * Backlit(10*outside(real(at), imag(at)))
+	})
+	return &image.Gray{Pix: p.Bytes, Stride: p.Width, Rect: image.Rect(0, 0, p.Width, p.Height)}
+}
+
+// DotGrid is for ThroughLens. Its pitch is 2 mm.
+func DotGrid(x, y float64) float64 {
+	return math.Hypot(math.Remainder(x, 2), math.Remainder(y, 2)) - 0.4
+}

@@ -1,0 +1,32 @@
+package opcua
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"path"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	valuesLayout     = "Number, then for each value: value, lower limit, upper limit"
+	valueTextsLayout = "Number, then for each value: name, unit, text"
+)
+
+// ValuesOf returns what tools have measured or read, with three elements of each array for a value. Both begin with the
+// slot's number, so that each can stand alone. A missing limit is infinite. Both are empty for a part without values.
+func ValuesOf(slot *assayv1.HandshakeSlot) (numbers []float64, texts []string) {
+	values := slot.GetFindings().GetValues()
+	if len(values) == 0 {
+		return []float64{}, []string{}
+	}
+	numbers = []float64{float64(slot.GetNumber())}
+	texts = []string{fmt.Sprint(slot.GetNumber())}
+	for _, at := range values {
+		v := cmp.Or(at.GetValue(), &assayv1.ToolValue{})
+		numbers = append(numbers, v.GetNumber(), *cmp.Or(v.Min, new(math.Inf(-1))), *cmp.Or(v.Max, new(math.Inf(1))))
+		texts = append(texts, path.Join(at.GetView(), at.GetRegion(), v.Name), v.Unit, v.Text)
+	}
+	return numbers, texts
+}

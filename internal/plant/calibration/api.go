@@ -1,0 +1,166 @@
+package calibration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/calibration/dotgrid"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Feature serves the calibration of cameras.
+func (r *Revisions) Feature(st *store.Store, images testset.Images) api.Feature {
+	return api.Feature{Mount: func(host *api.Host) {
+		h := handlers{Host: host, Revisions: r, store: st, images: images, fitting: semaphore.NewWeighted(1)}
+		assayv1.RegisterCameraCalibrationServiceServer(host.GRPC, h)
+	}}
+}
+
+type handlers struct {
+	assayv1.UnsafeCameraCalibrationServiceServer
+	*api.Host
+	*Revisions
+	store   *store.Store
+	images  testset.Images
+	fitting *semaphore.Weighted // a fit takes a core, and 10 bytes a pixel
+}
+
+func (handlers) GetDotGrid(_ context.Context, r *assayv1.GetDotGridRequest) (*assayv1.DotGrid, error) {
+	pdf, err := dotgrid.PDF(r.GetPitchMm())
+	return &assayv1.DotGrid{Pdf: pdf}, err
+}
+
+func (s handlers) CalibrateCamera(
+	ctx context.Context,
+	r *assayv1.CalibrateCameraRequest,
+) (*assayv1.Calibration, error) {
+	id := inspection.ResultID(r.GetResult())
+	if err := api.ValidateID(id); err != nil {
+		return nil, err
+	}
+	result, err := api.ScopeResults(s.store).Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	b := body{Camera: result.Frame.Key.CameraName()}
+	if b.Fit, err = s.fit(ctx, id, r.GetPitchMm()); err != nil {
+		return nil, err
+	}
+	b.Fit.Sensor = result.Frame.Sensor
+	if r.GetDryRun() {
+		return b.message(inspection.Revision{}), nil
+	}
+	return s.save(ctx, b, r.GetBy(), fmt.Sprintf("%d dots fit within %.2f px", b.Fit.Count, b.Fit.ErrorPx))
+}
+
+func (s handlers) fit(ctx context.Context, id inspection.ResultID, pitchMM float64) (*dotgrid.Fit, error) {
+	if err := s.fitting.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.fitting.Release(1)
+	encoded, err := testset.ReadImage(ctx, s.images, id)
+	if err != nil {
+		return nil, fmt.Errorf("image of result %s: %w", id, err)
+	}
+	defer encoded.Data.Release()
+	worker, err := imaging.NewWorker(imaging.Limits{MaxPixels: int(s.MaxPixels)})
+	if err != nil {
+		return nil, err
+	}
+	defer worker.Close()
+	pixels := imaging.NewImage()
+	defer pixels.Close()
+	if err := worker.Decode(encoded, imaging.Gray, pixels); err != nil {
+		return nil, err
+	}
+	grey, err := worker.Grey(pixels)
+	if err != nil {
+		return nil, err
+	}
+	return dotgrid.Calibrate(grey, pitchMM)
+}
+
+func (s handlers) RemoveCalibration(
+	ctx context.Context,
+	r *assayv1.RemoveCalibrationRequest,
+) (*assayv1.Calibration, error) {
+	camera := inspection.CameraName{Line: r.GetLine(), Station: r.GetStation(), Camera: r.GetCamera()}
+	if !access.Caller(ctx).CanAccessLine(camera.Line) || len(s.history(camera.String())) == 0 {
+		return nil, fmt.Errorf("calibration of camera %.200q: %w", camera, inspection.ErrNotFound)
+	}
+	return s.save(ctx, body{Camera: camera}, r.GetBy(), r.GetReason())
+}
+
+func (s handlers) save(ctx context.Context, b body, by, reason string) (*assayv1.Calibration, error) {
+	by = api.AuthorName(ctx, by)
+	if err := api.ValidateAuthor(by, reason); err != nil {
+		return nil, err
+	}
+	if !s.store.InSetup(b.Camera.Line, b.Camera.Station) {
+		return nil, fmt.Errorf("%w: the change voids the masters of camera %s, which would stop its line: "+
+			"switch the station to setup mode first", inspection.ErrRefused, b.Camera)
+	}
+	revision, err := s.add(ctx, b, by, reason)
+	if err != nil {
+		return nil, err
+	}
+	m := b.message(revision)
+	m.Warning = s.Behind.Warning(ctx)
+	return m, nil
+}
+
+func (s handlers) ListCalibrations(
+	ctx context.Context,
+	r *assayv1.ListCalibrationsRequest,
+) (*assayv1.ListCalibrationsResponse, error) {
+	resp := &assayv1.ListCalibrationsResponse{}
+	if !access.Caller(ctx).CanAccessLine(r.GetLine()) {
+		return resp, nil
+	}
+	for _, active := range s.plant.AllActive(inspection.RevisionCalibration) {
+		for _, revision := range slices.Backward(s.history(active.Name)) {
+			b, err := s.read(revision)
+			if err != nil {
+				return nil, err
+			}
+			if b.Camera.Line == r.GetLine() && b.Camera.Station == r.GetStation() {
+				resp.Calibrations = append(resp.Calibrations, b.message(revision))
+			}
+		}
+	}
+	return resp, nil
+}
+
+func (b body) message(r inspection.Revision) *assayv1.Calibration {
+	m := &assayv1.Calibration{
+		Line:     b.Camera.Line,
+		Station:  b.Camera.Station,
+		Camera:   b.Camera.Camera,
+		Revision: int32(r.Number),
+		By:       r.Author,
+		At:       proto.FromTime(r.At),
+		Removed:  b.Fit == nil,
+	}
+	if f := b.Fit; f != nil {
+		m.Sensor = f.Sensor
+		m.Width = int32(f.Size.Width)
+		m.Height = int32(f.Size.Height)
+		m.PitchMm = f.PitchMM
+		m.PxPerMm = f.PxPerMM
+		m.Dots = int32(f.Count)
+		m.ErrorPx = f.ErrorPx
+		m.WorstPx = f.WorstPx
+		m.Area = proto.MapSlice(f.Dots.Polygon, proto.FromPoint)
+	}
+	return m
+}

@@ -1,0 +1,107 @@
+package spc
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const framesOfRecipe = 1000
+
+// Catalog lists the active recipes.
+type Catalog interface {
+	Recipes() []inspection.RecipeStatus
+}
+
+// Feature serves the characteristics.
+func Feature(results api.Results, catalog Catalog) api.Feature {
+	return api.Feature{Mount: func(host *api.Host) {
+		assayv1.RegisterCharacteristicServiceServer(
+			host.GRPC,
+			handlers{results: api.ScopeResults(results), catalog: catalog},
+		)
+	}}
+}
+
+type handlers struct {
+	assayv1.UnsafeCharacteristicServiceServer
+	results api.Results
+	catalog Catalog
+}
+
+func (s handlers) ListCharacteristics(
+	ctx context.Context,
+	r *assayv1.ListCharacteristicsRequest,
+) (*assayv1.ListCharacteristicsResponse, error) {
+	resp := &assayv1.ListCharacteristicsResponse{}
+	for _, status := range s.catalog.Recipes() {
+		if status.Recipe == nil || !status.Recipe.HasValues() {
+			continue
+		}
+		page, err := s.results.List(ctx, inspection.Query{
+			Recipe:   status.Recipe.Name,
+			Line:     r.GetLine(),
+			Station:  r.GetStation(),
+			Lot:      r.GetLot(),
+			From:     proto.ToTime(r.GetFrom()),
+			To:       proto.ToTime(r.GetTo()),
+			Products: true,
+			Limit:    framesOfRecipe,
+		})
+		if err != nil {
+			return nil, err
+		}
+		resp.Characteristics = append(resp.Characteristics, characteristics(page.Results)...)
+	}
+	return resp, nil
+}
+
+// characteristics describes the results of one recipe, which come with the newest first.
+func characteristics(results []inspection.Result) (all []*assayv1.Characteristic) {
+	type key struct {
+		camera, view, region, name, unit string
+		min, max                         float64
+	}
+	none := new(math.Inf(1))
+	known := map[key]*assayv1.Characteristic{}
+	for _, r := range results {
+		f := &r.Frame
+		camera := f.Key.CameraName().String()
+		taken := proto.FromLocalTime(f.LocalTime)
+		for _, g := range r.MeasuredRegions() {
+			for _, v := range g.Values {
+				if v.Number == nil {
+					continue
+				}
+				k := key{camera, f.View, g.Name, v.Name, v.Unit, *cmp.Or(v.Min, none), *cmp.Or(v.Max, none)}
+				c := known[k]
+				if c == nil {
+					c = &assayv1.Characteristic{Camera: camera, Recipe: f.Recipe, View: f.View, Region: g.Name}
+					c.Value = proto.FromValue(v)
+					known[k] = c
+					all = append(all, c)
+				}
+				c.Since = taken
+				c.Latest = append(c.Latest, *v.Number)
+				if v.Fault() != "" {
+					c.Outside++
+				}
+			}
+		}
+	}
+	for _, c := range all {
+		slices.Reverse(c.Latest)
+		describe(c, c.Latest)
+	}
+	// The rows must not swap places with each new frame.
+	slices.SortStableFunc(all, func(a, b *assayv1.Characteristic) int {
+		return cmp.Or(cmp.Compare(a.Camera, b.Camera), cmp.Compare(a.View, b.View), cmp.Compare(a.Region, b.Region))
+	})
+	return all
+}
