@@ -299,7 +299,7 @@ export interface paths {
         };
         /**
          * Watch results
-         * @description Streams new and changed results as server-sent events. The events are named `result`, `health` and `status`, and their data is the JSON of that field of ResultEvent. Each event's id is a cursor.
+         * @description Streams new and changed results as server-sent events. The events are named `result`, `health` and `status`, and their data is the JSON of that field of ResultEvent. Each event's id is a cursor, which holds at any node. After a restore it may get 400: list again, and watch without one. Follow the review queue with `flagged`: with `open`, a result that leaves it is not sent. Results come at most every 250 ms, and not for a change of the image's state alone. `health` comes every 3 s, so reconnect after a long silence. `status` comes after changes, at most once a second.
          */
         get: operations["watchResults"];
         put?: never;
@@ -500,7 +500,7 @@ export interface paths {
         get?: never;
         /**
          * Claim result
-         * @description Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition.
+         * @description Claims a result's part for 60 s, or renews the claim. A claim is advisory: it refuses no disposition. Skip the result if the claim is not granted, or if it has been decided.
          */
         put: operations["claimResult"];
         post?: never;
@@ -521,7 +521,7 @@ export interface paths {
         put?: never;
         /**
          * Remove claim
-         * @description Ends the caller's own claim.
+         * @description Ends the caller's own claim. Send it after the disposition is recorded.
          */
         post: operations["removeClaim"];
         delete?: never;
@@ -541,7 +541,7 @@ export interface paths {
         put?: never;
         /**
          * Record bulk decision
-         * @description Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call.
+         * @description Records one decision on up to 1000 results. It is not atomic: after an error, repeat the call. It skips a result that is unknown or has changed, or whose REAL, ESCAPE or JUDGED_BAD it would soften. JUDGED_GOOD also skips a fault of an armed station, a frame that never had an image, and another person's hold unless an engineer gives a comment. A later judgement that is not PASS withdraws JUDGED_GOOD from its result. ALREADY_EXISTS if the id was used for a different decision.
          */
         post: operations["recordBulkDecision"];
         delete?: never;
@@ -561,7 +561,7 @@ export interface paths {
         put?: never;
         /**
          * Remove bulk decision
-         * @description Withdraws all dispositions of a bulk decision. Only its author may.
+         * @description Withdraws all dispositions of a bulk decision. NOT_FOUND for all but its author.
          */
         post: operations["removeBulkDecision"];
         delete?: never;
@@ -668,6 +668,194 @@ export interface paths {
          * @description Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
          */
         post: operations["undoContainment"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/calibrations/grid": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get dot grid
+         * @description Returns a dot grid to print.
+         */
+        get: operations["getDotGrid"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/calibrations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List calibrations
+         * @description Returns the revisions of a station's cameras, the newest of each first.
+         */
+        get: operations["listCalibrations"];
+        put?: never;
+        /**
+         * Calibrate camera
+         * @description Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+         */
+        post: operations["calibrateCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/calibrations/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove calibration
+         * @description Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters. FAILED_PRECONDITION outside setup mode.
+         */
+        post: operations["removeCalibration"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/studies/{id}/samples/{result}/view": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get study image view
+         * @description Returns the image of a study's sample, or a crop of it, as JPEG.
+         */
+        get: operations["getStudyImageView"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/characteristics": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List characteristics
+         * @description Returns a control chart and the capability of each number. It reads the latest 1000 frames of each active recipe, without master parts and setup frames.
+         */
+        get: operations["listCharacteristics"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/studies": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List studies
+         * @description Returns a page of a station's studies without their samples, the newest first.
+         */
+        get: operations["listStudies"];
+        put?: never;
+        /**
+         * Create study
+         * @description Plans a study.
+         */
+        post: operations["createStudy"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/studies/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get study
+         * @description Returns a study with its samples.
+         */
+        get: operations["getStudy"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/studies/{id}/samples": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add study sample
+         * @description Takes the next sample from a frame. A repeat changes nothing. FAILED_PRECONDITION for a frame that was used, is older than the last one, or has another camera, calibration, recipe revision or model.
+         */
+        post: operations["addStudySample"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/studies/{id}/withdraw": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Withdraw study sample
+         * @description Withdraws the last sample of an unfinished study, as after a wrong part. The report lists it.
+         */
+        post: operations["withdrawStudySample"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2859,6 +3047,17 @@ export interface components {
             /** @description Who adds it. A credential's name replaces it. */
             by?: string;
         };
+        AddStudySampleRequest: {
+            /** @description The id of a frame of setup mode. */
+            result?: string;
+            /**
+             * Format: int32
+             * @description Study.taken, as the caller has seen it.
+             */
+            taken?: number;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+        };
         AddTestFilesResponse: {
             addition: components["schemas"]["TestSetAddition"] | null;
         };
@@ -2940,7 +3139,7 @@ export interface components {
         Alarm: {
             /** @description A UUID, the same in both events. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed or camera_away. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed, camera_away or value_drift. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description Both are empty for disk_space and consumer_failing, which concern all stations. */
@@ -3194,8 +3393,66 @@ export interface components {
              * @example 17
              */
             revision: string;
-            /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
+            /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. It is the client's statement: it prevents mistakes, and is no access control. */
             shown?: boolean;
+        };
+        CalibrateCameraRequest: {
+            /** @description The id of a result whose image shows at least 100 dark dots of a square grid. It names the camera. */
+            result?: string;
+            /**
+             * Format: double
+             * @description From one dot's centre to the next, as measured on the print.
+             */
+            pitchMm?: number;
+            /** @description Only fit, in any mode. */
+            dryRun?: boolean;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+        };
+        /** @description One revision of a camera's calibration. */
+        Calibration: {
+            line: string;
+            station: string;
+            camera: string;
+            /**
+             * Format: int32
+             * @description 0 after a dry run.
+             */
+            revision: number;
+            by: string;
+            /** Format: date-time */
+            at: string | null;
+            /** @description Names the nodes that a change has not reached. Empty: all have it. */
+            warning: string;
+            /** @description The camera has no calibration, and the fields below are empty. */
+            removed: boolean;
+            /** @description It holds only for frames with this sensor text, and this size in px. */
+            sensor: string;
+            /** Format: int32 */
+            width: number;
+            /** Format: int32 */
+            height: number;
+            /** Format: double */
+            pitchMm: number;
+            /**
+             * Format: double
+             * @description The mean over the grid.
+             */
+            pxPerMm: number;
+            /** Format: int32 */
+            dots: number;
+            /**
+             * Format: double
+             * @description The root mean square of the errors of every second dot, when only the others are fitted.
+             */
+            errorPx: number;
+            /**
+             * Format: double
+             * @description The largest of those errors.
+             */
+            worstPx: number;
+            /** @description Around the dots, in px. An edge outside is not measured. */
+            area: components["schemas"]["Point"][];
         };
         CameraActionRequest: {
             /** @description Required unless the station is in setup mode. It confirms that the image counts as a part, or that parts are no longer seen by this camera. */
@@ -3408,6 +3665,60 @@ export interface components {
             newPassword?: string;
         };
         ChangePasswordResponse: Record<string, never>;
+        /** @description One number of one camera. Other limits make another characteristic. See docs/reference/statistics.md. */
+        Characteristic: {
+            /** @description LINE/STATION/CAMERA. */
+            camera: string;
+            recipe: string;
+            view: string;
+            region: string;
+            /** @description The latest, with its name, unit and limits. */
+            value: components["schemas"]["ToolValue"] | null;
+            /**
+             * Format: int32
+             * @description The values that all figures come from.
+             */
+            count: number;
+            /**
+             * Format: int32
+             * @description Of those, the ones outside the limits.
+             */
+            outside: number;
+            /** @description The plant's clock at the first of them, as FrameInfo.local_time. */
+            since: string;
+            /** Format: double */
+            mean: number;
+            /** Format: double */
+            meanMovingRange: number;
+            /**
+             * Format: double
+             * @description The control limits of individuals, and the upper one of moving ranges.
+             */
+            lowerControlLimit: number;
+            /** Format: double */
+            upperControlLimit: number;
+            /** Format: double */
+            movingRangeLimit: number;
+            /**
+             * Format: double
+             * @description Each is absent without its limits, without any spread, or for fewer than 20 values.
+             */
+            cp?: number;
+            /** Format: double */
+            cpk?: number;
+            /** Format: double */
+            pp?: number;
+            /** Format: double */
+            ppk?: number;
+            /** @description The latest 125 values, the oldest first. */
+            latest: number[];
+            /** @description Counts of equal bins, from histogram_from to histogram_to. */
+            histogram: number[];
+            /** Format: double */
+            histogramFrom: number;
+            /** Format: double */
+            histogramTo: number;
+        };
         /** @description The gate lets the draft through if there is no objection, and no test set is pending. */
         CheckDraftResponse: {
             objections: components["schemas"]["Objection"][];
@@ -3802,6 +4113,13 @@ export interface components {
         CreateStationResponse: {
             station: components["schemas"]["Station"] | null;
         };
+        CreateStudyRequest: {
+            plan?: components["schemas"]["StudyPlan"];
+            /** @description The id of a frame of setup mode. It gives camera, calibration, recipe revision and limits, and is no sample. */
+            result?: string;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+        };
         /** @description A model's candidate after the recipe was applied. */
         Defect: {
             /**
@@ -3955,17 +4273,24 @@ export interface components {
         /**
          * @description What an operator decided, and about what.
          *
-         *     - `DISPOSITION_KIND_REAL`: A called defect is real.
+         *     - `DISPOSITION_KIND_REAL`: A called defect is real. The frame is FAIL.
          *     - `DISPOSITION_KIND_FALSE_CALL`: A called defect is a false call.
-         *     - `DISPOSITION_KIND_ESCAPE`: The model missed a defect.
+         *     - `DISPOSITION_KIND_ESCAPE`: The model missed a defect. The frame is FAIL.
          *     - `DISPOSITION_KIND_JUDGED_GOOD`: The whole frame is good.
          *     - `DISPOSITION_KIND_JUDGED_BAD`: The whole frame is bad.
-         *     - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer.
+         *     - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer, and is at least REVIEW.
          *     - `DISPOSITION_KIND_WITHDRAWN`: Cancels another disposition.
          *     - `DISPOSITION_KIND_CONTAINED`: A containment holds the frame until a later disposition decides it. bulk is the containment's id, and judgement the replay's, or 0. Only ContainmentService records and withdraws it.
          * @enum {string}
          */
         DispositionKind: "DISPOSITION_KIND_UNSPECIFIED" | "DISPOSITION_KIND_REAL" | "DISPOSITION_KIND_FALSE_CALL" | "DISPOSITION_KIND_ESCAPE" | "DISPOSITION_KIND_JUDGED_GOOD" | "DISPOSITION_KIND_JUDGED_BAD" | "DISPOSITION_KIND_INCONCLUSIVE" | "DISPOSITION_KIND_WITHDRAWN" | "DISPOSITION_KIND_CONTAINED";
+        DotGrid: {
+            /**
+             * Format: byte
+             * @description One A4 page. Print it at its actual size.
+             */
+            pdf: string;
+        };
         /** @description A proposed change. Its content never changes. */
         Draft: {
             /** @description 12 hexadecimal digits. */
@@ -4019,6 +4344,17 @@ export interface components {
         };
         /** @enum {string} */
         DraftState: "DRAFT_STATE_UNSPECIFIED" | "DRAFT_STATE_OPEN" | "DRAFT_STATE_RELEASED" | "DRAFT_STATE_DISCARDED";
+        /** @description A straight edge or a circle, in pixels of the frame. */
+        Edge: {
+            /** @description One end, or the centre. */
+            from: components["schemas"]["Point"] | null;
+            to: components["schemas"]["Point"] | null;
+            /**
+             * Format: double
+             * @description 0: it is straight.
+             */
+            radius: number;
+        };
         /** @description A recipe that is not saved. */
         EditedRecipe: {
             yaml?: string;
@@ -4131,6 +4467,15 @@ export interface components {
              * @example 1.5s
              */
             budget: string | null;
+            /** @description The sensor's region and binning, if the camera states them. */
+            sensor: string;
+            /**
+             * Format: int32
+             * @description The revision of the camera's calibration at capture. 0: it had none.
+             */
+            calibration: number;
+            /** @description What the plant's clock showed at capture, such as 2026-01-31 08:00:00. Printed dates are compared with it. */
+            localTime: string;
         };
         /** @description Identifies one frame permanently. The same key always means the same image. */
         FrameKey: {
@@ -4821,6 +5166,9 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListCalibrationsResponse: {
+            calibrations: components["schemas"]["Calibration"][];
+        };
         ListCertificatesResponse: {
             /** @description The CA certificates that verify the node, as PEM. */
             ca: string;
@@ -4835,6 +5183,9 @@ export interface components {
         };
         ListChallengesResponse: {
             challenges: components["schemas"]["Challenge"][];
+        };
+        ListCharacteristicsResponse: {
+            characteristics: components["schemas"]["Characteristic"][];
         };
         ListContainmentItemsResponse: {
             items: components["schemas"]["ContainmentItem"][];
@@ -4941,6 +5292,10 @@ export interface components {
         ListStationsResponse: {
             /** @description By line and name. */
             stations: components["schemas"]["Station"][];
+        };
+        ListStudiesResponse: {
+            studies: components["schemas"]["Study"][];
+            nextPageToken: string;
         };
         ListTestSetsResponse: {
             sets: components["schemas"]["TestSet"][];
@@ -5180,6 +5535,15 @@ export interface components {
          * @enum {string}
          */
         ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS";
+        /** @description What decides the size of things in an image. */
+        Optics: {
+            /** @description LINE/STATION/CAMERA. */
+            camera: string;
+            /** @description These two are as in FrameInfo. */
+            sensor: string;
+            /** Format: int32 */
+            calibration: number;
+        };
         Part: {
             /** @description The result id of the run's first frame. */
             id: string;
@@ -5397,6 +5761,8 @@ export interface components {
             failedTools: number;
             /** @description The serial that a tool read from an image. */
             readSerial: string;
+            /** @description The first 1024 values, by view, and then in the recipe's order. */
+            values: components["schemas"]["PartValue"][];
         };
         /** @description A request of the handshake. */
         PartRequest: {
@@ -5825,6 +6191,10 @@ export interface components {
             score: number;
             /** @description What the tool has measured or read. */
             values: components["schemas"]["ToolValue"][];
+            /** @description What the tool has measured from. */
+            edges: components["schemas"]["Edge"][];
+            /** @description A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does. */
+            warning: string;
         };
         ReleaseDraftRequest: {
             /** @description The name of the caller's credential takes its place. */
@@ -5863,6 +6233,14 @@ export interface components {
         RemoveBulkDecisionRequest: {
             /** @description Required without a credential. With one, its name or empty. */
             operator?: string;
+        };
+        RemoveCalibrationRequest: {
+            line?: string;
+            station?: string;
+            camera?: string;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            reason?: string;
         };
         RemoveClaimResponse: Record<string, never>;
         RemoveModelRequest: {
@@ -6862,6 +7240,113 @@ export interface components {
             /** @description Nothing can be recorded now. */
             full: boolean;
         };
+        Study: {
+            id: string;
+            plan: components["schemas"]["StudyPlan"] | null;
+            line: string;
+            station: string;
+            /** @description These four are the same for all samples. */
+            optics: components["schemas"]["Optics"] | null;
+            view: string;
+            recipe: components["schemas"]["RecipeRef"] | null;
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description Name, unit and limits. Empty for attribute agreement. */
+            value: components["schemas"]["ToolValue"] | null;
+            by: string;
+            /** Format: date-time */
+            at: string | null;
+            /** @description All that are planned, in their order. Each appraiser gets the parts shuffled in each trial. */
+            samples: components["schemas"]["StudySample"][];
+            /**
+             * Format: int32
+             * @description So many of them are taken.
+             */
+            taken: number;
+            withdrawn: components["schemas"]["StudySample"][];
+            /** @description Absent until all are taken. */
+            report: components["schemas"]["StudyReport"] | null;
+            /** @description The result that it was planned from. That is no sample. */
+            result: string;
+        };
+        /**
+         * @description - `STUDY_KIND_TYPE1`: One part of known size: Cg and Cgk.
+         *     - `STUDY_KIND_GRR`: Gauge R&R by ANOVA.
+         *     - `STUDY_KIND_ATTRIBUTE`: Attribute agreement with known good and bad parts.
+         * @enum {string}
+         */
+        StudyKind: "STUDY_KIND_UNSPECIFIED" | "STUDY_KIND_TYPE1" | "STUDY_KIND_GRR" | "STUDY_KIND_ATTRIBUTE";
+        /** @description What is studied, with at most 1000 samples. */
+        StudyPlan: {
+            kind: components["schemas"]["StudyKind"];
+            /** @description For attribute agreement it may be empty: the whole frame. */
+            region: string;
+            /** @description The name of a number of that region. Empty for attribute agreement. */
+            value: string;
+            /**
+             * Format: double
+             * @description For type 1: the part's true value.
+             */
+            reference?: number;
+            /**
+             * Format: int32
+             * @description 1 for type 1, else at least 5. They are numbered from 1.
+             */
+            parts: number;
+            /**
+             * Format: int32
+             * @description For attribute agreement: so many parts are good, from the first on. The others are bad.
+             */
+            goodParts: number;
+            /** @description Who places the parts; 1 for type 1, else 1 to 5 names. */
+            appraisers: string[];
+            /**
+             * Format: int32
+             * @description How often each places each part: at least 25 for type 1, else 2.
+             */
+            trials: number;
+        };
+        /**
+         * @description - `STUDY_RATING_UNSPECIFIED`: The values do not vary, so they prove nothing.
+         * @enum {string}
+         */
+        StudyRating: "STUDY_RATING_UNSPECIFIED" | "STUDY_RATING_ACCEPTABLE" | "STUDY_RATING_MARGINAL" | "STUDY_RATING_UNACCEPTABLE";
+        /** @description Formulas and ratings are those of AIAG's MSA manual, 4th edition. Type 1 is acceptable from a Cgk of 1.33. */
+        StudyReport: {
+            rating: components["schemas"]["StudyRating"];
+            /** @description One that is not defined is left out. Shares are from 0 to 1, and T is the width of the tolerance. Type 1: mean, sd, bias, cg = 0.2 T / 6 sd, cgk = (0.1 T - abs(bias)) / 3 sd. Gauge R&R: the standard deviations ev, av, interaction, grr, pv and tv; interaction_p, above 0.25 of which it is pooled; grr_of_total, grr_of_tolerance = 6 grr / T, ndc. Attribute agreement: miss_rate, false_alarm_rate, kappa against the truth, effectiveness (parts that are always right), missed_parts_limit (the upper end of the 95 % interval of bad parts that ever pass). */
+            figures: {
+                [key: string]: number;
+            };
+        };
+        /** @description One placing of a part. The image of a taken one is at /v1/studies/{id}/samples/{result}/view. */
+        StudySample: {
+            /**
+             * Format: int32
+             * @description These three count from 1.
+             */
+            part: number;
+            /** Format: int32 */
+            appraiser: number;
+            /** Format: int32 */
+            trial: number;
+            /** @description Empty until it is taken. The result itself is deleted soon. */
+            result: string;
+            /**
+             * @description The result's place in the order of recording.
+             * @example 17
+             */
+            order: string;
+            /** @description As in FrameInfo. */
+            localTime: string;
+            /**
+             * Format: double
+             * @description 0 for attribute agreement.
+             */
+            number: number;
+            verdict: components["schemas"]["Verdict"];
+            image: components["schemas"]["ImageInfo"] | null;
+            by: string;
+        };
         /** @description The parts that a station received between a good check and a failed one. They are refused until they are freed, or a containment of the station and the whole time holds them. */
         SuspectRange: {
             /**
@@ -7281,6 +7766,8 @@ export interface components {
              * @example 1.5s
              */
             budget: string;
+            /** @description Of the tried result. Empty for a file. */
+            optics: components["schemas"]["Optics"] | null;
         };
         UndoContainmentRequest: {
             /** @description Required. */
@@ -7388,6 +7875,12 @@ export interface components {
             parts: components["schemas"]["Part"][];
             /** @description Pass it in a new request to resume after these parts. */
             cursor: string;
+        };
+        WithdrawStudySampleRequest: {
+            /** @description The result of the last sample. */
+            result?: string;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
         };
         WriteHandshakeRequest: {
             /** @description Both are required. */
@@ -7531,6 +8024,7 @@ export type ActivateProposalResponse = components['schemas']['ActivateProposalRe
 export type Activation = components['schemas']['Activation'];
 export type ActivationAction = components['schemas']['ActivationAction'];
 export type AddCameraRequest = components['schemas']['AddCameraRequest'];
+export type AddStudySampleRequest = components['schemas']['AddStudySampleRequest'];
 export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse'];
 export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
 export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
@@ -7554,6 +8048,8 @@ export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
 export type BulkDecisionResponse = components['schemas']['BulkDecisionResponse'];
 export type BulkTarget = components['schemas']['BulkTarget'];
+export type CalibrateCameraRequest = components['schemas']['CalibrateCameraRequest'];
+export type Calibration = components['schemas']['Calibration'];
 export type CameraActionRequest = components['schemas']['CameraActionRequest'];
 export type CameraActionResponse = components['schemas']['CameraActionResponse'];
 export type CameraChange = components['schemas']['CameraChange'];
@@ -7568,6 +8064,7 @@ export type ChallengeEvent = components['schemas']['ChallengeEvent'];
 export type ChangeCameraRequest = components['schemas']['ChangeCameraRequest'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
+export type Characteristic = components['schemas']['Characteristic'];
 export type CheckDraftResponse = components['schemas']['CheckDraftResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
 export type CheckRecipeForm = components['schemas']['CheckRecipeForm'];
@@ -7601,6 +8098,7 @@ export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type CreateStationRequest = components['schemas']['CreateStationRequest'];
 export type CreateStationResponse = components['schemas']['CreateStationResponse'];
+export type CreateStudyRequest = components['schemas']['CreateStudyRequest'];
 export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
 export type Delivery = components['schemas']['Delivery'];
@@ -7610,10 +8108,12 @@ export type DiscardDraftRequest = components['schemas']['DiscardDraftRequest'];
 export type DiscardDraftResponse = components['schemas']['DiscardDraftResponse'];
 export type Disposition = components['schemas']['Disposition'];
 export type DispositionKind = components['schemas']['DispositionKind'];
+export type DotGrid = components['schemas']['DotGrid'];
 export type Draft = components['schemas']['Draft'];
 export type DraftEffect = components['schemas']['DraftEffect'];
 export type DraftRecipe = components['schemas']['DraftRecipe'];
 export type DraftState = components['schemas']['DraftState'];
+export type Edge = components['schemas']['Edge'];
 export type EditedRecipe = components['schemas']['EditedRecipe'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
@@ -7678,9 +8178,11 @@ export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResp
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
 export type ListArmedStationsResponse = components['schemas']['ListArmedStationsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
+export type ListCalibrationsResponse = components['schemas']['ListCalibrationsResponse'];
 export type ListCertificatesResponse = components['schemas']['ListCertificatesResponse'];
 export type ListChallengeEventsResponse = components['schemas']['ListChallengeEventsResponse'];
 export type ListChallengesResponse = components['schemas']['ListChallengesResponse'];
+export type ListCharacteristicsResponse = components['schemas']['ListCharacteristicsResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
 export type ListDeliveriesResponse = components['schemas']['ListDeliveriesResponse'];
@@ -7701,6 +8203,7 @@ export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
 export type ListSetupFramesResponse = components['schemas']['ListSetupFramesResponse'];
 export type ListStationsResponse = components['schemas']['ListStationsResponse'];
+export type ListStudiesResponse = components['schemas']['ListStudiesResponse'];
 export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
 export type ListUnprovenRecipesResponse = components['schemas']['ListUnprovenRecipesResponse'];
 export type LiveReplay = components['schemas']['LiveReplay'];
@@ -7719,6 +8222,7 @@ export type NewDisposition = components['schemas']['NewDisposition'];
 export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
+export type Optics = components['schemas']['Optics'];
 export type Part = components['schemas']['Part'];
 export type PartCause = components['schemas']['PartCause'];
 export type PartCode = components['schemas']['PartCode'];
@@ -7761,6 +8265,7 @@ export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
 export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
 export type RemoveBulkDecisionRequest = components['schemas']['RemoveBulkDecisionRequest'];
+export type RemoveCalibrationRequest = components['schemas']['RemoveCalibrationRequest'];
 export type RemoveClaimResponse = components['schemas']['RemoveClaimResponse'];
 export type RemoveModelRequest = components['schemas']['RemoveModelRequest'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
@@ -7845,6 +8350,12 @@ export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
 export type Storage = components['schemas']['Storage'];
+export type Study = components['schemas']['Study'];
+export type StudyKind = components['schemas']['StudyKind'];
+export type StudyPlan = components['schemas']['StudyPlan'];
+export type StudyRating = components['schemas']['StudyRating'];
+export type StudyReport = components['schemas']['StudyReport'];
+export type StudySample = components['schemas']['StudySample'];
 export type SuspectRange = components['schemas']['SuspectRange'];
 export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachToolForm = components['schemas']['TeachToolForm'];
@@ -7878,6 +8389,7 @@ export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WaitingBoard = components['schemas']['WaitingBoard'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
+export type WithdrawStudySampleRequest = components['schemas']['WithdrawStudySampleRequest'];
 export type WriteHandshakeRequest = components['schemas']['WriteHandshakeRequest'];
 export type WriteHandshakeResponse = components['schemas']['WriteHandshakeResponse'];
 export type WrongCount = components['schemas']['WrongCount'];
@@ -9434,6 +9946,385 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    getDotGrid: {
+        parameters: {
+            query?: {
+                /** @description From one dot's centre to the next: 1 to 15. */
+                pitch_mm?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DotGrid"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listCalibrations: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListCalibrationsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    calibrateCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CalibrateCameraRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Calibration"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeCalibration: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveCalibrationRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Calibration"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getStudyImageView: {
+        parameters: {
+            query?: {
+                /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
+                width?: number;
+                /** @description The crop in px of the image: x1,y1,x2,y2. Default: the whole image. */
+                box?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The study's id. */
+                id: string;
+                /** @description The sample's result. */
+                result: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listCharacteristics: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+                lot?: string;
+                /** @description By time of receipt; from is inclusive, to exclusive. */
+                from?: string;
+                to?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListCharacteristicsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listStudies: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+                page_size?: number;
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListStudiesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createStudy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateStudyRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Study"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getStudy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Study"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    addStudySample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AddStudySampleRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Study"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    withdrawStudySample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WithdrawStudySampleRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Study"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listAgents: {
         parameters: {
             query?: {
@@ -10333,8 +11224,8 @@ export interface operations {
     export: {
         parameters: {
             query?: {
-                /** @description csv (the default over HTTP), ndjson or parquet. For labels coco or yolo, which give a ZIP archive. */
-                format?: "csv" | "ndjson" | "parquet" | "coco" | "yolo";
+                /** @description csv (the default over HTTP), ndjson or parquet. For values also dfq, for Q-DAS. For labels coco or yolo, which give a ZIP archive. */
+                format?: "csv" | "ndjson" | "parquet" | "dfq" | "coco" | "yolo";
                 serial?: string;
                 run_id?: string;
                 lot?: string;
@@ -10387,6 +11278,7 @@ export interface operations {
                     "text/csv": string;
                     "application/x-ndjson": string;
                     "application/vnd.apache.parquet": string;
+                    "text/plain": string;
                     "application/zip": string;
                 };
             };

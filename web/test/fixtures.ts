@@ -74,6 +74,9 @@ export const result = (
     runId: '',
     product: '',
     capturedAt: null,
+    sensor: '',
+    calibration: 0,
+    localTime: '',
     attempt: 1,
   },
   image: {

@@ -178,6 +178,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
         rows={[
           [t.recipe, recipe && t.recipeRevision(recipe.name, recipe.revision)],
           [t.model, model?.name && formatModels(model)],
+          [t.calibration, String(result.frame?.calibration || '')],
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],

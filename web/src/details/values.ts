@@ -2,7 +2,7 @@
 import type { Texts } from '../i18n/index.ts'
 import type { ToolValue } from '../wire.gen.ts'
 
-function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): string {
+export function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): string {
   if (min === undefined) return max === undefined ? '' : valueLimits.max(max)
   return max === undefined ? valueLimits.min(min) : valueLimits.both(min, max)
 }

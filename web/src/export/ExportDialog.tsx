@@ -10,7 +10,10 @@ import { ignoredFilters } from './filters.ts'
 import './style.css'
 
 const tableFormats = ['CSV', 'NDJSON', 'Parquet']
-const labelFormats = ['COCO', 'YOLO']
+const ownFormats: Record<string, string[] | undefined> = {
+  values: [...tableFormats, 'DFQ'],
+  labels: ['COCO', 'YOLO'],
+}
 const textFields = ['line', 'station', 'recipe', 'lot', 'serial', 'defect_class'] as const
 const timeFields = ['from', 'to'] as const
 
@@ -66,7 +69,7 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
         <label>
           {t.export.format}
           <select name="format">
-            {(table === 'labels' ? labelFormats : tableFormats).map((format) => (
+            {(ownFormats[table] ?? tableFormats).map((format) => (
               <option key={format} value={format.toLowerCase()}>
                 {format}
               </option>

@@ -71,6 +71,8 @@ export const en = (part: string) => ({
   checkedRegions: 'Regions checked',
   textRead: 'Text read',
   measured: 'Measured',
+  calibration: 'Calibration',
+  overexposed: 'The edges are overexposed, so they move with the light.',
   valueLimits: {
     min: (min: number) => `(minimum ${min})`,
     max: (max: number) => `(maximum ${max})`,
@@ -83,6 +85,9 @@ export const en = (part: string) => ({
     surplus: 'Too many',
     below_limit: 'Below the limit',
     above_limit: 'Above the limit',
+    text_doubtful: 'Print hard to read',
+    text_wrong: 'Wrong or missing print',
+    wrong_lot_or_date: 'Wrong lot or date',
     edge_gap: 'Gap in the edge',
     unknown_object: 'Unknown object',
     code_unread: 'Unreadable code',
@@ -407,6 +412,17 @@ export const en = (part: string) => ({
     other: 'The inspection could not be completed.',
   },
 
+  characteristics: {
+    title: 'Measured values',
+    value: 'Characteristic',
+    count: 'Values',
+    outside: 'Out of tolerance',
+    mean: 'Mean',
+    basis: (count: number, since: string) => `Figures from the ${count} values since ${since}.`,
+    individuals: (count: number) => `Individuals: the last ${count}, with control limits`,
+    movingRange: 'Moving range',
+    histogram: 'Histogram, with the tolerance',
+  },
   statistics: {
     title: 'Production',
     titleOf: (line: string) => `Production on ${line}`,
@@ -545,6 +561,10 @@ export const en = (part: string) => ({
     since: (time: string) => `Since ${time}`,
     notRecorded: 'It can be acknowledged once the node has saved it.',
     kinds: {
+      value_drift: {
+        title: (value: string) => `${value} drifts towards its limit.`,
+        hint: 'Check the process before this station, and measure a master part.',
+      },
       camera_away: {
         title: (camera: string) => `Camera ${camera} is away.`,
         hint: 'Check its power, its cable and its computer.',

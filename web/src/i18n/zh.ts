@@ -63,6 +63,8 @@ export const zh = (part: string): Texts => ({
   checkedRegions: '已检测区域',
   textRead: '读取内容',
   measured: '测量值',
+  calibration: '标定版本',
+  overexposed: '边缘过曝，其位置会随光照变化。',
   valueLimits: {
     min: (min) => `（下限 ${min}）`,
     max: (max) => `（上限 ${max}）`,
@@ -75,6 +77,9 @@ export const zh = (part: string): Texts => ({
     surplus: '多余',
     below_limit: '低于下限',
     above_limit: '高于上限',
+    text_doubtful: '印字不易辨认',
+    text_wrong: '印字错误或缺失',
+    wrong_lot_or_date: '批号或日期错误',
     edge_gap: '边缘不连续',
     unknown_object: '不明物体',
     code_unread: '无法读码',
@@ -374,6 +379,17 @@ export const zh = (part: string): Texts => ({
     other: '检测未能完成。',
   },
 
+  characteristics: {
+    title: '测量值',
+    value: '特性',
+    count: '数量',
+    outside: '超差',
+    mean: '均值',
+    basis: (count, since) => `根据 ${since} 以来的 ${count} 个值计算。`,
+    individuals: (count) => `单值图：最近 ${count} 个值及控制限`,
+    movingRange: '移动极差',
+    histogram: '直方图及公差',
+  },
   statistics: {
     title: '生产概况',
     titleOf: (line) => `${line} 生产概况`,
@@ -508,6 +524,10 @@ export const zh = (part: string): Texts => ({
     since: (time) => `始于 ${time}`,
     notRecorded: '节点保存此报警后才能确认。',
     kinds: {
+      value_drift: {
+        title: (value) => `${value} 正向限值漂移。`,
+        hint: '请检查前道工序，并测量标准件。',
+      },
       camera_away: {
         title: (camera) => `相机 ${camera} 已离线。`,
         hint: '请检查其电源、线缆和所连的计算机。',

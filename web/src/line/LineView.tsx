@@ -5,6 +5,7 @@ import { href, navigate, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { groupings, loadLine, moveRange, periods, type LineData } from './api.ts'
+import { Characteristics } from './Characteristics.tsx'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
 import { formatDateAndClock, isOver } from './format.ts'
@@ -29,7 +30,7 @@ export function LineView({ route: { params }, operator }: ViewProps) {
   )
   const placeholder = error ? t.statistics.title : t.loading
   return (
-    <main className="line-view">
+    <main className="line-view printable">
       {data ? <Heading data={data} /> : <h1>{placeholder}</h1>}
       {error && (
         <p className="line-note" role="alert">
@@ -45,6 +46,7 @@ export function LineView({ route: { params }, operator }: ViewProps) {
             <Pareto data={data} />
             <DefectMap data={data} />
             <ControlChart data={data} />
+            <Characteristics data={data} />
           </div>
         </>
       )}

@@ -1,5 +1,6 @@
 import { useApp } from '../app/context.ts'
 import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
+import { FoundEdges } from './FoundEdges.tsx'
 import { identity, poseOf, toFrame } from './pose.ts'
 import type { Viewport } from './useViewport.ts'
 
@@ -33,6 +34,7 @@ export function RegionOverlay({ item, viewport }: { item: ReviewItem; viewport: 
           />
         </g>
       ))}
+      <FoundEdges regions={checked} viewport={viewport} />
     </svg>
   )
 }

@@ -5,6 +5,8 @@ import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import type { Station } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
+import { Calibrations } from '../gauging/Calibrations.tsx'
+import { Studies } from '../gauging/Studies.tsx'
 import { Card, Loaded, Note, Page, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { Unproven } from '../ui/Unproven.tsx'
@@ -74,6 +76,8 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
             </Card>
             {inSetup(station) && <SetupFrames {...{ station, canTeach }} />}
             <Handshake station={station} />
+            <Calibrations station={station} />
+            <Studies station={station} />
           </>
         )}
       </Loaded>

@@ -5,6 +5,7 @@ import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
 import type { Station } from '../../wire.gen.ts'
+import { StudyPage } from '../gauging/StudyPage.tsx'
 import { Card, Loaded, Page, SideList } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -16,7 +17,7 @@ import { StationPage } from './StationPage.tsx'
 import { StationState } from './StationState.tsx'
 import './style.css'
 
-/** All stations at "#stations", and one at "#stations/LINE/STATION". */
+/** All stations at "#stations", and one at "#stations/LINE/STATION". The parameter study opens one of its studies. */
 export default function StationsPage({ route, identity }: ViewProps) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
@@ -27,6 +28,8 @@ export default function StationsPage({ route, identity }: ViewProps) {
   const isShown = ({ line, station }: Station) => `${line}/${station}` === route.path
   const [line, ...rest] = route.path.split('/')
   const shown = stations.find(isShown) ?? { line, station: rest.join('/') }
+  const { study } = route.params
+  if (study) return <StudyPage key={study} id={study} station={shown} />
   if (shown.station) {
     const links = stations.map((station) => ({
       href: linkTo(station),

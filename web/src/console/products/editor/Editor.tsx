@@ -108,6 +108,7 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
   const editing: Editing = {
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
     tried: judgement?.regions ?? [],
+    optics: trial.response?.optics,
     outdated: Object.keys(crops).filter(
       (model) => isTaught(model) && edit.taught[model] && edit.taught[model] !== crops[model],
     ),

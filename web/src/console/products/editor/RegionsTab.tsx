@@ -12,11 +12,22 @@ import { useBitmap } from '../try/Stage.tsx'
 import { useEditing } from './context.ts'
 import { Drawing, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
-import { addShape, fieldOf, keyOf, listAt, modelOf, removeShape, setOutline } from './recipe.ts'
+import {
+  addShape,
+  boundsOf,
+  fieldOf,
+  keyOf,
+  listAt,
+  modelOf,
+  removeShape,
+  setOutline,
+} from './recipe.ts'
 import { shapeLists, shapesOf, templateOf, textAt, type Outline, type ShapeKind } from './recipe.ts'
 import { ReferenceChooser } from './ReferenceChooser.tsx'
 import { LocatorSettings, ShapeSettings } from './ShapeSettings.tsx'
+import { boxesOf } from './toolKinds.ts'
 import { ToolSettings } from './ToolSettings.tsx'
+import { setValue } from './yamlEdit.ts'
 
 const modes = [
   ['select', MousePointer2],
@@ -45,6 +56,7 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
   const { edit, recipe, readOnly, changeText } = useEditing()
   const [mode, setMode] = useState<ShapeKind | 'select'>('select')
   const [selectedID, setSelectedID] = useState<string>()
+  const [boxID, setBoxID] = useState<string>()
   const [replacing, setReplacing] = useState(false)
   const template = edit.templates.find((candidate) => keyOf(candidate) === shownKey)
   const image = useBitmap(
@@ -68,8 +80,18 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
       return { ...shape, label, className: excludes ? 'excluded' : className }
     })
   const selected = shapes.find(({ id }) => id === selectedID)
+  const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
+  const boxes = boxesOf(recipe, tool, text).map((box) => ({
+    ...selected!,
+    ...box,
+    className: 'pattern',
+  }))
+  const box = boxes.find(({ id }) => id === boxID)
+  const reshapeBox = (outline: Outline, source?: string) =>
+    changeText((yaml) => setValue(yaml, box!.path, boundsOf(outline)), source)
   const select = (id?: string) => {
-    setSelectedID(id)
+    setBoxID(id)
+    if (!boxes.some((it) => it.id === id)) setSelectedID(id) // a box keeps its region selected
     setMode('select')
   }
   const add = (kind: ShapeKind, outline: Outline, settings: Record<string, unknown>) => {
@@ -88,7 +110,7 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
   const reshape = (outline: Outline, source?: string) =>
     changeText((yaml) => setOutline(yaml, selected!.path, outline), source)
 
-  const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
+  const reshapeSelection = box ? reshapeBox : reshape
   const showsWhole = recipe.model !== undefined && !selected && selectedID !== locator
   const hint = mode === 'select' ? text.selectHint[selected ? 'one' : 'none'] : text.drawHint[mode]
   return (
@@ -137,11 +159,13 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
         {bitmap && (
           <Drawing
             key={shownKey}
-            {...{ bitmap, shapes, selected }}
+            bitmap={bitmap}
+            shapes={[...shapes, ...boxes]}
+            selected={box ?? selected}
             onSelect={select}
             onDrawn={mode === 'select' ? undefined : draw(mode)}
-            onChanged={readOnly ? undefined : reshape}
-            onRemove={remove}
+            onChanged={readOnly ? undefined : reshapeSelection}
+            onRemove={box ? undefined : remove}
           />
         )}
         {bitmap && !readOnly && <p className="muted">{hint}</p>}
@@ -176,6 +200,11 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
             {shapes.map(({ id, kind, label, path }) => (
               <Row key={id} current={id === selected?.id} title={label} onClick={() => select(id)}>
                 {kind === 'region' && <Purpose path={path} verdict={verdictOf(label)} />}
+              </Row>
+            ))}
+            {boxes.map(({ id, label }) => (
+              <Row key={id} current={id === boxID} title={label} onClick={() => select(id)}>
+                <span className="muted">{tool}</span>
               </Row>
             ))}
           </div>

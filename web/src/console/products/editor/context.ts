@@ -1,5 +1,5 @@
 import { createContext, useContext } from 'react'
-import type { Model, RecipeProblem, RegionResult } from '../../../wire.gen.ts'
+import type { Model, Optics, RecipeProblem, RegionResult } from '../../../wire.gen.ts'
 import type { Edit } from './edits.ts'
 import type { Recipe } from './recipe.ts'
 
@@ -18,6 +18,8 @@ export interface Editing {
   models: Model[]
   /** What the tools give for the test image. Empty while it is being judged. */
   tried: RegionResult[]
+  /** Of the test image. A file has no camera. */
+  optics?: Optics | null
   /** Changes with the same source, one after another, are undone together. */
   change(to: (edit: Edit) => Partial<Edit>, source?: string): void
   changeText(to: (yaml: string) => string, source?: string): void

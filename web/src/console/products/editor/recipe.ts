@@ -65,7 +65,7 @@ export interface Shape extends Outline {
   path: Path
 }
 
-const isNumbers = (value: unknown, length: number): value is number[] =>
+export const isNumbers = (value: unknown, length: number): value is number[] =>
   Array.isArray(value) && value.length === length && value.every(Number.isFinite)
 
 export const boxOutline = ([x1, y1, x2, y2]: number[]): Outline => ({
@@ -196,8 +196,8 @@ export const modelOf = (recipe: Recipe, tool: string) =>
 export interface NewTool {
   /** A number is added if the recipe has that name already. */
   name: string
-  /** model is a free name for a model that is still to be taught. */
-  settings(model: string): Recipe
+  /** model is a free name for a model that is still to be taught. bounds are those of the region. */
+  settings(model: string, bounds: number[]): Recipe
 }
 
 /**
@@ -235,7 +235,8 @@ export function addTool(yaml: string, region: Path, preset: NewTool, models: str
   const stem = `${textAt(recipe, ['name']).slice(0, 40)}-${tool}`.toLowerCase()
   const taken = [...models, ...toolsOf(recipe).map((other) => modelOf(recipe, other))]
   const model = freeName(stem.replace(/[^a-z0-9_-]+/g, '-').replace(/^[_-]+/, ''), taken)
-  return setPurpose(setValue(yaml, ['tools', tool], preset.settings(model)), region, 'tool', tool)
+  const settings = preset.settings(model, boundsOf(outlineAt(recipe, region)))
+  return setPurpose(setValue(yaml, ['tools', tool], settings), region, 'tool', tool)
 }
 
 export const renameTool = (yaml: string, from: string, to: string) =>

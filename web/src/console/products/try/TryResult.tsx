@@ -6,8 +6,10 @@ import { builtInLabel } from '../../../i18n/index.ts'
 import { hasScore, parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { applyColormap } from '../../../viewer/colormap.ts'
+import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
 import { identity, toFrame } from '../../../viewer/pose.ts'
 import type { Defect, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
+import { Note } from '../../ui/layout.tsx'
 import { Table } from '../../ui/Table.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
@@ -96,6 +98,7 @@ function MarkedImage({ image, response }: Props) {
           <polygon className={className} points={toPoints(viewport, corners)} />
         </g>
       ))}
+      <FoundEdges regions={judgement?.regions ?? []} viewport={viewport} />
     </Stage>
   )
 }
@@ -148,6 +151,9 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
       </p>
       {judgement.detail && (verdict === 'UNDETERMINED' || rows.length === 0) && (
         <p lang="en">{judgement.detail}</p>
+      )}
+      {regions.some(({ warning }) => warning === 'overexposed') && (
+        <Note tone="warning">{t.overexposed}</Note>
       )}
       {imageStats?.pose && (
         <p className="muted">

@@ -88,7 +88,7 @@ export const en = {
     delayHint: 'A cause that returns within this time continues its alarm, and raises no new one.',
     limits: {
       count: 'Count',
-      of: 'Among the last',
+      of: 'Window',
       radiusPx: 'Radius, px',
       seconds: 'Time, s',
       days: 'Days',
@@ -123,6 +123,11 @@ export const en = {
       no_frames: {
         name: 'No images',
         when: (l: Limits) => `A station with a job order gets no image for ${duration(l.seconds)}.`,
+      },
+      value_drift: {
+        name: 'Drifting value',
+        when: (l: Limits) =>
+          `The last ${l.count} values of a characteristic have moved 40 % of the way from its first ${l.of} to a limit.`,
       },
       frozen_camera: {
         name: 'Frozen camera',

@@ -117,6 +117,10 @@ export const zh: typeof en = {
         name: '没有图像',
         when: (l) => `有作业的工位 ${duration(l.seconds)}内没有收到图像。`,
       },
+      value_drift: {
+        name: '测量值漂移',
+        when: (l) => `某特性最近 ${l.count} 个值相对最初 ${l.of} 个值，已向限值偏移 40 %。`,
+      },
       frozen_camera: { name: '画面冻结', when: (l) => `相机重复发送同一图像 ${l.count} 次。` },
     },
   },

@@ -5,7 +5,9 @@ import { NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
 import { listAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { setValue } from '../yamlEdit.ts'
+import { removeValue, setValue } from '../yamlEdit.ts'
+
+const firstPatch = [20, 20, 80, 80]
 
 function ColourSettings({ path, region }: ToolFormProps) {
   const text = useTexts(texts).colour
@@ -23,6 +25,18 @@ function ColourSettings({ path, region }: ToolFormProps) {
         {text.take}
       </button>
       <NumberSetting label={text.maxDifference} path={at('max_delta_e')} step={0.1} required />
+      <label className="check">
+        <input
+          type="checkbox"
+          checked={listAt(recipe, at('white')).length > 0}
+          onChange={({ target: { checked } }) =>
+            changeText((yaml) =>
+              checked ? setValue(yaml, at('white'), firstPatch) : removeValue(yaml, at('white')),
+            )
+          }
+        />
+        {text.white}
+      </label>
     </>
   )
 }
@@ -30,6 +44,7 @@ function ColourSettings({ path, region }: ToolFormProps) {
 export default {
   name: 'colour',
   Form: ColourSettings,
+  boxes: (text) => [{ path: ['white'], label: text.whitePatch }],
   presets: [
     {
       name: 'colour',

@@ -13,12 +13,15 @@ import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
 /** Limits that are left as they are must be tight, in either unit. */
 const firstLimits = { tolerance: 0.1, max_deviation: 0.1 }
 
+const features = ['from', 'to']
+
 function GaugeSettings({ path, region }: ToolFormProps) {
   const { gauge: text, object, objects } = useTexts(texts)
   const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'gauge', key]
   const limit = (key: string) => ({ path: at(key), step: 0.001, required: true })
   const measure = textAt(recipe, at('measure'))
+  const degrees = measure === 'angle' ? ' °' : ''
   const hasFeatures = valueAt(recipe, at('from')) !== undefined
   // A tolerance of 2 px must not become one of 2 mm.
   const setUnit = (unit: string) =>
@@ -30,7 +33,7 @@ function GaugeSettings({ path, region }: ToolFormProps) {
     )
   return (
     <>
-      {hasFeatures && <Note tone="neutral">{text.featuresInYaml}</Note>}
+      {hasFeatures && <Note tone="neutral">{text.featuresHint}</Note>}
       <div className="pair">
         <ChoiceSetting
           label={text.unit}
@@ -38,8 +41,8 @@ function GaugeSettings({ path, region }: ToolFormProps) {
           options={['mm', 'px'].map((unit) => [unit, unit])}
           onChosen={setUnit}
         />
-        <NumberSetting label={text.nominal} {...limit('nominal')} />
-        <NumberSetting label={text.tolerance} {...limit('tolerance')} />
+        <NumberSetting label={text.nominal + degrees} {...limit('nominal')} />
+        <NumberSetting label={text.tolerance + degrees} {...limit('tolerance')} />
         <NumberSetting label={text.maxDeviation} {...limit('max_deviation')} />
         {!hasFeatures && (
           <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
@@ -53,6 +56,10 @@ function GaugeSettings({ path, region }: ToolFormProps) {
           />
         )}
       </div>
+      {hasFeatures &&
+        features.map((key, i) => (
+          <Feature key={key} path={at(key)} number={i + 1} canBeRound={measure !== 'angle'} />
+        ))}
       {measure !== 'angle' && (
         <Masters path={at('masters')} region={region} unit={textAt(recipe, at('unit'))} />
       )}
@@ -60,15 +67,59 @@ function GaugeSettings({ path, region }: ToolFormProps) {
   )
 }
 
+function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
+  const { gauge: text, object, objects, box } = useTexts(texts)
+  const { recipe, changeText } = useEditing()
+  const at = (key: string) => [...props.path, key]
+  const named = (label: string) => `${box(props.number)}: ${label}`
+  const setShape = (shape: string) =>
+    changeText((yaml) =>
+      removeValue(
+        setValue(yaml, at('shape'), shape),
+        at(shape === 'edge' ? 'arc_deg' : 'direction_deg'),
+      ),
+    )
+  return (
+    <div className="pair">
+      {props.canBeRound && (
+        <ChoiceSetting
+          label={named(text.shape)}
+          path={at('shape')}
+          options={Object.entries(text.shapes)}
+          onChosen={setShape}
+        />
+      )}
+      <ChoiceSetting label={named(object)} path={at('object')} options={Object.entries(objects)} />
+      {textAt(recipe, at('shape')) === 'edge' && (
+        <NumberSetting
+          label={named(text.direction)}
+          hint={text.directionHint}
+          path={at('direction_deg')}
+          placeholder="0"
+        />
+      )}
+    </div>
+  )
+}
+
 function Masters({ path, region, unit }: { path: Path; region: string; unit: string }) {
   const text = useTexts(texts).gauge
-  const { recipe, changeText } = useEditing()
+  const { recipe, optics, changeText } = useEditing()
   const reading = useTried(region)('reading')
   const [size, setSize] = useState('')
   const masters = listAt(recipe, path)
   const of = (i: number, key: string) => textAt(recipe, [...path, i, key])
+  const isFile = !!optics && !optics.camera
+  const mixesOptics = isFile && masters.some((_, i) => of(i, 'camera'))
+  const isVoid = (i: number) => {
+    if (!optics?.camera) return false
+    if (!of(i, 'camera')) return optics.calibration > 0
+    return Object.entries(optics).some(([key, value]) => of(i, key) !== String(value || ''))
+  }
   const add = () => {
-    changeText((yaml) => setValue(yaml, [...path, masters.length], { size: Number(size), reading }))
+    const stated = Object.entries(optics ?? {}).filter(([, value]) => value)
+    const master = { size: Number(size), reading, ...Object.fromEntries(stated) }
+    changeText((yaml) => setValue(yaml, [...path, masters.length], master))
     setSize('')
   }
   return (
@@ -76,7 +127,10 @@ function Masters({ path, region, unit }: { path: Path; region: string; unit: str
       {masters.length === 0 && <Note tone="neutral">{text.masterHint}</Note>}
       {masters.map((_, i) => (
         <div key={i} className="heading">
-          <span className="grow">{text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}</span>
+          <div className="grow">
+            {text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}
+            {isVoid(i) && <p className="muted">{text.otherOptics}</p>}
+          </div>
           <button
             className="tool-button"
             title={text.removeMaster}
@@ -87,24 +141,49 @@ function Masters({ path, region, unit }: { path: Path; region: string; unit: str
           </button>
         </div>
       ))}
+      {isFile && <p className="muted">{text.notFromFile}</p>}
       <Field label={`${text.trueSize}, ${unit}`}>
         <input type="number" step="any" value={size} onChange={(e) => setSize(e.target.value)} />
       </Field>
-      <button className="button-secondary" disabled={!size || reading === undefined} onClick={add}>
+      <button
+        className="button-secondary"
+        disabled={!size || reading === undefined || mixesOptics}
+        onClick={add}
+      >
         {text.addMaster}
       </button>
     </>
   )
 }
 
+/** The two sides of a dark object, one in each half of the region. */
+function firstFeatures([left, top, right, bottom]: number[]) {
+  const x = (share: number) => Math.round(left + share * (right - left))
+  const y = (share: number) => Math.round(top + share * (bottom - top))
+  const edge = { shape: 'edge', object: 'dark' }
+  return {
+    from: { ...edge, box: [x(0.05), y(0.25), x(0.45), y(0.75)] },
+    to: { ...edge, box: [x(0.55), y(0.25), x(0.95), y(0.75)], direction_deg: 180 },
+  }
+}
+
 export default {
   name: 'gauge',
   Form: GaugeSettings,
-  presets: (['width', 'diameter'] as const).map((measure) => ({
-    name: measure,
-    title: (text) => text.newTools[measure],
-    settings: () => ({
-      gauge: { measure, object: 'dark', unit: 'px', nominal: 0, ...firstLimits },
+  boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
+  presets: (['width', 'diameter', 'centre_x', 'centre_y', 'distance', 'angle'] as const).map(
+    (measure) => ({
+      name: measure,
+      title: (text) => text.newTools[measure],
+      settings: (_, bounds) => ({
+        gauge: {
+          measure,
+          ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
+          unit: 'px',
+          nominal: 0,
+          ...firstLimits,
+        },
+      }),
     }),
-  })),
+  ),
 } satisfies ToolKind

@@ -1,0 +1,208 @@
+// An engineer calibrates a camera, sets a gauge from a master part, and proves it.
+import { mkdirSync, writeFileSync } from 'node:fs'
+import type { Page } from '@playwright/test'
+import { allFaults, auditConsole } from './support/audit.ts'
+import { waitTimeout } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { notJudged } from './support/node.ts'
+
+const recipe = `name: washer
+image: {size: [320, 240]}
+regions:
+  - {name: rim, tool: outer, box: [60, 20, 260, 220]}
+tools:
+  outer:
+    gauge: {measure: diameter, object: dark, unit: mm, nominal: 16, tolerance: 0.2, max_deviation: 0.2}
+budget: 1m
+`
+
+test.use({
+  viewport: { width: 1280, height: 900 },
+  nodeSetup: {
+    async prepare(node) {
+      mkdirSync(node.path('recipes'), { recursive: true })
+      writeFileSync(node.path('recipes/washer.yaml'), recipe)
+    },
+  },
+})
+
+/** Runs in the page. Each circle is x, y and diameter in mm, and a millimetre has 10 px. */
+function drawCircles(circles: number[][]): string {
+  const canvas = Object.assign(document.createElement('canvas'), { width: 320, height: 240 })
+  const pen = canvas.getContext('2d')!
+  pen.fillStyle = 'gainsboro'
+  pen.fillRect(0, 0, canvas.width, canvas.height)
+  pen.fillStyle = '#222'
+  for (const [x, y, diameter] of circles) {
+    pen.beginPath()
+    pen.arc(10 * x, 10 * y, 5 * diameter, 0, 2 * Math.PI)
+    pen.fill()
+  }
+  return canvas.toDataURL().split(',')[1]
+}
+
+const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true })
+
+test('from a dot grid to a type 1 study and a control chart', async ({ node, page, review }) => {
+  test.setTimeout(6 * waitTimeout)
+  let count = 0
+  const draw = async (circles: number[][]) => {
+    const file = node.path(`${++count}.png`)
+    writeFileSync(file, await page.evaluate(drawCircles, circles), 'base64')
+    return file
+  }
+  // Light makes each part look 0.1 mm smaller than it is.
+  const part = (mm: number) =>
+    draw([[16 + Math.sin(count) / 2, 11.7 + count / 100, mm - 0.1 + 0.004 * Math.sin(count ** 2)]])
+  const take = async (files: string[], status = 0) => {
+    await node.stream(
+      files,
+      { line: 'L1', station: 'gauge', camera: 'top', recipe: 'washer' },
+      status,
+    )
+  }
+  const latestIsStored = () =>
+    expect
+      .poll(() => node.get('v1/stations/frames?line=L1&station=gauge'))
+      .toHaveProperty('frames.length', count)
+  await node.waitUntilReady()
+  await node.post('v1/stations', { line: 'L1', station: 'gauge', by: 'Li' })
+  await review.open(node, { hash: 'stations/L1/gauge' })
+
+  await test.step('calibrate', async () => {
+    await review.button('Calibrate a camera').click()
+    await page.getByLabel('Dot pitch').fill('2')
+    const download = page.waitForEvent('download')
+    await review.button('Grid as PDF').click()
+    expect((await download).suggestedFilename()).toBe('dot-grid-2mm.pdf')
+    await take([await part(16)], notJudged)
+    await review.button('Check this image').click()
+    await expect(review.dialog.getByRole('alert')).toContainText('show at least 100 dark dots')
+
+    const image = review.dialog.getByRole('img')
+    const before = (await image.getAttribute('src'))!
+    const dots = Array.from({ length: 16 * 12 }, (_, i) => [
+      1 + 2 * (i % 16),
+      1 + 2 * (i >> 4),
+      0.8,
+    ])
+    await take([await draw(dots)], notJudged)
+    await expect(image).not.toHaveAttribute('src', before)
+    await review.button('Check this image').click()
+    await expect(review.dialog).toContainText(/192 dots found.*about 32.0 × 24.0 mm/)
+    await auditConsole(review, 'gauging-calibration')
+    await review.button('Save the calibration').click()
+    await expect(card(page, 'Calibration')).toContainText('1 In use')
+  })
+
+  await test.step('set the gauge from a master', async () => {
+    await take([await part(16)], notJudged)
+    await latestIsStored()
+    await review.navigate('products/washer')
+    await review.button(/^rim/).click()
+    await card(page, 'Try an image')
+      .getByRole('button', { name: /camera/ })
+      .click()
+    await review.dialog.locator('.frames button').first().click()
+    const row = page.getByRole('row', { name: /^rim / })
+    await expect(row).toContainText(/diameter 15\.[89]/)
+    await page.getByLabel('True size').fill('16')
+    await review.button('Add as master').click()
+    await expect(row).toContainText('diameter 16 mm')
+    await review.button('Save as draft').click()
+    await review.dialog.getByLabel('Reason').fill('a master')
+    await review.button('Save and review').click()
+    await expect(page).toHaveURL(/draft=[0-9a-f]{12}$/)
+    await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
+    expect(await node.cli(['recipes', 'washer'])).toContain('calibration: 1')
+  })
+
+  await test.step('run a type 1 study', async () => {
+    await take([await part(16)], notJudged)
+    await latestIsStored()
+    await review.navigate('stations/L1/gauge')
+    await review.button('New study').click()
+    await expect(review.dialog.getByLabel('Characteristic')).toHaveValue('rim diameter')
+    await page.getByLabel('True value').fill('16')
+    await page.getByLabel('Trials').fill('25')
+    await auditConsole(review, 'gauging-new-study', { quick: true })
+    await review.button('Begin the study').click()
+    for (let sample = 1; sample <= 25; sample++) {
+      await expect(card(page, `Sample ${sample} of 25`)).toBeVisible()
+      if (sample === 1) await auditConsole(review, 'gauging-sample', { quick: true })
+      if (sample === 12) await page.reload() // the next shift
+      await take([await part(16)], notJudged)
+      await review.button('Record this image').click()
+    }
+    await expect(page.getByText('Acceptable', { exact: true })).toBeVisible()
+    await expect(card(page, 'Result')).toContainText(/Cg\d+\.\d\dCgk\d+\.\d\d/)
+    await expect(card(page, 'Conditions')).toContainText(
+      /washer.* 2CameraL1\/gauge\/top.*Revision 1/,
+    )
+    await auditConsole(review, 'gauging-report')
+    await page.emulateMedia({ media: 'print' })
+    await expect(page.getByRole('button')).toHaveCount(0)
+    await review.screenshot('gauging-printed')
+    await page.emulateMedia({ media: null })
+    expect(await node.results()).toEqual([])
+  })
+
+  await test.step('the other studies say which part is next', async () => {
+    for (const [kind, outcome] of [
+      ['GRR', /Part variation, PV0\.1[23]/],
+      ['ATTRIBUTE', /Miss rate33.3 %False alarm rate0.0 %Kappa0.62/],
+    ] as const) {
+      await page.getByRole('link', { name: /^Back to/ }).click()
+      await review.button('New study').click()
+      await review.dialog.getByLabel('Kind').selectOption(`STUDY_KIND_${kind}`)
+      await expect(review.dialog.getByLabel('Camera')).toHaveValue('top')
+      await page.getByLabel('Parts', { exact: true }).fill('5')
+      await page.getByLabel('Trials').fill('2')
+      if (kind === 'ATTRIBUTE') await page.getByLabel('Good parts').fill('2')
+      await review.button('Begin the study').click()
+      for (let sample = 1; sample <= 10; sample++) {
+        const instruction = await card(page, `Sample ${sample} of 10`)
+          .getByRole('status')
+          .innerText()
+        const mm = 15.92 + 0.08 * Number(instruction.at(-2))
+        await take([await part(mm)], mm > 16.2 ? 0 : notJudged) // setup mode withholds only a PASS
+        await review.button('Record this image').click()
+      }
+      await expect(card(page, 'Result')).toContainText(outcome)
+      await review.screenshot(`gauging-${kind}`)
+    }
+  })
+
+  await test.step('follow production', async () => {
+    await node.cli(['stations', 'live', 'L1/gauge', '--reason=proven'])
+    const files = []
+    for (let i = 0; i < 30; i++) {
+      files.push(await part(i === 20 ? 16.25 : 16 + 0.03 * Math.sin(i * i)))
+    }
+    await take(files)
+    await review.navigate(`line?from=${new Date(Date.now() - 3600_000).toISOString()}`)
+    const row = card(page, 'Measured values').getByRole('row', { name: /^rim diameter/ })
+    const index = /^\d\.\d\d$/
+    await expect(row.getByRole('cell')).toHaveText([
+      /washer/,
+      '30',
+      '1',
+      /mm/,
+      index,
+      index,
+      index,
+      index,
+    ])
+    await row.scrollIntoViewIfNeeded()
+    // As in stats.spec.ts, the links within the other charts are as large as their data.
+    const findFaults = async () =>
+      (await allFaults(page)).filter((it) => !/^too small.*<a>/.test(it))
+    await auditConsole(review, 'gauging-line', { findFaults })
+
+    const [{ id }] = await node.results('verdict=FAIL')
+    await review.navigate(`results?id=${id}`)
+    await expect(review.imagePane.getByTestId('edge')).toBeVisible()
+    await expect(review.imagePane.getByText(/^16\.2\d* mm$/)).toBeVisible()
+    await review.screenshot('gauging-review')
+  })
+})

@@ -1,0 +1,123 @@
+// The English texts of calibration and studies.
+import { byValue } from '../../../i18n/helpers.ts'
+
+export const en = {
+  camera: 'Camera',
+  latestImage: 'The latest image',
+  noImage: 'There is no image yet. Trigger the camera.',
+  calibration: {
+    title: 'Calibration',
+    none: 'To measure in millimetres, calibrate the camera. A telecentric lens needs only a scale in the recipe.',
+    calibrate: 'Calibrate a camera',
+    revision: 'Revision',
+    active: 'In use',
+    removed: 'Removed',
+    sensor: 'Sensor region',
+    scale: 'Scale',
+    error: 'Error',
+    made: 'Made',
+    remove: 'Remove',
+    removeOf: (camera: string) => `Remove the calibration of ${camera}`,
+    voids:
+      'The gauge masters of this camera become void, in all products. Take new images of them afterwards, and add them again.',
+    steps: [
+      'Print a grid that shows at least 12 dots across the image. Check both of its lengths with a calliper.',
+      'Glue it to a flat plate. Lay it at the height of the edges that you measure.',
+      'Let it fill the image, and trigger the camera.',
+    ],
+    pitch: 'Dot pitch, mm',
+    download: 'Grid as PDF',
+    check: 'Check this image',
+    save: 'Save the calibration',
+    fits: (dots: number, error: string, worst: string) =>
+      `${dots} dots found. Error on those left out of the fit: ${error} px, at worst ${worst} px.`,
+    fieldOfView: (width: string, height: string) =>
+      `The camera sees about ${width} × ${height} mm. If not, the pitch is wrong. Gauges measure only within the outline.`,
+  },
+  study: {
+    title: 'Gauge studies',
+    none: 'A study proves that this station measures or judges reliably.',
+    create: 'New study',
+    begin: 'Begin the study',
+    kind: 'Kind',
+    kinds: byValue({
+      STUDY_KIND_TYPE1: 'Type 1 study',
+      STUDY_KIND_GRR: 'Gauge R&R',
+      STUDY_KIND_ATTRIBUTE: 'Attribute agreement',
+    }),
+    kindHints: byValue({
+      STUDY_KIND_TYPE1: 'One part of known size, placed again and again. It gives Cg and Cgk.',
+      STUDY_KIND_GRR:
+        'Number parts that cover the spread of production. Each appraiser places each.',
+      STUDY_KIND_ATTRIBUTE:
+        'For pass or fail. Number the known good parts first, then the bad ones.',
+    }),
+    subject: 'Characteristic',
+    wholeImage: 'whole image',
+    nothingMeasured:
+      'The latest image has no such value. Set the recipe, place a part, and trigger the camera.',
+    reference: 'True value',
+    parts: 'Parts',
+    part: 'Part',
+    goodParts: 'Good parts',
+    trials: 'Trials',
+    appraiser: 'Appraiser',
+    appraisersHint:
+      'Usually three, with commas between them. Name one if a machine places the parts.',
+    begun: 'Begun',
+    result: 'Result',
+    backTo: (station: string) => `Back to ${station}`,
+    taken: (taken: number, all: number) => `${taken} of ${all} samples`,
+    sample: (next: number, all: number) => `Sample ${next} of ${all}`,
+    placeAgain: 'Take the part out, and place it again.',
+    place: (who: string, part: number) => `${who}: place part ${part}.`,
+    waiting: 'Waiting for a new image in setup mode.',
+    record: 'Record this image',
+    withdraw: 'Withdraw the last sample',
+    withdrawn: 'Withdrawn samples',
+    conditions: 'Conditions',
+    uncalibrated: 'None',
+    time: 'Measured',
+    id: 'Study and author',
+    samples: 'Samples',
+    ratings: byValue({
+      STUDY_RATING_UNSPECIFIED: 'Not rated',
+      STUDY_RATING_ACCEPTABLE: 'Acceptable',
+      STUDY_RATING_MARGINAL: 'Marginal',
+      STUDY_RATING_UNACCEPTABLE: 'Not acceptable',
+    }),
+    noSpread:
+      'All repeats gave the same value. Check that the part was really placed anew each time.',
+    runChart: 'The samples in their order, with the true value ± 10 % of the tolerance',
+    criteria: byValue({
+      STUDY_KIND_TYPE1:
+        'Cg and Cgk must be at least 1.33. They compare 20 % of the tolerance with 6 standard deviations.',
+      STUDY_KIND_GRR:
+        'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, or without one of the total variation. Up to 30 % is marginal.',
+      STUDY_KIND_ATTRIBUTE:
+        'Only Pass accepts a part. The limits are: misses up to 2 %, false alarms up to 5 %, effectiveness from 90 %. The marginal limits are 5 %, 10 % and 80 %.',
+    }),
+    figures: {
+      cg: 'Cg',
+      cgk: 'Cgk',
+      mean: 'Mean',
+      bias: 'Bias',
+      sd: 'Standard deviation',
+      grr_of_tolerance: 'GRR of the tolerance',
+      grr_of_total: 'GRR of the total variation',
+      ndc: 'Distinct categories',
+      ev: 'Repeatability, EV',
+      av: 'Reproducibility, AV',
+      interaction: 'Interaction',
+      interaction_p: 'p of the interaction',
+      grr: 'GRR',
+      pv: 'Part variation, PV',
+      tv: 'Total variation, TV',
+      miss_rate: 'Miss rate',
+      false_alarm_rate: 'False alarm rate',
+      kappa: 'Kappa',
+      effectiveness: 'Effectiveness',
+      missed_parts_limit: 'Bad parts missed, upper 95 % limit',
+    },
+  },
+}
