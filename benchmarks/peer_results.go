@@ -17,10 +17,11 @@ import (
 
 // The columns that the summary reads.
 const (
-	ourColumn      = "ours"
-	mosecColumn    = "mosec"
-	ourGraphColumn = "mosec with our graph"
-	shortcutColumn = "mosec with a cheaper filter"
+	ourColumn       = "ours"
+	keepsNoneColumn = "ours, keeping no passed frame"
+	mosecColumn     = "mosec"
+	ourGraphColumn  = "mosec with our graph"
+	shortcutColumn  = "mosec with a cheaper filter"
 )
 
 const (
@@ -72,14 +73,15 @@ const (
 
 // PeerRow is a node beside its peers on one workload.
 type PeerRow struct {
-	Name    string       `json:"name"`
-	Title   string       `json:"title"`
-	Bar     float64      `json:"bar"` // frames/s, ours over mosec's
-	Guard   bool         `json:"guard,omitempty"`
-	State   PeerState    `json:"state"`
-	Problem string       `json:"problem,omitempty"` // why it failed or was not measured
-	Notes   []string     `json:"notes,omitempty"`
-	Columns []PeerColumn `json:"columns"`
+	Name       string       `json:"name"`
+	Title      string       `json:"title"`
+	Bar        float64      `json:"bar"`                   // frames/s, ours over mosec's
+	KeepingBar float64      `json:"keeping_bar,omitempty"` // see peerCase
+	Guard      bool         `json:"guard,omitempty"`
+	State      PeerState    `json:"state"`
+	Problem    string       `json:"problem,omitempty"` // why it failed or was not measured
+	Notes      []string     `json:"notes,omitempty"`
+	Columns    []PeerColumn `json:"columns"`
 }
 
 // column returns the column of that name, or an empty one.
@@ -117,6 +119,8 @@ func (r *PeerRow) judge(err error) {
 		r.State = PeerFailed
 	case len(ratios) < minPeerRounds:
 		r.State = PeerNotJudged
+	case r.KeepingBar > 0 && spreadOf(r.ratios(keepsNoneColumn)).Median < r.KeepingBar:
+		r.State = PeerMissed
 	case spreadOf(ratios).Median >= r.Bar:
 		r.State = PeerMet
 	default:
@@ -313,6 +317,10 @@ func (r *PeerResults) Report(w io.Writer) {
 			fmt.Fprintf(w,
 				"\n%s: the ratio is %s if mosec only approximates the model's resize filter, which moves its scores.\n",
 				row.Name, row.ratioCell(shortcutColumn))
+		}
+		if row.KeepingBar > 0 {
+			fmt.Fprintf(w, "\n%s: %s of the frames/s of a node that keeps no passed frame; the bar is %.2f.\n",
+				row.Name, row.ratioCell(keepsNoneColumn), row.KeepingBar)
 		}
 		if row.Problem != "" {
 			fmt.Fprintf(w, "\n%s, %s: %s\n", row.Name, row.State, row.Problem)

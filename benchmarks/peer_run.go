@@ -76,10 +76,11 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	for _, row := range cases {
 		c.logf("%s: preparing", row.name)
 		result := PeerRow{
-			Name:  row.name,
-			Title: row.title,
-			Bar:   row.bar,
-			Guard: row.guard,
+			Name:       row.name,
+			Title:      row.title,
+			Bar:        row.bar,
+			Guard:      row.guard,
+			KeepingBar: row.keepingBar,
 		}
 		err := compare(ctx, c, row, &result)
 		result.judge(err)
@@ -170,8 +171,18 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.Before != "" {
-		_, err = r.startNode(ctx, "ours before", nodeConfig{program: r.Before})
+	startKeeping := func(name, program, pass string) error {
+		recipes, err := r.work.recipesKeeping(pass)
+		if err == nil {
+			_, err = r.startNode(ctx, name, nodeConfig{program: program, recipes: recipes})
+		}
+		return err
+	}
+	if r.work.keepingBar > 0 {
+		err = startKeeping(keepsNoneColumn, r.Program, "none")
+	}
+	if r.Before != "" && err == nil {
+		err = startKeeping("ours before", r.Before, "1MB/s") // what teaching wrote before there were reduced images
 	}
 	return err
 }
@@ -179,7 +190,7 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 // startNode starts a node, warms it up, and adds its column.
 func (r *comparison) startNode(ctx context.Context, name string, config nodeConfig) (*nodeTarget, error) {
 	config.dir = filepath.Join(r.work.dir, fmt.Sprint("node", len(r.all)))
-	config.recipes = r.work.recipes()
+	config.recipes = cmp.Or(config.recipes, r.work.recipes())
 	config.models = r.work.models()
 	config.benchmarkID = func() string { return r.work.name }
 	child, err := startNodeProcess(ctx, config)

@@ -1,12 +1,14 @@
 package benchmarks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"image"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +22,7 @@ import (
 type peerCase struct {
 	name, title string
 	bar         float64 // frames/s, ours over mosec's
+	keepingBar  float64 // frames/s, ours over a node that keeps no passed frame; 0: not measured
 	guard       bool    // the bar only keeps a lead that was there before
 	// prepare draws the frames, and makes model and recipe as a user would.
 	prepare      func(w *peerWorkload, ctx context.Context) error
@@ -28,15 +31,16 @@ type peerCase struct {
 	sharedMemory bool // the node gets its frames that way; a peer always gets them by TCP
 }
 
-// peerCases are the rows, with the bars of issue 47.
+// peerCases are the rows, with the bars of issues 47 and 66.
 func peerCases() []peerCase {
 	return []peerCase{
 		{
-			name:    "taught-raw",
-			title:   "taught model, raw 5 MP Mono8 over TCP",
-			bar:     1.7,
-			prepare: (*peerWorkload).prepareTaught,
-			format:  inspection.FormatRaw,
+			name:       "taught-raw",
+			title:      "taught model, raw 5 MP Mono8 over TCP, all kept",
+			bar:        1.6,
+			keepingBar: 0.9,
+			prepare:    (*peerWorkload).prepareTaught,
+			format:     inspection.FormatRaw,
 		},
 		{
 			name:    "taught-jpeg",
@@ -179,7 +183,7 @@ func (w *peerWorkload) frameSize() image.Point {
 func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	const goodImages = 20
 	w.model = "cover"
-	w.keeps = "PASS images up to 1 MB/s for each camera and all others, as `assayd teach` writes it"
+	w.keeps = "every frame, most passed ones reduced, as `assayd teach` writes it"
 	all, err := drawFrames(goodImages+largeFrames, w.format, func(i int) (image.Image, error) {
 		if i == goodImages {
 			return drawCover(i, parts.MissingBolt)
@@ -207,6 +211,21 @@ func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 		w.recipes(),
 		good,
 	)
+}
+
+// recipesKeeping returns a folder with the recipe, in which keep.pass replaces its own keep, if it has one.
+func (w *peerWorkload) recipesKeeping(pass string) (string, error) {
+	dir, err := os.MkdirTemp(w.dir, "recipes")
+	if err == nil {
+		err = os.CopyFS(dir, os.DirFS(w.recipes()))
+	}
+	file := filepath.Join(dir, w.model+".yaml")
+	text, readErr := os.ReadFile(file)
+	if err := cmp.Or(err, readErr); err != nil {
+		return "", err
+	}
+	text = regexp.MustCompile(`(?m)^keep: .*`).ReplaceAll(text, []byte("keep: {pass: "+pass+"}"))
+	return dir, os.WriteFile(file, text, 0o600)
 }
 
 // prepareYOLOX imports YOLOX-nano with a sample image. A cup fails a frame, as in the guide's example.

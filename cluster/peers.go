@@ -88,7 +88,7 @@ func (p *Peers) fetchResult(
 	}
 	ctx, cancel := context.WithTimeout(ctx, imageTimeout)
 	defer cancel()
-	req := &assayv1.GetResultRequest{Id: string(id), WithImage: true}
+	req := &assayv1.GetResultRequest{Id: string(id), WithImage: true, AsStored: true}
 	return assayv1.NewResultServiceClient(conn).GetResult(ctx, req, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 }
 

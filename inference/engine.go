@@ -156,7 +156,7 @@ func New(
 
 // Inspect implements inspection.Inspector. The frame waits for a worker until job.Deadline; once started, it is
 // finished. Errors wrap inspection.ErrImage, ErrModelOutput, ErrNotReady (see Prepare), ErrOverloaded, ErrDeadline,
-// ErrClosed or ctx's error. A missing template gives a judgement by rule, not an error.
+// ErrReduced, ErrClosed or ctx's error. A missing template gives a judgement by rule, not an error.
 func (e *Engine) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	j, err := e.inspect(ctx, job)
 	if err != nil {
@@ -178,8 +178,13 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 		e.releaseInstance(in)
 		return inspection.RuleJudgement(job, inspection.ReasonReference, missingTemplate(job), e.node, time.Now()), nil
 	}
+	reduction, err := newReduction(in, &job.Frame)
+	if err != nil {
+		e.releaseInstance(in)
+		return inspection.Judgement{}, err
+	}
 	if in.model == nil {
-		return e.inspectTools(ctx, &job, in, ref)
+		return e.inspectTools(ctx, &job, in, ref, reduction)
 	}
 	grid, err := e.tileGrid(in, ref, job.Frame.Image)
 	if err != nil {
@@ -188,6 +193,7 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	}
 	opts := taskOptionsOf(&job)
 	s := newFrameTask(e, in, in.model.newRoute(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
+	s.reduction = reduction
 	if len(grid.Tiles) > 1 {
 		err = e.inspectTiled(ctx, opts, s, grid)
 	} else {

@@ -29,6 +29,7 @@ type frameTask struct {
 	lighting    string // as Observation.Lighting
 	answer      decode.Answer
 	timings     inspection.Timings
+	reduction   reduction
 
 	distributions [][]inspection.Candidate // as Observation.Distributions
 }
@@ -83,6 +84,7 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 			s.place = place
 		}
 	}
+	s.keepInput(t)
 	s.filled = time.Now()
 	s.timings.ComputeInput = s.filled.Sub(decoded)
 	return nil
@@ -100,6 +102,9 @@ func (s *frameTask) imageFor(t *workerState) *imaging.Image {
 func (s *frameTask) decode(t *workerState) error {
 	full := s.sharedImage != nil || s.in.recipe.Reference.Align != inspection.AlignNone
 	p := s.imageFor(t)
+	if s.reduction.from != nil {
+		return s.restore(p)
+	}
 	frame := p
 	if s.locator != nil {
 		frame = t.crop
@@ -134,7 +139,7 @@ func (s *frameTask) decode(t *workerState) error {
 // align estimates the shift against the template, if the recipe asks for it, and compares the two images. A shift
 // beyond the recipe's limit is still corrected: the recipe rejects the frame, but the detections are kept as evidence.
 func (s *frameTask) align(t *workerState) (shift imaging.Shift, err error) {
-	if s.templates == nil {
+	if s.templates == nil || s.reduction.from != nil {
 		return shift, nil
 	}
 	template := s.templates[0]
@@ -236,6 +241,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 	s.engine.observe(job, s.timings)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.route.device()
+	judgement.Reduced = s.reduction.encode(ruling.Verdict, s.facts)
 	return judgement, nil
 }
 

@@ -28,23 +28,14 @@ func readGoldenSet(m *models.Model) ([]goldenExpectation, []GoldenInput, error) 
 		all    []goldenExpectation
 		inputs []GoldenInput
 	)
+	files, err := m.Contents()
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, p := range m.Manifest.Golden.Images {
-		in := GoldenInput{Name: p.Image}
+		in := GoldenInput{Name: p.Image, Image: files[p.Image], Reference: files[p.Reference]}
 		x := goldenExpectation{GoldenImage: p}
-		var err error
-		if in.Image, err = m.File(p.Image); err != nil {
-			return nil, nil, err
-		}
-		if p.Reference != "" {
-			if in.Reference, err = m.File(p.Reference); err != nil {
-				return nil, nil, err
-			}
-		}
-		if p.Heatmap.File != "" {
-			data, err := m.File(p.Heatmap.File)
-			if err != nil {
-				return nil, nil, err
-			}
+		if data := files[p.Heatmap.File]; data != nil {
 			if x.heatmap, err = readHeatmap(data); err != nil {
 				return nil, nil, fmt.Errorf("model %s@%s: golden set: %s: %w",
 					m.Ref.Name, m.Ref.Version, p.Heatmap.File, err)

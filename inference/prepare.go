@@ -3,6 +3,7 @@ package inference
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -218,6 +219,10 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := e.states[m.Ref.Digest]
+	if errors.Is(err, context.Canceled) { // that says nothing of the model
+		delete(e.states, m.Ref.Digest)
+		return nil, err
+	}
 	if err != nil {
 		state.State = StateFailed
 		state.Message = err.Error()

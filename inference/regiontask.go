@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -26,6 +27,9 @@ func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
 	w := f.engine.workerStates[worker].imaging
 	start := time.Now()
 	f.timings.Queue = start.Sub(t.enqueued)
+	if f.reduction.from != nil {
+		return f.restore()
+	}
 	if err := w.DecodeFor(f.image, []imaging.Spec{{Colour: f.in.colour}}, true, f.pixels); err != nil {
 		return err
 	}
@@ -92,6 +96,11 @@ type regionTask struct {
 	started  time.Time              // when its batch began to run
 	timings  inspection.Timings
 	err      error // set by the frame's goroutine: why it did not finish
+
+	// What a reduced image needs for this region.
+	input       *reduced.Patch    // of its model; nil: the region itself
+	readsPixels bool              // its checker has asked for the region
+	beyond      []image.Rectangle // see inspection.Crop.Uses
 }
 
 var _ Task = (*regionTask)(nil)
@@ -113,7 +122,11 @@ func (t *regionTask) Fill(worker int, slots [][]byte) error {
 	th := f.engine.workerStates[worker]
 	start := time.Now()
 	crop := &regionCrop{task: t, worker: th}
-	if t.model != nil {
+	if patch, isKept := t.keptInput(); isKept {
+		t.input = &patch
+		th.crop.SetInput(patch)
+		defer th.crop.Clear() // it borrows the frame's bytes
+	} else if t.model != nil {
 		if err := crop.cut(); err != nil {
 			return err
 		}
@@ -158,7 +171,10 @@ func (c *regionCrop) Calibration(o inspection.Optics) (*inspection.Calibration, 
 	return nil, nil
 }
 
+func (c *regionCrop) Uses(r image.Rectangle) { c.task.beyond = append(c.task.beyond, r) }
+
 func (c *regionCrop) Grey() (*image.Gray, error) {
+	c.task.readsPixels = true
 	if err := c.cut(); err != nil {
 		return nil, err
 	}
@@ -166,6 +182,7 @@ func (c *regionCrop) Grey() (*image.Gray, error) {
 }
 
 func (c *regionCrop) Frame() (inspection.Pixels, inspection.Pose) {
+	c.task.readsPixels = true
 	f := c.task.frame
 	pose := f.pose
 	if f.in.recipe.Reference.Align == inspection.AlignTranslation { // crops move by whole pixels, a position must not
@@ -205,6 +222,7 @@ func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
 			continue
 		}
 		t.place = place
+		t.keepInput(th.imaging)
 		if t.output.InputMismatch, err = t.model.checkDomain(th.imaging, template, crop, imaging.Shift{}); err != nil {
 			return err
 		}

@@ -19,7 +19,8 @@ const stagingBytes = 256 << 20
 type replica struct {
 	device   *device
 	session  Session
-	graph    string                 // variant name
+	graph    string // variant name
+	memory   inspection.MemoryCost
 	rejected []plan.RejectedVariant // variants that must not run on this device
 
 	// live is cancelled when the device fails or the replica is closed.
@@ -36,6 +37,9 @@ type replica struct {
 
 func newReplica(d *device, graph string, s Session) *replica {
 	r := &replica{device: d, session: s, graph: graph}
+	if sized, ok := s.(interface{ Memory() inspection.MemoryCost }); ok {
+		r.memory = sized.Memory()
+	}
 	usable := context.Background()
 	if watched, ok := s.(*watchedSession); ok {
 		usable = watched.usable

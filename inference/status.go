@@ -46,16 +46,20 @@ func (e *Engine) Models() []Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	out := make([]Status, 0, len(e.states))
+	recipes := map[*loadedModel][]inspection.RecipeRef{}
+	for _, in := range e.instances {
+		for i, l := range in.models {
+			if in.pins > 0 && slices.Index(in.models, l) == i {
+				recipes[l] = append(recipes[l], in.recipe.Ref())
+			}
+		}
+	}
 	for digest, s := range e.states {
 		c := *s
 		if l := e.loaded[digest]; l != nil {
 			l.describe(&c)
 		}
-		for _, in := range e.instances {
-			if in.pins > 0 && slices.Contains(in.models, e.loaded[digest]) {
-				c.Recipes = append(c.Recipes, in.recipe.Ref())
-			}
-		}
+		c.Recipes = recipes[e.loaded[digest]]
 		slices.SortFunc(c.Recipes, func(a, b inspection.RecipeRef) int {
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Revision, b.Revision))
 		})

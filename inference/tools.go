@@ -26,6 +26,7 @@ type toolFrame struct {
 	image     inspection.Image // holds a reference to its bytes
 	optics    inspection.Optics
 	pixels    *imaging.Image
+	reduction reduction
 	refs      atomic.Int64 // unreleased tasks, plus the caller
 
 	regions []*regionTask
@@ -109,9 +110,11 @@ func (e *Engine) inspectTools(
 	job *inspection.Job,
 	in *instance,
 	ref *reference,
+	reduction reduction,
 ) (inspection.Judgement, error) {
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
+	f.reduction = reduction
 	f.optics = job.Frame.Optics()
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()
@@ -135,6 +138,9 @@ func (e *Engine) inspectTools(
 		f.runGroups(ctx)
 	}
 	if err := ctx.Err(); err != nil { // workers may still write the results
+		return inspection.Judgement{}, err
+	}
+	if err := f.checkKept(); err != nil {
 		return inspection.Judgement{}, err
 	}
 	return f.judge(job)
@@ -282,6 +288,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	f.engine.observe(job, timings)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
+	j.Reduced = f.reduce(ruling.Verdict)
 	return j, nil
 }
 

@@ -48,6 +48,8 @@ type Crop interface {
 	// Frame returns the whole frame, neither resampled nor masked, and the pose that maps the region into it. The
 	// region may reach beyond the frame; the recipe then refuses it. The pixels are valid as those of Grey.
 	Frame() (Pixels, Pose)
+	// Uses names pixels of Frame outside the region on which the output depends. A reduced image then has them too.
+	Uses(image.Rectangle)
 	// Optics returns those of the frame.
 	Optics() Optics
 	// Calibration returns the one that optics name, or nil for none. ErrNotReady: this node lacks that revision.

@@ -30,6 +30,8 @@ var (
 	ErrFrameConflict = errors.New("same frame key with another image")
 	// ErrImage means that the image is truncated or damaged, or has the wrong size or channels.
 	ErrImage = errors.New("bad image")
+	// ErrReduced means that an image of FormatReduced lacks pixels that are needed. It wraps ErrRefused.
+	ErrReduced = fmt.Errorf("%w: only a reduced image was kept", ErrRefused)
 	// ErrImageTooLarge means that the image header exceeds the pixel or byte limits. It matches ErrImage.
 	ErrImageTooLarge = errImageTooLarge{}
 	// ErrNotLocated means that a frame does not show exactly one whole part in one pose, within the recipe's range.

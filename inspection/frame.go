@@ -14,6 +14,8 @@ const (
 	FormatJPEG
 	FormatPNG
 	FormatRaw
+	// FormatReduced is what a node keeps of a passed frame: see package reduced. No client can send it.
+	FormatReduced
 )
 
 var formatNames = [...]string{
@@ -21,6 +23,7 @@ var formatNames = [...]string{
 	FormatJPEG:    "jpeg",
 	FormatPNG:     "png",
 	FormatRaw:     "raw",
+	FormatReduced: "reduced",
 }
 
 // String returns the format's name in lower case.
@@ -105,7 +108,7 @@ func (im Image) Validate() error {
 			ErrImage, im.Width, im.Height, im.Stride)
 	}
 	switch im.Format {
-	case FormatJPEG, FormatPNG:
+	case FormatJPEG, FormatPNG, FormatReduced:
 		return nil
 	case FormatRaw:
 		return im.validateRaw()

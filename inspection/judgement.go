@@ -284,6 +284,9 @@ type Judgement struct {
 	SpotCheckChance float64 `json:"spot_check_chance,omitempty"`
 
 	Codes []CodeReading `json:"codes,omitempty"` // see ToolResult.Reading
+
+	// Reduced is the frame in FormatReduced, on its way from the engine to the image store. It may be nil.
+	Reduced []byte `json:"-"`
 }
 
 // Called returns the defects that the recipe called.

@@ -10,12 +10,30 @@ import (
 type RecipeStatus struct {
 	Recipe *Recipe
 	Model  ModelRef // the version that its selector currently resolves to
-	Ready  bool     // its model is warm: frames are judged
+	Ready  bool     // frames are judged; at once, unless it is Unloaded
+	// Unloaded means that no station needs it, and that it is not in memory. A job order, camera or frame loads it.
+	Unloaded bool
 	// Loading means that its model is being loaded. If neither Ready nor Loading is set, see Message.
 	Loading bool
 	Message string // why it is not ready, or why its file is not used
 	// Revision has the Number 0 for a file of this node that the plant has not accepted yet.
 	Revision Revision
+}
+
+// Warm reports whether a frame would be judged without waiting for a model.
+func (s RecipeStatus) Warm() bool { return s.Ready && !s.Unloaded }
+
+// MemoryCost is the main memory that a recipe or a model holds, in bytes.
+type MemoryCost struct {
+	Own    int64
+	Shared int64 // its backbone, which all models of a grade hold together
+}
+
+// MemoryStatus describes a node's main memory, in bytes.
+type MemoryStatus struct {
+	Resident, Limit int64
+	Loaded          map[string]MemoryCost // by recipe
+	Unloaded        []string
 }
 
 // ModelState is the load state of a model version.

@@ -4,6 +4,7 @@ import "time"
 
 // NodeStatus is the node's current state. The server adds name, uptime, streams and frames in flight.
 type NodeStatus struct {
+	Memory         MemoryStatus
 	Version        string
 	Ready          bool     // accepted frames are judged and recorded
 	Reasons        []string // why not ready

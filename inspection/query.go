@@ -17,6 +17,7 @@ type Query struct {
 	Decided                        bool `json:",omitempty"` // only results with an active disposition
 	Flagged                        bool `json:",omitempty"` // only results that are not PASS, are spot checks, or were ever decided
 	Products                       bool `json:",omitempty"` // no results of master parts, see Result.Master
+	FullSize                       bool `json:",omitempty"` // no results with a reduced image
 	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
 	// Search asks for the newest result of each serial that begins or ends with this text, in either case of A to Z.

@@ -207,6 +207,8 @@ type KeepPolicy struct {
 	PassEvery int // keep every n-th PASS image per camera; 0: none, 1: all
 	// PassBytesPerSecond limits the PASS images of each camera, on average over a minute. 0: no limit.
 	PassBytesPerSecond float64
+	// Reduced keeps each other PASS frame too: in FormatReduced, or as it came if that is no larger.
+	Reduced bool
 }
 
 // Rule returns the rule for a model label, and false when the recipe has none. See Tool for a recipe with tools.

@@ -52,14 +52,30 @@ type ImageInfo struct {
 	Width       int         `json:"width,omitempty"`
 	Height      int         `json:"height,omitempty"`
 	Stride      int         `json:"stride,omitempty"`
-	Size        int64       `json:"size"` // bytes as received
-	// XXH128 of the bytes, in 32 hexadecimal digits. It distinguishes a redelivery from a different image.
+	Size        int64       `json:"size"` // bytes as received, or of the reduced image
+	Saved       int64       `json:"-"`    // bytes by which compression has made its file smaller
+	// XXH128 of the bytes as received, in 32 hexadecimal digits. It tells a redelivery from a different image.
 	XXH128 string `json:"xxh128,omitempty"`
 	// SHA256 of the bytes, in 64 hexadecimal digits, set once they are stored. It verifies the file.
 	SHA256 string     `json:"sha256,omitempty"`
 	Ref    string     `json:"ref,omitempty"`  // where the store keeps them; opaque
 	Node   string     `json:"node,omitempty"` // that holds the file, with a shared database; else empty
 	State  ImageState `json:"state"`
+}
+
+// FileSize returns the bytes that the image takes on disk.
+func (i ImageInfo) FileSize() int64 { return i.Size - i.Saved }
+
+// Info describes an image that is not stored yet.
+func (im Image) Info() ImageInfo {
+	return ImageInfo{
+		Format:      im.Format,
+		PixelFormat: im.PixelFormat,
+		Width:       im.Width,
+		Height:      im.Height,
+		Stride:      im.Stride,
+		Size:        int64(im.Data.Len()),
+	}
 }
 
 // Announcement is a verdict that was sent to the line: the node's reply, or the camera's own fallback.

@@ -131,7 +131,7 @@ func (s Station) checkRecipes() (StopCause, string) {
 		name := cmp.Or(c.Recipe, s.Order.Recipe)
 		isReady := func(r RecipeStatus) bool { return r.Ready }
 		switch {
-		case name != "" && !s.recipe(name).Ready:
+		case name != "" && !s.recipe(name).Warm():
 			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
 		case !slices.ContainsFunc(s.Recipes, isReady): // without a name, its frames may select any recipe
 			return CauseRecipe, "no recipe is ready: see 'assay recipes'"

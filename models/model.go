@@ -96,11 +96,6 @@ func (m *Model) File(name string) ([]byte, error) {
 	return files[i].data, nil
 }
 
-// Open opens a file of the version without checking it. The caller must close it.
-func (m *Model) Open(name string) (fs.File, error) {
-	return m.root.FS.Open(path.Join(m.dir, name))
-}
-
 // checkedFiles reads all files, and fails if they no longer have the version's digest.
 func (m *Model) checkedFiles() ([]file, error) {
 	files, err := m.files()

@@ -81,10 +81,15 @@ func OpenStore(cfg StoreConfig) (*Store, error) {
 
 // dir returns a version's folder. What is no digest cannot lead out of the store.
 func (s *Store) dir(digest string) string {
-	if sum, err := hex.DecodeString(digest); err != nil || len(sum) != sha256.Size {
+	if !isDigest(digest) {
 		digest = "invalid"
 	}
 	return filepath.Join(s.cfg.Dir, digest)
+}
+
+func isDigest(text string) bool {
+	sum, err := hex.DecodeString(text)
+	return err == nil && len(sum) == sha256.Size
 }
 
 // Has reports whether the store has a folder for a digest, intact or not.
@@ -96,7 +101,7 @@ func (s *Store) Has(digest string) bool {
 // Load reads a version. The error wraps inspection.ErrInvalid if its files are missing or have another digest, or if
 // this program does not understand its manifest.
 func (s *Store) Load(ref inspection.ModelRef) (*Model, error) {
-	m, err := loadFolder(Dir(s.dir(ref.Digest)), ".", ref.Name, ref.Version)
+	m, err := loadFolder(Root{Name: s.dir(ref.Digest), FS: s.folder(ref.Digest)}, ".", ref.Name, ref.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +113,7 @@ func (s *Store) Load(ref inspection.ModelRef) (*Model, error) {
 
 // Intact reports whether the store has exactly these files under a digest.
 func (s *Store) Intact(digest string, files []FileInfo) bool {
-	folder := os.DirFS(s.dir(digest))
+	folder := s.folder(digest)
 	for _, f := range files {
 		if data, err := fs.ReadFile(folder, f.Name); err != nil || Describe(f.Name, data) != f {
 			return false
@@ -117,8 +122,9 @@ func (s *Store) Intact(digest string, files []FileInfo) bool {
 	return len(files) > 0
 }
 
-// Put stores a version whose files are known, and replaces a damaged copy. It returns read's error unchanged. Others
-// wrap inspection.ErrInvalid (read returned other bytes), ErrDiskFull or ErrRefused. A failure leaves nothing behind.
+// Put stores a version whose Chunks are known, and replaces a damaged copy. It reads no weights that the store has.
+// It returns read's error unchanged. Others wrap inspection.ErrInvalid (read returned other bytes), ErrDiskFull or
+// ErrRefused. A failure leaves nothing behind.
 func (s *Store) Put(digest string, files []FileInfo, read func(FileInfo) ([]byte, error)) (err error) {
 	var size int64
 	for _, f := range files {
@@ -133,12 +139,12 @@ func (s *Store) Put(digest string, files []FileInfo, read func(FileInfo) ([]byte
 		return writeError("make a folder", err)
 	}
 	for _, f := range files {
-		data, err := read(f)
-		if err == nil {
-			err = u.File(f.Name, f.Size, f.SHA256)
+		data, err := s.folder(digest).ReadFile(f.Name)
+		if err != nil || !f.IsShared() || Describe(f.Name, data) != f {
+			data, err = read(f)
 		}
 		if err == nil {
-			_, err = u.Write(data)
+			err = u.add(f, data)
 		}
 		if err != nil {
 			return err
@@ -164,7 +170,7 @@ func (s *Store) checkRoom(size int64) error {
 func (s *Store) Remove(digest string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.remove(digest)
+	return errors.Join(s.remove(digest), s.removeUnusedWeights())
 }
 
 func (s *Store) remove(digest string) error {

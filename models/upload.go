@@ -71,7 +71,7 @@ func (s *Store) BeginUpload(name, version string) (*Upload, error) {
 	return u, nil
 }
 
-// Files lists the files that were begun so far.
+// Files lists the files that were begun so far. After Check it lists their Chunks.
 func (u *Upload) Files() []FileInfo { return slices.Clone(u.files) }
 
 func (u *Upload) has(name string) bool {
@@ -146,6 +146,14 @@ func (u *Upload) Write(b []byte) (int, error) {
 	return n, nil
 }
 
+func (u *Upload) add(f FileInfo, data []byte) error {
+	if err := u.File(f.Name, f.Size, f.SHA256); err != nil {
+		return err
+	}
+	_, err := u.Write(data)
+	return err
+}
+
 // finish checks the file that was received and puts it on disk.
 func (u *Upload) finish() error {
 	f := u.file
@@ -180,7 +188,7 @@ func (u *Upload) Check() (inspection.ModelRef, error) {
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	return m.Ref, nil
+	return m.Ref, u.splitGraphs()
 }
 
 // check reads what was uploaded as a version of a repository would be.
@@ -261,6 +269,9 @@ func (u *Upload) Keep(digest string) error {
 
 // moveTo renames the upload's folder, whose files are on disk, and makes the names durable.
 func (u *Upload) moveTo(target string) error {
+	if err := u.moveShared(); err != nil {
+		return err
+	}
 	dirs := []string{u.dir}
 	for _, f := range u.files {
 		if d := filepath.Dir(filepath.Join(u.dir, filepath.FromSlash(f.Name))); !slices.Contains(dirs, d) {

@@ -57,6 +57,9 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 		v.SetUint(rapid.Uint64Range(0, 2).Draw(t, path))
 		return
 	}
+	if strings.HasSuffix(path, ".Reduced") || strings.HasSuffix(path, ".Saved") { // only nodes know them
+		return
+	}
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
@@ -228,7 +231,7 @@ func TestEnumsAgree(t *testing.T) {
 		func(i int) string { return assayv1.JobClass(i).String() })
 	compare("role", 4, func(i int) string { return inspection.Role(i).String() },
 		func(i int) string { return assayv1.Role(i).String() })
-	compare("image_format", 4, func(i int) string { return inspection.ImageFormat(i).String() },
+	compare("image_format", 5, func(i int) string { return inspection.ImageFormat(i).String() },
 		func(i int) string { return assayv1.ImageFormat(i).String() })
 	compare("image_state", 4, func(i int) string { return inspection.ImageState(i).String() },
 		func(i int) string { return assayv1.ImageState(i).String() })

@@ -709,6 +709,11 @@ paths:
           description: Include the image's bytes.
           schema:
             type: boolean
+        - name: as_stored
+          in: query
+          description: Give a reduced image in the node's own format, not as PNG.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -869,6 +874,11 @@ paths:
           description: 'Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case. The answer is one page, of the most recent serials. Never use it to decide whether a part may pass.'
           schema:
             type: string
+        - name: full_size
+          in: query
+          description: Leave out results whose image is reduced.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -7340,6 +7350,67 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Start replay
+  /v1/replays/preview:
+    get:
+      tags:
+        - Replays
+      description: Counts the frames of a filter that a replay would leave unjudged, because their reduced images lack pixels.
+      operationId: previewReplay
+      parameters:
+        - name: draft
+          in: query
+          schema:
+            type: string
+        - name: recipe
+          in: query
+          schema:
+            type: string
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: lot
+          in: query
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: Frames received at this time or later.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          description: 'Frames received before this time. Default: the start of the replay.'
+          schema:
+            type: string
+            format: date-time
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PreviewReplayResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Preview replay
   /v1/replays/{id}:
     get:
       tags:
@@ -10828,6 +10899,10 @@ components:
           items:
             $ref: '#/components/schemas/Device'
           description: The CPU and each device that models.providers selects. They do not affect ready.
+        memory:
+          allOf:
+            - $ref: '#/components/schemas/Memory'
+          nullable: true
       required:
         - node
         - version
@@ -10848,6 +10923,7 @@ components:
         - stations
         - holders
         - devices
+        - memory
     GetTeachingProgressResponse:
       type: object
       properties:
@@ -11096,12 +11172,16 @@ components:
         - role
         - lines
     ImageFormat:
-      description: How image bytes are encoded.
+      description: |-
+        How image bytes are encoded.
+
+        - `IMAGE_FORMAT_REDUCED`: Only in results: the pixels that the tools were given. Its download is a PNG of the frame's size, black where nothing was kept. size and sha256 are those of the stored file.
       enum:
         - IMAGE_FORMAT_UNSPECIFIED
         - IMAGE_FORMAT_JPEG
         - IMAGE_FORMAT_PNG
         - IMAGE_FORMAT_RAW
+        - IMAGE_FORMAT_REDUCED
       type: string
     ImageInfo:
       type: object
@@ -12303,6 +12383,50 @@ components:
         - loadAge
         - ready
         - devices
+    Memory:
+      type: object
+      properties:
+        residentBytes:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        limitBytes:
+          type: string
+          description: See models.memory_limit.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        loaded:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/MemoryCost'
+          description: By the name of a recipe.
+        unloaded:
+          type: array
+          items:
+            type: string
+          description: Recipes that are loaded when a job order, a camera or a frame names them, or when there is room.
+      description: The node's main memory.
+      required:
+        - residentBytes
+        - limitBytes
+        - loaded
+        - unloaded
+    MemoryCost:
+      type: object
+      properties:
+        ownBytes:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        sharedBytes:
+          type: string
+          description: Its backbone, which all taught models of a grade hold together.
+          pattern: ^-?[0-9]+$
+          example: "17"
+      description: 'An estimate of what a recipe holds: weights, tensors and templates.'
+      required:
+        - ownBytes
+        - sharedBytes
     ModbusLink:
       type: object
       properties:
@@ -13104,6 +13228,20 @@ components:
         - "y"
         - angle
         - score
+    PreviewReplayResponse:
+      type: object
+      properties:
+        reduced:
+          type: integer
+          description: Frames of which only a reduced image is kept.
+          format: int32
+        unjudged:
+          type: integer
+          description: Those of them that the replay cannot judge.
+          format: int32
+      required:
+        - reduced
+        - unjudged
     Product:
       type: object
       properties:
@@ -13437,7 +13575,7 @@ components:
           description: Keys of its templates.
         ready:
           type: boolean
-          description: 'Its model is warm: frames are judged.'
+          description: 'Frames are judged. If no station uses the recipe, the first one may wait for its model: see Memory.unloaded.'
         message:
           type: string
           description: Why it is not ready, or why its file on this node is not used.

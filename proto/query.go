@@ -14,6 +14,7 @@ func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	q.Cursor = r.GetPageToken()
 	q.Ascending = r.GetAscending()
 	q.Search = r.GetSearch()
+	q.FullSize = r.GetFullSize()
 	return q, err
 }
 

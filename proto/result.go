@@ -114,7 +114,7 @@ func FromImageInfo(i inspection.ImageInfo) *assayv1.ImageInfo {
 // ToImageInfo returns what a message says of an image.
 func ToImageInfo(i *assayv1.ImageInfo) inspection.ImageInfo {
 	return inspection.ImageInfo{
-		Format:      ToImageFormat(i.GetFormat()),
+		Format:      inspection.ImageFormat(validOrZero(i.GetFormat(), assayv1.ImageFormat_name)),
 		PixelFormat: inspection.PixelFormat(i.GetPixelFormat()),
 		Width:       int(i.GetWidth()),
 		Height:      int(i.GetHeight()),

@@ -51,6 +51,9 @@ func FromImageFormat(f inspection.ImageFormat) assayv1.ImageFormat {
 
 // ToImageFormat returns FormatUnknown, which is refused, for an unknown number.
 func ToImageFormat(f assayv1.ImageFormat) inspection.ImageFormat {
+	if f == assayv1.ImageFormat_IMAGE_FORMAT_REDUCED { // a client must not state its own pose and statistics
+		return inspection.FormatUnknown
+	}
 	return inspection.ImageFormat(validOrZero(f, assayv1.ImageFormat_name))
 }
 

@@ -11,7 +11,7 @@
 #   BENCH_OUT=benchmarks/results    where a run that is to be committed goes
 #   BENCH_PROFILES=DIR              CPU profiles of the node, for go tool pprof
 #   BENCH_CALM=COMMAND              what runs the measurement, for a machine that others use too
-#   INSPECTION_DATA=DIR             has models/yolox_nano; without it that row is not measured
+#   INSPECTION_DATA=DIR             has models/yolox_nano; default: ../shared/data
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
@@ -28,6 +28,7 @@ if [ -n "${BENCH_DEADLINES:-}" ]; then
     go build -ldflags "$(scripts/link-flags.sh)" -o build/bench/assayd-unrecorded ./cmd/assayd
 fi
 
+export INSPECTION_DATA=${INSPECTION_DATA:-../shared/data}
 mosec=0.9.8
 mapfile -t requirements < <(grep -v '^#' benchmarks/peers/requirements.txt)
 python=$(scripts/venv.sh "${requirements[@]}" "mosec==$mosec")

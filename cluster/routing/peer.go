@@ -82,6 +82,7 @@ func (c grpcPeer) judge(
 		return r, errors.New("the answer holds neither a judgement nor a refusal")
 	}
 	r.judgement, err = withLocalRefs(proto.ToJudgement(answer.GetJudgement()), job)
+	r.judgement.Reduced = answer.GetReducedImage()
 	return r, err
 }
 

@@ -20,6 +20,9 @@ func (w *Worker) DecodeForDisplay(im inspection.Image, dst *Image) error {
 	if _, _, mosaic := bayer(im.PixelFormat); h.Channels == 3 || mosaic && im.Format == inspection.FormatRaw {
 		colour = BGR
 	}
+	if err == nil && im.Format == inspection.FormatReduced {
+		return showReduced(im.Data.Bytes(), dst)
+	}
 	if err == nil {
 		err = w.Decode(im, colour, dst)
 	}

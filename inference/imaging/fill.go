@@ -77,6 +77,7 @@ func (w *Worker) fit(dst, scratch *Image, spec Spec, p *Image) (*Image, error) {
 		}
 		p = dst
 	}
+	w.resized = p
 	if p.c == spec.Colour.Components() {
 		return p, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"image/jpeg"
 	"image/png"
 
+	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -59,6 +60,8 @@ func ReadHeader(im inspection.Image, limits Limits) (Header, error) {
 		h, err = readPNGHeader(data)
 	case inspection.FormatRaw:
 		h, err = readRawHeader(im, limits)
+	case inspection.FormatReduced:
+		h, err = readReducedHeader(data)
 	default:
 		err = fmt.Errorf("%w: image format %s: send jpeg, png or raw", inspection.ErrImage, im.Format)
 	}
@@ -93,6 +96,20 @@ func (h Header) check(im inspection.Image, limits Limits) error {
 			inspection.ErrImage, im.Width, im.Height, h.Width, h.Height, turned)
 	}
 	return nil
+}
+
+// HasColour reports whether an image is in colour or has a Bayer pattern. If that is unknown, it may be.
+func HasColour(im inspection.Image) bool {
+	h, _ := ReadHeader(im, Limits{})
+	return h.Channels != 1 || im.Format == inspection.FormatRaw && im.PixelFormat != inspection.Mono8
+}
+
+func readReducedHeader(data []byte) (Header, error) {
+	f, err := reduced.Parse(data)
+	if err != nil {
+		return Header{}, err
+	}
+	return Header{Width: f.Facts.Width, Height: f.Facts.Height, Channels: f.Channels}, nil
 }
 
 func readRawHeader(im inspection.Image, limits Limits) (Header, error) {

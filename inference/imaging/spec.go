@@ -130,6 +130,16 @@ func (s Spec) NeedsReference() bool {
 	return false
 }
 
+// ResizeKey is equal for specs that resize every image to the same pixels. Kept images hold it, so it must not change.
+func (s Spec) ResizeKey() string {
+	key := fmt.Sprintf("%dx%dx%d resize %d filter %d scaled %t",
+		s.Width, s.Height, s.Colour.Components(), s.Resize, s.Filter, s.Scaled)
+	if s.Resize == Letterbox {
+		key += fmt.Sprintf(" centre %t pad %g", s.Center, s.Pad)
+	}
+	return key
+}
+
 // SampleBytes returns the size of one sample of the tensor.
 func (s Spec) SampleBytes() int {
 	n := s.Width * s.Height * s.Colour.Components() * len(s.Sources)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"image"
 
+	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -145,3 +146,17 @@ func (t *Template) Size() image.Point { return image.Point{} }
 
 // Close does nothing.
 func (t *Template) Close() {}
+
+// LastInput returns nothing.
+func (w *Worker) LastInput(Spec, image.Rectangle, inspection.Placement) reduced.Patch {
+	return reduced.Patch{}
+}
+
+// Window returns nothing.
+func (p *Image) Window(image.Rectangle) reduced.Patch { return reduced.Patch{} }
+
+// SetInput does nothing.
+func (p *Image) SetInput(reduced.Patch) {}
+
+// SetWindows fails.
+func (p *Image) SetWindows(*reduced.Frame) error { return errMissing }

@@ -18,6 +18,7 @@ type Worker struct {
 	rows   []int32 // which rows to measure
 
 	separable separableFilter
+	resized   *Image // see LastInput
 
 	raw, stored, gray, small, fitted, boxed, shifted, fittedRef, tile, tileRef, spread Image
 }
@@ -95,6 +96,9 @@ func (w *Worker) decodeInto(im inspection.Image, how decoding, dst *Image) error
 	h, err := ReadHeader(im, w.limits)
 	if err != nil {
 		return err
+	}
+	if im.Format == inspection.FormatReduced {
+		return decodeReduced(im.Data.Bytes(), how.scaleFor, dst)
 	}
 	colour := how.colourOf(im, h)
 	if im.Format == inspection.FormatRaw {

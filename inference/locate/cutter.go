@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -57,22 +58,21 @@ func (c *Cutter) Crops(
 	areas ...image.Rectangle,
 ) (crops []inspection.Image, pose inspection.Pose, err error) {
 	defer c.frame.Clear() // it may have borrowed the bytes
-	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
+	var kept *reduced.Frame
+	if frame.Format != inspection.FormatReduced {
+		pose, err = c.decodeAndLocate(frame, key, len(areas) > 0)
+	} else if kept, err = reduced.Open(frame.Data.Bytes(), reduced.AlignmentOf(&c.ref, key), false); err == nil {
+		pose = kept.Pose()
+		err = c.frame.SetWindows(kept)
+	}
+	if err != nil {
 		return nil, pose, err
 	}
 	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
 	cut := func(area image.Rectangle) error { return c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}) }
-	if c.ref.Align == inspection.AlignTranslation && len(areas) > 0 {
-		if pose, err = c.shift(key); err != nil {
-			return nil, pose, err
-		}
-	}
 	if c.ref.Align == inspection.AlignRigid {
 		l, err := c.locator(c.ref.KeyFor(key))
 		if err != nil {
-			return nil, pose, err
-		}
-		if pose, err = l.Locate(c.frame); err != nil {
 			return nil, pose, err
 		}
 		whole = l.Bounds()
@@ -82,16 +82,37 @@ func (c *Cutter) Crops(
 		areas = []image.Rectangle{whole}
 	}
 	for _, area := range areas {
-		if err := cut(area); err != nil {
-			return nil, pose, err
+		format := inspection.FormatPNG
+		var data []byte
+		if kept != nil && !kept.Covers(kept.WindowOf(area)) { // it then serves only a model with the line's input
+			format = inspection.FormatReduced
+			data, err = kept.Crop(area).Encode()
+		} else if err = cut(area); err == nil {
+			data, err = encodePNG(rasterOf(c.crop), png.BestSpeed)
 		}
-		data, err := encodePNG(rasterOf(c.crop), png.BestSpeed)
 		if err != nil {
 			return nil, pose, err
 		}
-		crops = append(crops, inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data)})
+		crops = append(crops, inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)})
 	}
 	return crops, pose, nil
+}
+
+func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bool) (none inspection.Pose, _ error) {
+	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
+		return none, err
+	}
+	switch {
+	case c.ref.Align == inspection.AlignTranslation && hasAreas:
+		return c.shift(key)
+	case c.ref.Align != inspection.AlignRigid:
+		return none, nil
+	}
+	l, err := c.locator(c.ref.KeyFor(key))
+	if err != nil {
+		return none, err
+	}
+	return l.Locate(c.frame)
 }
 
 // Measure returns what a node measures of a frame for the recipe's image limits. Errors are those of decoding.

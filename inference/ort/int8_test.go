@@ -68,7 +68,7 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 				for _, p := range e.Model.Manifest.Golden.Images {
 					fillGrey(t, b, e.Model, p)
 					want := answers(t, b, exact)
-					for name, network := range map[string]*onnx.DynamicAdvancedSession{
+					for name, network := range map[string]network{
 						"as the node runs it": b.network,
 						"by the fast kernels": fast,
 					} {
@@ -95,7 +95,7 @@ func rawSession(
 	m *models.Model,
 	variant string,
 	level onnx.GraphOptimizationLevel,
-) *onnx.DynamicAdvancedSession {
+) network {
 	t.Helper()
 	graph, err := m.VariantGraph(variant)
 	if err != nil {
@@ -109,12 +109,12 @@ func rawSession(
 	if err := o.SetGraphOptimizationLevel(level); err != nil {
 		t.Fatal(err)
 	}
-	network, err := onnx.NewDynamicAdvancedSessionWithONNXData(graph, []string{m.Manifest.Inputs[0].Name}, s.outputs, o)
+	session, err := onnx.NewDynamicAdvancedSessionWithONNXData(graph, []string{m.Manifest.Inputs[0].Name}, s.outputs, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = network.Destroy() })
-	return network
+	t.Cleanup(func() { _ = session.Destroy() })
+	return network{{session: session}}
 }
 
 // fillGrey fills in a golden image, and its template behind it, as the grey bytes that they are. Of an image twice
@@ -154,7 +154,7 @@ func fillGrey(t *testing.T, b *tensors, m *models.Model, p models.GoldenImage) {
 }
 
 // answers are the outputs of a run, which stay.
-func answers(t *testing.T, b *tensors, network *onnx.DynamicAdvancedSession) []decode.Output {
+func answers(t *testing.T, b *tensors, network network) []decode.Output {
 	t.Helper()
 	outs, err := b.run(network)
 	if err != nil {

@@ -27,7 +27,7 @@ func (r *Runtime) OpenNetwork(graph []byte) (inspection.Network, map[string]stri
 	cpu := r.target(r.lookUp(provider.CPU))
 	inputs := []string{info.Inputs[0].Name}
 	outputs := []string{info.Outputs[0].Name}
-	session, err := cpu.newNetwork(loadedGraph{bytes: graph}, inputs, outputs, 1, nil)
+	session, err := cpu.loadStage(stage{bytes: graph, inputs: inputs, outputs: outputs}, runSettings{threads: 1})
 	if err != nil {
 		return nil, nil, err
 	}

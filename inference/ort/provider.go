@@ -31,21 +31,22 @@ func (r *Runtime) target(d device) target {
 	}
 }
 
-// newNetwork makes a session of ONNX Runtime. Two of the same graph share nothing: each has its own, optimised copy of
-// the weights, memory and threads.
-func (t target) newNetwork(
-	graph loadedGraph,
-	inputs, outputs []string,
-	threads int,
-	affinity *cpuAffinity,
-) (network *onnx.DynamicAdvancedSession, err error) {
+// runSettings says how a session of ONNX Runtime computes.
+type runSettings struct {
+	threads  int
+	affinity *cpuAffinity // may be nil
+	fastInt8 bool
+}
+
+// loadStage makes a session of ONNX Runtime. Each has its own, optimised copy of the weights, and its own threads.
+func (t target) loadStage(s stage, how runSettings) (network *onnx.DynamicAdvancedSession, err error) {
 	load := func() {
 		var options *onnx.SessionOptions
-		if options, err = t.sessionOptions(threads, affinity, graph.fastInt8); err != nil {
+		if options, err = t.sessionOptions(how.threads, how.affinity, how.fastInt8); err != nil {
 			return
 		}
 		defer func() { _ = options.Destroy() }()
-		network, err = onnx.NewDynamicAdvancedSessionWithONNXData(graph.bytes, inputs, outputs, options)
+		network, err = onnx.NewDynamicAdvancedSessionWithONNXData(s.bytes, s.inputs, s.outputs, options)
 	}
 	if t.Provider == provider.OpenVINO {
 		keepSignalStack(load)
@@ -82,6 +83,13 @@ func (t target) sessionOptions(threads int, affinity *cpuAffinity, fastInt8 bool
 		o.AddSessionConfigEntry("session.force_spinning_stop", spin),
 		o.SetGraphOptimizationLevel(onnx.GraphOptimizationLevelEnableAll),
 	)
+	if t.Provider == provider.CPU {
+		err = errors.Join(err,
+			o.AddSessionConfigEntry("session.use_env_allocators", "1"),
+			// The arena never shrinks, so weights in it would outlast their model.
+			o.AddSessionConfigEntry("session.use_device_allocator_for_initializers", "1"),
+		)
+	}
 	if !fastInt8 {
 		err = errors.Join(err, o.AddSessionConfigEntry("session.x64quantprecision", "1"))
 	}

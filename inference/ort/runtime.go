@@ -115,7 +115,10 @@ func loadEnvironment(configured string) (path, version string, err error) {
 		return "", "", err
 	}
 	onnx.SetSharedLibraryPath(path)
-	if err := onnx.InitializeEnvironment(onnx.WithLogLevelError()); err != nil {
+	if err = onnx.InitializeEnvironment(onnx.WithLogLevelError()); err == nil {
+		err = registerArena()
+	}
+	if err != nil {
 		return "", "", fmt.Errorf("%w: ONNX Runtime %s in %s does not start: %w: %s",
 			inspection.ErrUnavailable, version, path, err, installRemedy)
 	}
@@ -164,14 +167,16 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, t target, o inferen
 	if err != nil {
 		return nil, err
 	}
-	info, err := readGraphInfo(graph)
-	if err != nil {
-		return nil, err
-	}
 	declared := models.InfoOf(file)
-	fillUnknownShapes(info.Outputs, declared.Outputs)
-	declared.Inputs = info.Inputs
-	declared.Outputs = info.Outputs
+	if _, isTaught := file.Backbone(); !isTaught { // that states all shapes, and asking would load its backbone again
+		info, err := readGraphInfo(graph)
+		if err != nil {
+			return nil, err
+		}
+		fillUnknownShapes(info.Outputs, declared.Outputs)
+		declared.Inputs = info.Inputs
+		declared.Outputs = info.Outputs
+	}
 	if err := m.Manifest.Check(declared); err != nil {
 		return nil, err
 	}

@@ -19,10 +19,12 @@ import (
 // Session is one model on one device. All callers share it; each has the tensors that it leased.
 type Session struct {
 	target    target
-	graph     loadedGraph                          // only while the session is being opened
-	networks  map[int]*onnx.DynamicAdvancedSession // single-threaded, by networkKey
-	parallel  *onnx.DynamicAdvancedSession         // the same graph with intra-op parallelism, or nil
-	affinity  *cpuAffinity                         // of parallel's threads, or nil
+	graph     loadedGraph // only while the session is being opened
+	stages    []stage     // as graph
+	memory    inspection.MemoryCost
+	networks  map[int]network // single-threaded, by networkKey
+	parallel  network         // the same graph with intra-op parallelism, or nil
+	affinity  *cpuAffinity    // of parallel's threads, or nil
 	manifest  models.Manifest
 	sizes     []int          // batches that are prepared
 	ranks     map[string]int // axes of the graph's inputs
@@ -55,7 +57,7 @@ func newSession(
 		ranks:    graph.ranks(),
 		target:   t,
 		graph:    graph,
-		networks: map[int]*onnx.DynamicAdvancedSession{},
+		networks: map[int]network{},
 		poolSize: o.MaxLeases,
 		declared: graph.declaredShapes(),
 		dynamic:  graph.dynamicOutputs(m.Manifest),
@@ -63,10 +65,12 @@ func newSession(
 		free:     map[int][]*tensors{},
 		outputs:  slices.Sorted(maps.Values(m.Manifest.Output.Tensors)),
 	}
+	s.stages = s.split()
 	if err := s.prepare(ctx, o); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.graph = loadedGraph{}
+	s.stages = nil
 	return s, nil
 }
 
@@ -127,14 +131,28 @@ func (s *Session) dropUnusedNetworks() error {
 	var err error
 	for key, network := range s.networks {
 		if key != 0 && !slices.Contains(s.sizes, key) {
-			err = errors.Join(err, network.Destroy())
+			err = errors.Join(err, network.destroy())
 			delete(s.networks, key)
 		}
 	}
 	return err
 }
 
-func (s *Session) load(threads int, affinity *cpuAffinity) (*onnx.DynamicAdvancedSession, error) {
+func (s *Session) load(threads int, affinity *cpuAffinity) (network, error) {
+	for _, stage := range s.stages {
+		if stage.isShared() {
+			s.memory.Shared += int64(len(stage.bytes))
+		} else {
+			s.memory.Own += int64(len(stage.bytes))
+		}
+	}
+	return s.target.newNetwork(s.stages, runSettings{threads, affinity, s.graph.fastInt8})
+}
+
+// Memory returns the size of the session's weights and tensors.
+func (s *Session) Memory() inspection.MemoryCost { return s.memory }
+
+func (s *Session) split() []stage {
 	inputs := slices.Clone(s.graph.images)
 	for _, k := range s.manifest.Constants {
 		inputs = append(inputs, k.Name)
@@ -143,7 +161,7 @@ func (s *Session) load(threads int, affinity *cpuAffinity) (*onnx.DynamicAdvance
 	for _, name := range s.outputs {
 		outputs = append(outputs, s.graph.float32Name(name))
 	}
-	return s.target.newNetwork(s.graph, inputs, outputs, threads, affinity)
+	return s.target.stagesOf(s.graph, inputs, outputs)
 }
 
 // warm runs a batch size once, so that the runtime plans its memory and the real output shapes are known. It then
@@ -179,6 +197,9 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 			return err
 		}
 		s.free[size] = append(s.free[size], t)
+		for _, b := range t.memory {
+			s.memory.Own += int64(len(b))
+		}
 	}
 	return nil
 }
@@ -254,12 +275,9 @@ func (s *Session) endLease(t *tensors) {
 func (s *Session) destroy() error {
 	var err error
 	for _, network := range s.networks {
-		err = errors.Join(err, network.Destroy())
+		err = errors.Join(err, network.destroy())
 	}
-	if s.parallel != nil {
-		err = errors.Join(err, s.parallel.Destroy())
-	}
-	return err
+	return errors.Join(err, s.parallel.destroy())
 }
 
 // Close implements inference.Session. It does not wait for a lease, whose run may hang.

@@ -1,20 +1,8 @@
 package ort
 
-/*
-#include <stdlib.h>
-#include <string.h>
-
-// assay_alloc returns n zeroed bytes at an address that is a multiple of 64.
-static void *assay_alloc(size_t n) {
-	void *p = NULL;
-	if (posix_memalign(&p, 64, n) != 0) return NULL;
-	return memset(p, 0, n);
-}
-*/
-import "C"
-
 import (
 	"fmt"
+	"syscall"
 	"unsafe"
 
 	onnx "github.com/yalue/onnxruntime_go"
@@ -25,12 +13,12 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// tensors is the memory of one batch. It is C memory, because the runtime keeps the addresses between runs.
+// tensors is the memory of one batch. It is not Go's, because the runtime keeps the addresses between runs.
 type tensors struct {
 	session *Session
-	network *onnx.DynamicAdvancedSession
+	network network
 	size    int
-	memory  []unsafe.Pointer
+	memory  [][]byte
 	slabs   [][]byte
 	inputs  []onnx.Value
 	fixed   []onnx.Value // outputs with memory of their own; nil where the runtime allocates
@@ -111,13 +99,14 @@ func (t *tensors) addInput(in models.Input) error {
 	return nil
 }
 
+// alloc returns n zero bytes. They take no memory until they are written, which most batches of an idle model never are.
 func (t *tensors) alloc(n int) ([]byte, error) {
-	p := C.assay_alloc(C.size_t(n))
-	if p == nil {
+	p, err := syscall.Mmap(-1, 0, n, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+	if err != nil {
 		return nil, fmt.Errorf("%w: no memory for a tensor of %d bytes", inspection.ErrOverloaded, n)
 	}
 	t.memory = append(t.memory, p)
-	return unsafe.Slice((*byte)(p), n), nil
+	return p, nil
 }
 
 func asFloats(b []byte) []float32 {
@@ -144,11 +133,11 @@ func (t parallelTensors) RunParallel() ([]decode.Output, error) {
 	return t.run(t.session.parallel)
 }
 
-func (t *tensors) run(network *onnx.DynamicAdvancedSession) ([]decode.Output, error) {
+func (t *tensors) run(network network) ([]decode.Output, error) {
 	t.dropOwned()
 	values := make([]onnx.Value, len(t.fixed))
 	copy(values, t.fixed)
-	err := t.session.target.markLost(network.Run(t.inputs, values))
+	err := t.session.target.markLost(network.run(t.size, t.inputs, values))
 	for i, v := range values {
 		if scalar, ok := v.(*onnx.Tensor[float32]); ok && scalar == nil { // the binding has no tensors without axes
 			err = t.session.manifest.ScalarOutputError(t.session.outputs[i])
@@ -226,7 +215,7 @@ func (t *tensors) destroy() {
 		}
 	}
 	for _, p := range t.memory {
-		C.free(p)
+		_ = syscall.Munmap(p)
 	}
 	t.inputs = nil
 	t.fixed = nil

@@ -63,7 +63,7 @@ func TestCUDAHasANetworkForEachBatchSize(t *testing.T) {
 	}
 	for _, size := range []int{1, 3} {
 		held := lease(t, s, size) // so that the run gets tensors from outside the pool
-		if held.(*tensors).network != s.networks[size] {
+		if held.(*tensors).network[0].session != s.networks[size][0].session {
 			t.Errorf("a batch of %d runs on another size's network", size)
 		}
 		if got, err := noiseScores(s, size); err != nil || !floatsEqual(got, want) {

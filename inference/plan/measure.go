@@ -3,6 +3,7 @@ package plan
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -30,8 +31,14 @@ const (
 // run by run, so that machine noise affects them equally. complete is false if a point is missing because the budget
 // ran out or the threads were in use.
 func measure(ctx context.Context, c Config, space SearchSpace, b Runner) (s Surface, complete bool, err error) {
-	budgetCtx, cancel := context.WithTimeout(ctx, c.Budget)
+	budgetCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	end := time.AfterFunc(c.Budget, cancel)
+	defer end.Stop()
+	if space.CPU {
+		needed := (1 + minRuns) * len(space.series())
+		b = &overtime{Runner: b, budget: c.Budget, start: time.Now(), end: end, needed: needed}
+	}
 	complete = true
 	growing := space.series()
 	last := map[Setting]Point{} // largest measured batch of each series
@@ -62,6 +69,35 @@ func measure(ctx context.Context, c Config, space SearchSpace, b Runner) (s Surf
 	}
 	s.sort(space.Variants)
 	return s, complete, nil
+}
+
+// maxOvertime bounds a measurement, in budgets.
+const maxOvertime = 10
+
+// overtime extends the budget for a model whose least number of runs does not fit into it. Otherwise its faster graph
+// might never be chosen, and each start would measure it again. Waiting for a busy node earns no time.
+type overtime struct {
+	Runner
+	budget, ran time.Duration
+	start       time.Time
+	end         *time.Timer
+	needed      int // runs
+}
+
+func (o *overtime) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
+	took, err := o.Runner.Run(ctx, s)
+	if o.needed--; o.needed < 0 {
+		return took, err
+	}
+	if err == nil {
+		o.ran += slices.Max(took)
+	}
+	limit := o.budget
+	if o.needed > 0 {
+		limit = min(o.budget+o.ran, maxOvertime*o.budget)
+	}
+	o.end.Reset(time.Until(o.start.Add(limit)))
+	return took, err
 }
 
 func withBatch(setting Setting, size int) Setting {

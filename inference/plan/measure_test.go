@@ -101,6 +101,13 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 		"int8 is faster": {twoCores("default", "int8"), func(s Setting) time.Duration {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 30 * ms, "int8": 9 * ms}[s.Variant]
 		}, at("int8", 1, 2, 1), false},
+		"int8 is faster, and both are too slow for the budget": {
+			SearchSpace{Variants: []string{"default", "int8"}, Cores: 2, Batches: []int{1}, CPU: true},
+			func(s Setting) time.Duration {
+				return map[string]time.Duration{"default": 600 * ms, "int8": 400 * ms}[s.Variant]
+			},
+			at("int8", 1, 2, 1), false,
+		},
 		"int8 is slower": {twoCores("default", "int8"), func(s Setting) time.Duration {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 4 * ms, "int8": 7 * ms}[s.Variant]
 		}, at("default", 1, 2, 1), false},

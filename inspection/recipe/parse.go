@@ -325,6 +325,7 @@ func (d *recipeParser) spotCheck() {
 
 func (d *recipeParser) keep(o object) {
 	const remedy = "write none, all, 1/10 for every tenth, or 1MB/s for all up to that rate"
+	d.recipe.Keep.Reduced = o.flag("reduced")
 	n := o.scalar("pass", "none, all, 1/N or a rate", remedy, "!!str")
 	if n == nil {
 		return
@@ -333,6 +334,7 @@ func (d *recipeParser) keep(o object) {
 	if !ok {
 		d.fail(n, "keep.pass", remedy, "%q is not allowed", clip(n.Value))
 	}
+	policy.Reduced = d.recipe.Keep.Reduced
 	d.recipe.Keep = policy
 }
 

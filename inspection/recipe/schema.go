@@ -213,6 +213,9 @@ type keepKeys struct {
 	// `1/20`: every twentieth PASS image of each camera. `1MB/s`: all, up to that rate for each camera, averaged over a
 	// minute. Values: `none`, `all`, `1/N`, a rate. Default: `none`.
 	Pass string `yaml:"pass"`
+	// Of each other PASS frame, keep the pixels that its tools were given, or the frame if that is no larger. A replay
+	// gives the same scores on them. One that needs other pixels leaves the frame unjudged. Default: `false`.
+	Reduced bool `yaml:"reduced"`
 }
 
 type releaseKeys struct {

@@ -142,6 +142,9 @@ type Limits struct {
 
 // Models says where models come from and what runs them.
 type Models struct {
+	// Resident memory of the node above which the recipes that were unused longest are unloaded. One that a job order
+	// or a connected camera names, at any node, always stays. 0: 70 % of the cgroup's memory, or of the machine's.
+	MemoryLimit Bytes `koanf:"memory_limit"`
 	// Folder whose versions the node adds to the plant when it starts: <dir>/<name>/<version>/model.onnx and
 	// model.yaml. A version that the plant has already is never replaced. The node does not write there. Empty: none.
 	Dir string `koanf:"dir"`
@@ -194,7 +197,8 @@ type Inference struct {
 	// How long a batch may wait to be filled. 0: no wait; a batch takes the frames already queued.
 	MaxBatchDelay time.Duration `koanf:"max_batch_delay"`
 	// Time limit for profiling a model when it is first loaded on this machine, to find its fastest configuration. A
-	// GPU gets ten times as long. 0: no profiling; one thread per frame, and models.providers auto prefers any GPU.
+	// GPU gets ten times as long, and a slow model up to that.
+	// 0: no profiling; one thread per frame, and models.providers auto prefers any GPU.
 	Measure time.Duration `koanf:"measure"`
 }
 
@@ -218,6 +222,9 @@ type Images struct {
 	// Free bytes to leave on the data disk for the database. Below it images are deleted, and new ones are not
 	// written. 0: none.
 	MinFree Bytes `koanf:"min_free"`
+	// Compress raw and reduced images on disk, without loss: zstd of the differences between pixels. It costs processor
+	// time, so an image is written as it is while many wait. Downloads and the bucket get the uncompressed bytes.
+	Compress bool `koanf:"compress"`
 	// Keep images of simulated frames as if they were real. false: discard them.
 	KeepSimulated bool `koanf:"keep_simulated"`
 

@@ -44,6 +44,7 @@ func (c Config) Validate() error {
 	p.require(attempts > 1, "pipeline.poison_attempts", "%d: give at least 2, or a frame would never be judged",
 		attempts)
 	atLeast(&p, "pipeline.commit_group", c.Pipeline.CommitGroup, 1)
+	p.require(c.Models.MemoryLimit >= 0, "models.memory_limit", "must not be negative")
 	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
 
 	c.Plant.validate(&p, c.Record.URL != "")

@@ -137,7 +137,7 @@ var _ server.Cluster = clusterView{}
 func (o clusterView) Members() []inspection.MemberStatus {
 	recipes := o.n.catalog.Recipes()
 	own := func(r inspection.RecipeStatus, _ inspection.ModelRef) bool {
-		return r.Ready
+		return r.Warm()
 	}
 	if o.n.members == nil {
 		return []inspection.MemberStatus{{

@@ -85,6 +85,7 @@ type Node struct {
 	testSetKeeper testset.Keeper
 	liveFrames    replay.Tap
 	cutOff        cutOff
+	memoryLimit   int64 // bytes
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -170,6 +171,7 @@ func (n *Node) openStore(ctx context.Context) error {
 	files, err := images.New(ctx, images.Config{
 		Budget:    int64(c.Budget),
 		MinFree:   int64(c.MinFree),
+		Compress:  c.Compress,
 		Retention: n.retention,
 		Bucket:    c.BucketConfig(),
 
@@ -212,7 +214,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 	}
 	n.onClose(func(context.Context) error { return n.engine.Close() })
 	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
-	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir}
+	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir, Memory: n.catalogMemory()}
 	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
 	n.testSetKeeper.SetReleaseRules(n.catalog)
 	n.versions = catalog.NewVersions(n.catalog, n.models, modelPeers{n})

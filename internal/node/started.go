@@ -12,9 +12,7 @@ func (n *Node) hasStarted() bool {
 	if n.started.Load() || !n.catalog.StartupDone() {
 		return n.started.Load()
 	}
-	judges := false
-	n.catalog.EachReady(func(string, string) { judges = true })
-	if judges || !n.anyPeerJudges() {
+	if reasons, _ := n.catalog.Readiness(); len(reasons) == 0 || !n.anyPeerJudges() {
 		n.started.Store(true)
 	}
 	return n.started.Load()

@@ -23,6 +23,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		Version:   n.version,
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 		Devices:   n.engine.Devices(),
+		Memory:    n.memoryStatus(),
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
 	s.Notes = append(s.Notes, n.catalog.Notes()...)

@@ -29,6 +29,8 @@ func (c *Coordinator) commit(
 	if passes && !frame.Simulated && !master {
 		j.SpotCheck, j.SpotCheckChance = c.sampler.Draw(f.job.Recipe, frame, &j)
 	}
+	reduced := j.Reduced
+	j.Reduced = nil
 	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	if stopped != "" {
@@ -45,6 +47,10 @@ func (c *Coordinator) commit(
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
 	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
+	data := f.image
+	if info.State == inspection.ImageShed && passes && !frame.Simulated && f.job.Recipe.Keep.Reduced {
+		info, data = reduce(info, data, reduced, j.Facts)
+	}
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 
 	entries := []inspection.Entry{{
@@ -85,7 +91,7 @@ func (c *Coordinator) commit(
 			SpotCheck: j.SpotCheck || master,
 			Simulated: frame.Simulated,
 			Info:      info,
-			Data:      f.image,
+			Data:      data,
 		})
 	}
 	return rec, nil

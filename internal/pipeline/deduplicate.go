@@ -13,7 +13,8 @@ import (
 func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) {
 	known := rec.Image.XXH128
 	if known == "" || known == f.xxh128 {
-		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && known != "" && f.image != nil {
+		hasItsBytes := known != "" && f.image != nil && rec.Image.Format != inspection.FormatReduced
+		if rec.Image.State == inspection.ImagePending && rec.Image.Node != "" && hasItsBytes {
 			// In a shared database: the node that recorded it may have died before it wrote the file.
 			c.images.Keep(PendingImage{
 				ID:        rec.ID,

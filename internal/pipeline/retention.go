@@ -59,17 +59,10 @@ func (k *imageRetention) imageInfo(
 	reason inspection.Reason,
 	isEvidence bool,
 ) inspection.ImageInfo {
-	im := f.job.Frame.Image
-	info := inspection.ImageInfo{
-		Format:      im.Format,
-		PixelFormat: im.PixelFormat,
-		Width:       im.Width,
-		Height:      im.Height,
-		Stride:      im.Stride,
-		Size:        int64(f.size),
-		XXH128:      f.xxh128,
-		State:       inspection.ImageShed,
-	}
+	info := f.job.Frame.Image.Info()
+	info.Size = int64(f.size)
+	info.XXH128 = f.xxh128
+	info.State = inspection.ImageShed
 	if f.image.Len() > 0 && (isEvidence || k.shouldKeep(f, v, reason)) {
 		info.State = inspection.ImagePending
 	}
@@ -111,4 +104,22 @@ func (k *imageRetention) admit(
 	keep := counter.admit(policy, size, time.Now())
 	counters[camera] = counter
 	return keep
+}
+
+// reduce keeps the reduced image of a frame, or the frame itself if the engine has made none.
+func reduce(
+	info inspection.ImageInfo,
+	whole *inspection.Buffer,
+	reduced []byte,
+	facts *inspection.ImageFacts,
+) (inspection.ImageInfo, *inspection.Buffer) {
+	info.State = inspection.ImagePending
+	if len(reduced) == 0 || facts == nil {
+		return info, whole
+	}
+	info.Format = inspection.FormatReduced
+	info.Width = facts.Width
+	info.Height = facts.Height
+	info.Size = int64(len(reduced))
+	return info, inspection.NewBuffer(nil, reduced)
 }

@@ -237,7 +237,7 @@ var unauditedRoutes = map[string][]string{
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"a study keeps each sample, with its author": {"AddStudySample"},
 	"it changes nothing": {
-		"POST /v1/recipes/check", "POST /v1/try",
+		"POST /v1/recipes/check", "POST /v1/try", "PreviewReplay",
 		"POST /v1/models/{name}/import",
 		"ForwardWatch",
 		"FindUnrecorded", "FindTaughtImage",

@@ -166,6 +166,8 @@ func (*fakeCatalog) Fresh() bool { return false }
 
 func (c *fakeCatalog) Problems() []string { return []string{"y.yaml: not taken"} }
 
+func (*fakeCatalog) Need(string) {}
+
 func (c *fakeCatalog) Recipes() []inspection.RecipeStatus { return c.recipes() }
 
 func (c *fakeCatalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error) {

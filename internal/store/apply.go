@@ -277,7 +277,7 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}
-	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.FileSize())
 	r.stub = false
 	r.Frame.Simulated = f.Simulated
 	r.imageState = state
@@ -384,8 +384,8 @@ func (t *Tx) updateEffective(r *resultRow) error {
 	if err != nil {
 		return fmt.Errorf("write effective verdict: %w", err)
 	}
-	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
-	t.addToCounts(r.countScope(), e.Verdict, r.imageState, +1, r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.FileSize())
+	t.addToCounts(r.countScope(), e.Verdict, r.imageState, +1, r.Image.FileSize())
 	was := r.counted
 	r.Effective = e
 	r.Revision = revision

@@ -266,6 +266,7 @@ var findingScenarios = map[string]func(f *factory){
 	},
 	"a repair ends a defect in a view that the recipe did not ask for, unless that is an optional one": func(f *factory) {
 		revision := 0
+		digest := ""
 		require := func(view string) {
 			text := []byte("name: board" + plainBoard + "views: [" + view + "]\n")
 			r, err := recipe.Parse("board", text, nil)
@@ -277,6 +278,7 @@ var findingScenarios = map[string]func(f *factory){
 			_, err = f.s.AddRevisions(background, change)
 			f.must(err)
 			revision++
+			digest = change.Digest
 		}
 		as := func(view, required string) entryOption {
 			return func(e *inspection.Entry) {
@@ -284,6 +286,7 @@ var findingScenarios = map[string]func(f *factory){
 				e.Part.Views = []string{required}
 				e.Frame.RunID = fmt.Sprint(e.Frame.Serial, revision)
 				e.Judgement.Recipe.Revision = revision
+				e.Judgement.Recipe.Digest = digest // or it is outdated after store.ChangeGrace
 			}
 		}
 		failsBeside := func(serial, view, required string) {

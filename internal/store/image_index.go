@@ -69,6 +69,8 @@ func imageStateQuery(id inspection.ResultID) Query[resultRow] {
 			{"effective_verdict", TextColumn{&r.Effective.Verdict}},
 			{"image_state", &r.imageState},
 			{"image_size", &r.Image.Size},
+			{"image_saved", &r.Image.Saved},
+			{"image_format", TextColumn{&r.Image.Format}},
 			{"image_node", &r.Image.Node},
 			{"image_xxh128", &r.Image.XXH128},
 		}
@@ -84,6 +86,9 @@ func (t *Tx) changeImageState(m images.StateChange) error {
 		return err
 	case r.Image.Node != t.imageNode && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
 		return nil // only a node that has the same bytes on disk takes an image over
+	}
+	if r.Image.Node != t.imageNode && images.IsReduced(m.Ref) != (r.Image.Format == inspection.FormatReduced) {
+		return nil // two nodes have judged the frame, and kept it in different ways
 	}
 	if leavesDisk(m) {
 		objects, err := uploadedObjectQuery(m.ID).All(t.ctx, t)
@@ -106,14 +111,17 @@ func leavesDisk(m images.StateChange) bool {
 func (t *Tx) writeImageState(r *resultRow, m images.StateChange, holder string) error {
 	columns := []Column{{"image_state", m.To.String()}, {"image_ref", m.Ref}, {"image_node", holder}}
 	if m.SHA256 != "" {
-		columns = append(columns, Column{"image_sha256", m.SHA256})
+		columns = append(columns, Column{"image_sha256", m.SHA256}, Column{"image_saved", m.Saved})
 	}
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}
-	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.FileSize())
 	r.Image.Node = holder
-	t.addToCounts(r.countScope(), r.Effective.Verdict, m.To.String(), +1, r.Image.Size)
+	if m.SHA256 != "" {
+		r.Image.Saved = m.Saved
+	}
+	t.addToCounts(r.countScope(), r.Effective.Verdict, m.To.String(), +1, r.Image.FileSize())
 	return nil
 }
 
@@ -130,7 +138,7 @@ func (s *Store) queryImages(ctx context.Context, terms string, args ...any) ([]i
 			{"n", &f.Number},
 			{"id", &f.ID},
 			{"image_ref", &f.Ref},
-			{"image_size", &f.Size},
+			{"image_size - image_saved", &f.Size},
 			{"image_xxh128", &f.XXH128},
 			{"image_state", &f.State},
 			{"image_node", &f.Node},

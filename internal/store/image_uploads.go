@@ -70,7 +70,7 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 			}
 			from, args := p.framesClause(t.Dialect())
 			insert := `INSERT INTO bucket_images (id, result, received, object)
-				SELECT r.id, r.n, r.received, r.image_ref FROM ` + from + `
+				SELECT r.id, r.n, r.received, replace(r.image_ref, '.zst', '') FROM ` + from + `
 				AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING`
 			if _, err := t.Exec(insert, args...); err != nil {
 				return err

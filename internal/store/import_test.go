@@ -112,6 +112,7 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO suspect_ranges VALUES ('id', 'L9', 'S1', 'board', 'failure', 1, 2, 3, 4, '', 1)",
 		"INSERT INTO challenge_events VALUES (1, 'L9', 'S1', 'board', 'good', '', '', 'detail', 2, NULL, NULL)",
 		"INSERT INTO serial_segments VALUES (1, 'L1', 0, 'BEFORE')",
+		"INSERT INTO studies VALUES ('id', 1, 'L9', 'S1', '{}')",
 		"INSERT INTO clock_steps VALUES (1, 2)",
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",

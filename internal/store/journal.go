@@ -109,6 +109,7 @@ type journalImageState struct {
 	ID                  inspection.ResultID
 	To                  inspection.ImageState
 	Ref, SHA256, XXH128 string
+	Saved               int64 `json:",omitzero"`
 }
 
 // OpenJournal opens the journal in the data directory of a store on a shared database. It returns when all of the
@@ -317,7 +318,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 func (j *Journal) appendImageStates(ctx context.Context, marks []images.StateChange) error {
 	var r journalRecord
 	for _, m := range marks {
-		r.Marks = append(r.Marks, journalImageState{m.ID, m.To, m.Ref, m.SHA256, m.XXH128})
+		r.Marks = append(r.Marks, journalImageState{m.ID, m.To, m.Ref, m.SHA256, m.XXH128, m.Saved})
 	}
 	_, err := j.append(ctx, r)
 	return err

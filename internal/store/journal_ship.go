@@ -375,6 +375,7 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 				Ref:    m.Ref,
 				SHA256: m.SHA256,
 				XXH128: m.XXH128,
+				Saved:  m.Saved,
 			}))
 		}
 		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))

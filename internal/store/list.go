@@ -293,6 +293,9 @@ func (s *filterSQL) addRowFilters(q inspection.Query) {
 	if q.Flagged {
 		s.terms = append(s.terms, flaggedResult)
 	}
+	if q.FullSize {
+		s.terms = append(s.terms, rowByRow("r.image_format <> 'reduced'"))
+	}
 	if q.Products {
 		s.terms = append(s.terms, rowByRow("r.master = 0"))
 	}

@@ -94,7 +94,7 @@ func TestResultCountsFollowTheRows(t *testing.T) {
 // recount says where result_counts differs from the rows, and nothing where they agree.
 func recount(ctx context.Context, s *Store) (string, error) {
 	const differences = `WITH
-		counted AS (SELECT concat_ws(' ', simulated, effective_verdict, image_state, count(*), sum(image_size)) AS v
+		counted AS (SELECT concat_ws(' ', simulated, effective_verdict, image_state, count(*), sum(image_size - image_saved)) AS v
 			FROM results GROUP BY simulated, effective_verdict, image_state),
 		stored AS (SELECT concat_ws(' ', simulated, verdict, image_state, results, bytes) AS v
 			FROM result_counts WHERE results <> 0 OR bytes <> 0)

@@ -76,6 +76,7 @@ func (r *resultRow) columns() []Column {
 		{"r.height", &im.Height},
 		{"r.stride", &im.Stride},
 		{"r.image_size", &im.Size},
+		{"r.image_saved", &im.Saved},
 		{"r.image_xxh128", &im.XXH128},
 		{"r.image_sha256", &im.SHA256},
 		{"r.image_ref", &im.Ref},

@@ -310,7 +310,7 @@ func (t *Tx) deleteSetupFrames(files []images.File) error {
 		}
 		run("DELETE FROM results WHERE n = $1", r.n)
 		run("DELETE FROM setup_frames WHERE result = $1", r.n)
-		t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+		t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.FileSize())
 	}
 	return err
 }

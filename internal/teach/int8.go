@@ -12,39 +12,31 @@ import (
 // images are nearly identical, so that the threshold is close to the rounding errors.
 const MaxInt8Deviation = 0.04
 
-// quantize gives a model of grade standard its int8 graph, if that scores the learned images as the float one does.
+// quantize gives a model its int8 graph, if that scores the learned images as the float one does.
 // Both graphs have the same patches in their banks, the same networks, and the same threshold.
 func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
 	s := m.float.scorer
 	e := t.extractor
 	e.Int8 = true
-	t.maps = nil
-	floatBank := t.banks[0]
-	floatBank.images = nil // frees the float features
 	maps, err := t.extract(ctx, e, func() {})
 	if err != nil {
-		return err
-	}
-	b := maps[0].emptyBank()
-	if err := b.add(ctx, floatBank.members); err != nil {
 		return err
 	}
 	ofGood := func(all []float64) []float64 {
 		return imageDistances(pick(t.byImage(all), good))
 	}
-	bank := taught.Bank{
-		Patches: b.gather(b.members),
-		Weight:  s.Banks[0].Weight,
-		Offset:  meanDifference(ofGood(floatBank.heldOut), ofGood(b.heldOut)),
-	}
-	terms := func(distances []float64, offset float64) [][]float64 {
-		out := make([]float64, len(distances))
-		for i, d := range distances {
-			out[i] = bank.Weight * max(max(d, 0)-offset, 0) // a member of the bank has a negative distance
+	s.Banks = slices.Clone(s.Banks)
+	var banks []*memoryBank
+	for i, f := range pick(maps, e.BankMaps()) {
+		b := f.emptyBank()
+		if err := b.add(ctx, t.banks[i].members); err != nil {
+			return err
 		}
-		return t.byImage(out)
+		banks = append(banks, b)
+		s.Banks[i].Patches = b.gather(b.members)
+		s.Banks[i].Offset = meanDifference(ofGood(t.banks[i].heldOut), ofGood(b.heldOut))
 	}
-	rounded := evidence{nearest: terms(b.heldOut, bank.Offset)}
+	rounded := evidence{nearest: t.sumTerms(s, banks, func(b *memoryBank) []float64 { return b.heldOut })}
 	if s.Classifier != nil {
 		c := *s.Classifier
 		rounded.logits, err = labelFeatures(pick(maps, e.LabelMaps())).logits(ctx, c.Networks, t.scored())
@@ -57,18 +49,29 @@ func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good [
 		}
 		s.Classifier = &c
 	}
-	s.Banks = []taught.Bank{bank}
 	m.Int8Deviation, _ = m.compareGraphs(s, exact, rounded, slices.Concat(good, t.defective()))
 	if !(m.Int8Deviation <= MaxInt8Deviation) {
 		return nil
 	}
-	exact.nearest = terms(floatBank.nearestDistance, 0)
-	rounded.nearest = terms(b.nearestDistance, bank.Offset)
+	toAll := func(b *memoryBank) []float64 { return b.nearestDistance }
+	exact.nearest = t.sumTerms(m.float.scorer, t.banks, toAll)
+	rounded.nearest = t.sumTerms(s, banks, toAll)
 	_, m.goldenMargin = m.compareGraphs(s, exact, rounded, good)
 	m.int8 = graphSource{e, s}
 	m.Manifest = taught.WithInt8(m.Manifest, m.Int8Deviation)
 	m.Int8Graph, err = m.int8.at(m.Threshold)
 	return err
+}
+
+// sumTerms adds up the banks' terms for each patch, as the graph of s does.
+func (t *trainer) sumTerms(s taught.Scorer, banks []*memoryBank, distances func(*memoryBank) []float64) [][]float64 {
+	sum := make([]float64, len(distances(banks[0])))
+	for k, bank := range s.Banks {
+		for i, d := range distances(banks[k]) {
+			sum[i] += bank.Weight * max(max(d, 0)-bank.Offset, 0) // a member of the bank has a negative distance
+		}
+	}
+	return t.byImage(sum)
 }
 
 // meanDifference returns the mean by which rounding raises a value.

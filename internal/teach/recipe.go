@@ -19,7 +19,7 @@ model: %[1]s
 report_at: 0.1
 budget: %[3]s
 fallback: REVIEW
-keep: {pass: 1MB/s}            # of each camera: the next version is also tested on parts that passed
+keep: {pass: 1/100, reduced: true} # passed frames: one in 100 at full size, the others as the model saw them
 spot_check: ` + inspection.TaughtSpotCheck + `               # of the passed frames go to review, to measure escapes
 `
 

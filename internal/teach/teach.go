@@ -110,7 +110,7 @@ func (r Request) validate() (dino *taught.DINO, err error) {
 // Model is a trained anomaly model with its training report.
 type Model struct {
 	Graph []byte // model.onnx
-	// Int8Graph is the faster graph for CPUs. It is nil in grade fine, and if Int8Deviation exceeds MaxInt8Deviation.
+	// Int8Graph is the faster graph for CPUs. It is nil if Int8Deviation exceeds MaxInt8Deviation.
 	Int8Graph []byte
 	// Int8Deviation is the root mean square of the differences between both graphs' leave-one-out scores.
 	Int8Deviation float64
@@ -142,6 +142,8 @@ type Model struct {
 	float, int8  graphSource
 	turns        int
 	independent  bool // see trainer
+	// addInt8 makes Int8Graph. Of several candidates, only the chosen one needs it.
+	addInt8 func(context.Context) error
 }
 
 // ScoredImage is a good image with its held-out score.
@@ -201,7 +203,15 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		return m, took, err
 	}
 	s.train = func(ctx context.Context, m *Model) error { return m.train(ctx, rt, req, backbones[m.Grade]) }
-	return s.run(ctx)
+	m, err := s.run(ctx)
+	if err == nil && !req.FloatOnly {
+		err = m.addInt8(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m.addInt8 = nil
+	return m, nil
 }
 
 // train completes a model whose input is chosen.
@@ -216,7 +226,6 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 	}
 	t := &trainer{
 		rt:          rt,
-		withInt8:    dino == nil && !req.FloatOnly,
 		extractor:   taught.Extractor{Size: m.Size, DINO: dino},
 		set:         set,
 		defects:     m.Defects,
@@ -300,10 +309,13 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.Manifest = taught.WithLighting(t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness, lighting.RedToBlue)
 	m.float = graphSource{t.extractor, scorer}
-	if m.Graph, err = m.float.at(m.Threshold); err != nil || !t.withInt8 {
-		return err
+	t.maps = nil // frees the float features
+	for _, b := range t.banks {
+		b.images = nil
 	}
-	return m.quantize(ctx, t, e, good)
+	m.addInt8 = func(ctx context.Context) error { return m.quantize(ctx, t, e, good) }
+	m.Graph, err = m.float.at(m.Threshold)
+	return err
 }
 
 // Files returns the graphs and the manifest, by name. Version adds the training images and a golden set.

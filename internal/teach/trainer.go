@@ -32,7 +32,6 @@ type trainer struct {
 	share       float64       // of the good images that may be called
 	independent bool          // no model has selected the defects
 	turns       int           // see Request; at least 1
-	withInt8    bool          // the model also gets an int8 graph
 	parts       []int         // of each image
 	foldOf      map[int]int   // by part
 	maps        []features    // see taught.Extractor.Widths

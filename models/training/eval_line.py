@@ -75,7 +75,7 @@ def line(args, home, name, grade, draw):
     teach(home, [rng.choice(good[serial]) for serial in good_serials[:TAUGHT]], flags)
     # A lot arrives at once, far faster than on a line. That must cost neither verdicts nor images.
     recipe = home / "recipes/part.yaml"
-    recipe.write_text(re.sub(r"(?m)^budget:.*", "budget: 10m", recipe.read_text()).replace("1MB/s", "all"))
+    recipe.write_text(re.sub(r"(?m)^budget:.*", "budget: 10m", recipe.read_text()))
     with node(home) as client:  # a node of its own, so that learning never sees the test images
         first = measure(client, good_tests, bad_tests)
 

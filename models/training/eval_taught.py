@@ -90,7 +90,8 @@ def accuracy(args, home, name, grade, draw):
     train, good, bad = product(args.data, name)
     printed = first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
     with node(home) as client:
-        return {name: {**client.evaluate(good, bad), "note": chosen(printed)}}
+        is_int8 = "graph=int8 threads_per_frame" in (home / "node.log").read_text()
+        return {name: {**client.evaluate(good, bad), "note": chosen(printed), "int8": is_int8}}
 
 
 def labelled_product(data, name):
@@ -328,6 +329,8 @@ def check_bars(rows):
         ("20 good and 10 bad, standard: AUROC", mean(few, "standard"), ">=", 96),
         ("tiles, a kind left out, fine: AUROC minus no labels", unseen_loss, ">=", -2),
         ("four products, 20 good: AUROC", mean(NEW_PRODUCTS, "default"), ">=", 92.5),
+        ("20 good: nodes that chose int8, %", 100 * mean(BEFORE["default"], "default", "int8"), ">=", 100),
+        *((f"{p}: AUROC, int8 less float", mean([p], "default") - a, ">=", -0.5) for p, a in BEFORE["default"].items()),
         *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in BEFORE[g]),
     ]:
         result = "| not measured"

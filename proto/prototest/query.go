@@ -15,6 +15,7 @@ func FromQuery(q inspection.Query) *assayv1.ListResultsRequest {
 		PageToken: q.Cursor,
 		Ascending: q.Ascending,
 		Search:    q.Search,
+		FullSize:  q.FullSize,
 	}
 }
 

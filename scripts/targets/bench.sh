@@ -16,6 +16,14 @@ choice_peers() { # A node beside mosec on six workloads (CASES=taught-raw, BENCH
   scripts/bench-peers.sh
 }
 
+choice_catalogue() { # Memory and start with many taught products, grade fine, reduced images (CASES=standard); 30 minutes
+  local cases
+  IFS=, read -ra cases <<<"${CASES:-}"
+  make -s build
+  scripts/fine.sh build/catalogue
+  "$(scripts/venv.sh numpy pillow)" benchmarks/catalogue.py ${BENCH_BEFORE:+--before "$BENCH_BEFORE"} --cases "${cases[@]}"
+}
+
 choice_cluster() { # How nodes share their work, and what they cost the database (CASES=far-node); 10 minutes
   scripts/setup.sh postgres
   scripts/bench-cluster.sh

@@ -2754,6 +2754,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/replays/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Preview replay
+         * @description Counts the frames of a filter that a replay would leave unjudged, because their reduced images lack pixels.
+         */
+        get: operations["previewReplay"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/replays/{id}": {
         parameters: {
             query?: never;
@@ -4647,6 +4667,7 @@ export interface components {
             holders: components["schemas"]["StationHolder"][];
             /** @description The CPU and each device that models.providers selects. They do not affect ready. */
             devices: components["schemas"]["Device"][];
+            memory: components["schemas"]["Memory"] | null;
         };
         GetTeachingProgressResponse: {
             /** @description Those that are finished. */
@@ -4782,9 +4803,11 @@ export interface components {
         };
         /**
          * @description How image bytes are encoded.
+         *
+         *     - `IMAGE_FORMAT_REDUCED`: Only in results: the pixels that the tools were given. Its download is a PNG of the frame's size, black where nothing was kept. size and sha256 are those of the stored file.
          * @enum {string}
          */
-        ImageFormat: "IMAGE_FORMAT_UNSPECIFIED" | "IMAGE_FORMAT_JPEG" | "IMAGE_FORMAT_PNG" | "IMAGE_FORMAT_RAW";
+        ImageFormat: "IMAGE_FORMAT_UNSPECIFIED" | "IMAGE_FORMAT_JPEG" | "IMAGE_FORMAT_PNG" | "IMAGE_FORMAT_RAW" | "IMAGE_FORMAT_REDUCED";
         /** @description The frame's image. Its bytes come with GetResult, or over HTTP: GET /v1/results/{id}/image. */
         ImageInfo: {
             format: components["schemas"]["ImageFormat"];
@@ -5377,6 +5400,32 @@ export interface components {
             /** @description Its devices. Gossip carries only id and state, so the other fields are set only for the node that answers. */
             devices: components["schemas"]["Device"][];
         };
+        /** @description The node's main memory. */
+        Memory: {
+            /** @example 17 */
+            residentBytes: string;
+            /**
+             * @description See models.memory_limit.
+             * @example 17
+             */
+            limitBytes: string;
+            /** @description By the name of a recipe. */
+            loaded: {
+                [key: string]: components["schemas"]["MemoryCost"];
+            };
+            /** @description Recipes that are loaded when a job order, a camera or a frame names them, or when there is room. */
+            unloaded: string[];
+        };
+        /** @description An estimate of what a recipe holds: weights, tensors and templates. */
+        MemoryCost: {
+            /** @example 17 */
+            ownBytes: string;
+            /**
+             * @description Its backbone, which all taught models of a grade hold together.
+             * @example 17
+             */
+            sharedBytes: string;
+        };
         /** @description The controller that makes a station's numbered requests. */
         ModbusLink: {
             /** @description The IP address of a Modbus client, or the name of another controller. */
@@ -5829,6 +5878,18 @@ export interface components {
              */
             score: number;
         };
+        PreviewReplayResponse: {
+            /**
+             * Format: int32
+             * @description Frames of which only a reduced image is kept.
+             */
+            reduced: number;
+            /**
+             * Format: int32
+             * @description Those of them that the replay cannot judge.
+             */
+            unjudged: number;
+        };
         Product: {
             /** @description The active version. */
             model: components["schemas"]["ModelRef"];
@@ -6008,7 +6069,7 @@ export interface components {
             views: string[];
             /** @description Keys of its templates. */
             references: string[];
-            /** @description Its model is warm: frames are judged. */
+            /** @description Frames are judged. If no station uses the recipe, the first one may wait for its model: see Memory.unloaded. */
             ready: boolean;
             /** @description Why it is not ready, or why its file on this node is not used. */
             message: string;
@@ -8211,6 +8272,8 @@ export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Mask = components['schemas']['Mask'];
 export type Member = components['schemas']['Member'];
+export type Memory = components['schemas']['Memory'];
+export type MemoryCost = components['schemas']['MemoryCost'];
 export type ModbusLink = components['schemas']['ModbusLink'];
 export type ModeChange = components['schemas']['ModeChange'];
 export type Model = components['schemas']['Model'];
@@ -8236,6 +8299,7 @@ export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
+export type PreviewReplayResponse = components['schemas']['PreviewReplayResponse'];
 export type Product = components['schemas']['Product'];
 export type ProductSelection = components['schemas']['ProductSelection'];
 export type ProfileModelRequest = components['schemas']['ProfileModelRequest'];
@@ -8903,6 +8967,8 @@ export interface operations {
             query?: {
                 /** @description Include the image's bytes. */
                 with_image?: boolean;
+                /** @description Give a reduced image in the node's own format, not as PNG. */
+                as_stored?: boolean;
             };
             header?: never;
             path: {
@@ -8975,6 +9041,8 @@ export interface operations {
                 ascending?: boolean;
                 /** @description Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case. The answer is one page, of the most recent serials. Never use it to decide whether a part may pass. */
                 search?: string;
+                /** @description Leave out results whose image is reduced. */
+                full_size?: boolean;
             };
             header?: never;
             path?: never;
@@ -14294,6 +14362,43 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    previewReplay: {
+        parameters: {
+            query?: {
+                draft?: string;
+                recipe?: string;
+                line?: string;
+                station?: string;
+                lot?: string;
+                /** @description Frames received at this time or later. */
+                from?: string;
+                /** @description Frames received before this time. Default: the start of the replay. */
+                to?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PreviewReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     getReplay: {

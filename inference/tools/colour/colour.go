@@ -86,9 +86,10 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 		m.refusal = "it is too thin to hold a pixel: draw it larger"
 	case clipped > maxClippedOfRegion:
 		m.refusal = "it is overexposed, which changes its colour: shorten the exposure"
-	case isGrey(&frame):
+	case isGrey(crop, &frame):
 		m.refusal = "the frame has no colour: set the camera to a colour or Bayer pixel format"
 	case c.white != inspection.Box{}:
+		crop.Uses(inspection.Region{Polygon: inspection.BoxArea(c.white).Polygon}.Rect())
 		m.refusal = c.balance(&frame, &rgb)
 	}
 	l, a, b := colorful.XyzToLab(colorful.LinearRgbToXyz(rgb[0], rgb[1], rgb[2]))
@@ -141,9 +142,10 @@ func average(frame *inspection.Pixels, area inspection.Area) (rgb [3]float64, cl
 }
 
 // isGrey finds a camera that sends no colour. Through it, a red part could pass for a grey one.
-func isGrey(frame *inspection.Pixels) bool {
-	for pixel := range slices.Chunk(frame.Bytes, frame.Channels) {
-		if slices.Min(pixel) != slices.Max(pixel) {
+func isGrey(crop inspection.Crop, frame *inspection.Pixels) bool {
+	for i := range frame.Width * frame.Height {
+		if pixel := frame.Bytes[i*frame.Channels:][:frame.Channels]; slices.Min(pixel) != slices.Max(pixel) {
+			crop.Uses(image.Rect(0, 0, 1, 1).Add(image.Pt(i%frame.Width, i/frame.Width)))
 			return false
 		}
 	}

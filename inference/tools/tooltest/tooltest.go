@@ -106,6 +106,8 @@ func (c crop) Region() inspection.Region { return c.region }
 
 func (c crop) Frame() (inspection.Pixels, inspection.Pose) { return c.frame.Pixels, c.frame.Pose }
 
+func (crop) Uses(image.Rectangle) {}
+
 func (c crop) Optics() inspection.Optics { return c.frame.Optics }
 
 func (c crop) Calibration(o inspection.Optics) (*inspection.Calibration, error) {

@@ -127,6 +127,8 @@ func saveFrame(ctx context.Context, a *cli.App, client assayv1.ResultServiceClie
 	}
 	switch im.Format {
 	case inspection.FormatPNG, inspection.FormatUnknown: // written as it came
+	case inspection.FormatReduced:
+		file = filepath.Join(dir, id+".reduced.png")
 	case inspection.FormatJPEG:
 		file = filepath.Join(dir, id+".jpg")
 	case inspection.FormatRaw:

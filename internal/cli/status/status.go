@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,6 +105,23 @@ func describeDevice(d *assayv1.Device) string {
 	return text
 }
 
+func printMemory(w io.Writer, m *assayv1.Memory) {
+	if m.GetResidentBytes() > 0 {
+		fmt.Fprintf(w, "memory\t%s of %s\n", humanize.IBytes(m.GetResidentBytes()), humanize.IBytes(m.GetLimitBytes()))
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.GetLoaded())) {
+		cost := m.GetLoaded()[name]
+		text := humanize.IBytes(cost.GetOwnBytes())
+		if shared := cost.GetSharedBytes(); shared > 0 {
+			text += ", and a shared backbone of " + humanize.IBytes(shared)
+		}
+		fmt.Fprintf(w, "loaded\t%s: about %s\n", name, text)
+	}
+	for _, name := range m.GetUnloaded() {
+		fmt.Fprintf(w, "not loaded\t%s\n", name)
+	}
+}
+
 func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 	ready := "yes"
 	if !s.GetReady() {
@@ -118,6 +137,7 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		for _, d := range s.GetDevices() {
 			fmt.Fprintf(w, "device\t%s\n", describeDevice(d))
 		}
+		printMemory(w, s.GetMemory())
 		st := s.GetStorage()
 		if st.GetUsedBytes() == 0 && st.GetFreeBytes() == 0 { // the node could not read them
 			fmt.Fprintf(w, "data\t%s: no figures now, see below\n", st.GetDirectory())

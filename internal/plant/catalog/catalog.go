@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/inference"
@@ -31,6 +32,7 @@ type Engine interface {
 	Hold(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error)
 	Release(r *inspection.Recipe, m inspection.ModelRef)
 	Models() []inference.Status
+	Memory(r *inspection.Recipe, m inspection.ModelRef) inspection.MemoryCost
 	// Profile returns a model's plan. It profiles the model if there is none, or on request.
 	Profile(ctx context.Context, name, version string, again bool) (inference.Profile, error)
 }
@@ -39,10 +41,11 @@ type Engine interface {
 // deduplication, and must find it in the engine afterwards.
 const retireDelay = 10 * time.Second
 
-// Config says where a node's recipe files are.
+// Config says where a node's recipe files are, and which recipes it keeps loaded.
 type Config struct {
-	Node string // its name, the author of what its files submit
-	Dir  string // empty: it has none
+	Node   string // its name, the author of what its files submit
+	Dir    string // empty: it has none
+	Memory Memory
 }
 
 // Catalog maps each recipe name to the plant's active revision and a model version. Once the node knows of a revision,
@@ -57,6 +60,7 @@ type Catalog struct {
 	plant       *revisions.Log
 	folder      *recipe.Folder // nil: no directory of recipes is configured
 	retireDelay time.Duration
+	recentUse   time.Duration
 	log         *slog.Logger
 	versions    *Versions // set by NewVersions; nil: models do not change
 	gate        Gate      // see SetGate; nil: every change passes
@@ -71,6 +75,9 @@ type Catalog struct {
 	sizes      imageSizes
 	// modelsChanged tells that a recipe that could not judge may do so now.
 	modelsChanged syncutil.Broadcast
+	needed        syncutil.Broadcast // a frame waits for its recipe
+	lastUse       sync.Map           // time.Time by the name of a recipe
+	overLimit     atomic.Bool        // and no recipe can be unloaded
 
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
@@ -125,6 +132,7 @@ func New(
 		store:       draft.SQLStore{Store: st},
 		plant:       plant,
 		retireDelay: retireDelay,
+		recentUse:   recentUse,
 		log:         log,
 		firstScan:   make(chan struct{}),
 		switchLock:  make(chan struct{}, 1),

@@ -3,7 +3,6 @@ package catalog
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -150,7 +149,7 @@ func (c *Catalog) awaitSwitch(ctx context.Context, name string) {
 		b := c.active[name]
 		changed := c.changed.Next()
 		c.mu.RUnlock()
-		if b.serves(c.plant.Active(inspection.RevisionRecipe, name)) && (b == nil || !errors.Is(b.err, errLoading)) {
+		if b.serves(c.plant.Active(inspection.RevisionRecipe, name)) && (b == nil || !b.isDue()) {
 			return
 		}
 		select {

@@ -39,11 +39,12 @@ func (c *Catalog) modelUses() (uses []modelUse) {
 	defer c.mu.RUnlock()
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
 		b := c.active[name]
-		if b.err != nil {
+		model := c.modelOf(b)
+		if model == (inspection.ModelRef{}) {
 			continue
 		}
 		for _, tool := range b.recipe.ModelTools() {
-			uses = append(uses, modelUse{b.recipe.ModelOf(tool, b.model), b.recipe.Tool(tool)})
+			uses = append(uses, modelUse{b.recipe.ModelOf(tool, model), b.recipe.Tool(tool)})
 		}
 	}
 	return uses

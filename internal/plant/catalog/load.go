@@ -184,44 +184,39 @@ func (c *Catalog) loadRecipes(ctx context.Context) {
 	defer tick.Stop()
 	retries := map[*binding]backoff{}
 	modelsChanged := c.modelsChanged.Next()
-	for {
-		waiting, changed := c.unready()
-		next := map[*binding]backoff{}
-		for _, b := range waiting {
-			if ctx.Err() != nil {
-				return
-			}
-			retry := retries[b]
-			if errors.Is(b.err, errLoading) || retry.due() {
-				b = c.load(ctx, b)
-				retry = retry.failed() // forgotten if it is ready
-			}
-			next[b] = retry
-		}
-		retries = next
+	r := residency{Catalog: c, Memory: c.cfg.Memory, costs: map[string]int64{}}
+	isDue := func(b *binding) bool { return errors.Is(b.err, errLoading) || retries[b].due() }
+	for ctx.Err() == nil {
 		select {
-		case <-changed:
-		case <-tick.C:
 		case <-modelsChanged:
 			modelsChanged = c.modelsChanged.Next()
 			clear(retries)
 			c.expectModels()
+		default:
+		}
+		changed := c.changed.Next()
+		needed := c.needed.Next()
+		r.unloadExcess()
+		waiting := r.queue()
+		maps.DeleteFunc(retries, func(b *binding, _ backoff) bool { return !slices.Contains(waiting, b) })
+		if i := slices.IndexFunc(waiting, isDue); i >= 0 { // one at a time: a job order may come meanwhile
+			next := r.loadOrYield(ctx, waiting[i])
+			retries[next] = retries[waiting[i]].failed()
+			if next.err == nil {
+				r.trim()
+			}
+			continue
+		}
+		select {
+		case <-changed:
+		case <-needed:
+		case <-r.demand.Changed:
+		case <-tick.C:
+		case <-modelsChanged:
 		case <-ctx.Done():
 			return
 		}
 	}
-}
-
-// unready returns the bindings that need to be loaded, by name, and a channel that is closed when they may differ.
-func (c *Catalog) unready() (waiting []*binding, changed <-chan struct{}) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	for _, name := range slices.Sorted(maps.Keys(c.active)) {
-		if b := c.active[name]; b.err != nil && !c.unsubmitted[name] {
-			waiting = append(waiting, b)
-		}
-	}
-	return waiting, c.changed.Next()
 }
 
 // expectModels lets the frames of each recipe wait whose model was missing: it may have arrived.

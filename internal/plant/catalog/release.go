@@ -226,7 +226,7 @@ func (c *Catalog) prepareDraft(
 		i := slices.IndexFunc(r.draft.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == name })
 		if i >= 0 {
 			rev = r.draft.Recipes[i].Revision()
-		} else if _, _, err := c.Resolve(name); err != nil {
+		} else if _, _, err := c.Resolve(name); err != nil && !errors.Is(err, errUnloaded) {
 			continue
 		}
 		_ = c.obtain(ctx, e.Draft.Model) // the engine says what is still missing

@@ -62,15 +62,16 @@ func (c *Catalog) StatusForFrames(name string) (s inspection.RecipeStatus) {
 // status describes a binding. mu must be held.
 func (c *Catalog) status(b *binding, steps loadSteps) inspection.RecipeStatus {
 	var messages []string
-	if b.err != nil {
+	if b.err != nil && !b.isUnloaded() {
 		messages = append(messages, b.notReadyReason(steps))
 	}
 	messages = append(messages, c.warnings(b)...)
 	return inspection.RecipeStatus{
 		Recipe:   b.recipe,
-		Model:    b.model,
-		Ready:    b.err == nil,
-		Loading:  errors.Is(b.err, errLoading),
+		Model:    c.modelOf(b),
+		Ready:    b.err == nil || b.isUnloaded(),
+		Unloaded: b.isUnloaded(),
+		Loading:  b.isDue(),
 		Message:  strings.Join(messages, "\n"),
 		Revision: b.revision,
 	}
@@ -177,7 +178,7 @@ func (c *Catalog) Template(ctx context.Context, name string, revision int, key s
 // Readiness returns the reasons why the node is not ready, and warnings. A failed recipe is only a warning, unless no
 // recipe is ready or startup loading is still in progress: a load balancer would take the node from all other lines.
 func (c *Catalog) Readiness() (reasons, warnings []string) {
-	warnings = c.Problems()
+	warnings = append(c.Problems(), c.memoryWarnings()...)
 	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -191,18 +192,23 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 		reasons = append(reasons, "there is no recipe: "+howToAdd)
 	}
 	var notReady []string
-	anyReady := false
+	var anyLoaded, anyUnloaded, anyFailed bool
 	for _, name := range names {
 		b := c.bindingOf(name)
-		if b.err == nil {
-			anyReady = true
-		} else {
+		switch {
+		case b.err == nil:
+			anyLoaded = true
+		case b.isUnloaded():
+			anyUnloaded = true
+		default:
+			anyFailed = anyFailed || !b.isDue()
 			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, b.notReadyReason(steps)))
 		}
 		for _, note := range c.warnings(b) {
 			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
 		}
 	}
+	anyReady := anyLoaded || anyUnloaded && !anyFailed // an unloaded recipe may never have been tried
 	if anyReady && c.startupDone {
 		return reasons, append(warnings, notReady...)
 	}

@@ -30,6 +30,9 @@ type waitForModel struct {
 
 // Inspect implements inspection.Inspector.
 func (p waitForModel) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	if job.Recipe != nil {
+		p.catalog.touch(job.Recipe.Name, true)
+	}
 	if job.Recipe != nil && job.Model == (inspection.ModelRef{}) {
 		r, model, err := p.catalog.waitUntilLoaded(ctx, job.Recipe.Name, job.Deadline)
 		if err != nil { // whatever the load error is, the frame's reason is ErrNotReady
@@ -66,6 +69,7 @@ func (c *Catalog) waitUntilLoaded(
 		if !errors.Is(err, errLoading) {
 			return r, model, err
 		}
+		c.touch(name, false)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -78,7 +82,7 @@ func (c *Catalog) waitUntilLoaded(
 func (c *Catalog) notifyChanged() {
 	if c.scanned && !c.startupDone {
 		c.startupDone = !slices.ContainsFunc(c.names(), func(name string) bool {
-			return errors.Is(c.bindingOf(name).err, errLoading)
+			return c.bindingOf(name).isDue()
 		})
 	}
 	c.changed.Notify()

@@ -58,17 +58,7 @@ func (s handlers) StartReplay(
 	if recipe == "" {
 		recipe = inspection.TestSetRecipe(r.GetTestSet())
 	}
-	if r.GetDraft() == "" && recipe == "" {
-		return nil, fmt.Errorf("%w: draft and recipe are empty: give one of them", inspection.ErrInvalid)
-	}
-	err := errors.Join(
-		api.ValidateAuthor(by, ""),
-		inspection.ValidName("draft", r.GetDraft()),
-		inspection.ValidName("recipe", recipe),
-		inspection.ValidName("line", r.GetFilter().GetLine()),
-		inspection.ValidName("station", r.GetFilter().GetStation()),
-		inspection.ValidName("lot", r.GetFilter().GetLot()),
-	)
+	err := errors.Join(validateSource(r.GetDraft(), recipe, r.GetFilter()), api.ValidateAuthor(by, ""))
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +86,19 @@ func (s handlers) StartReplay(
 		}
 		return resp, nil
 	})
+}
+
+func validateSource(draft, recipe string, f *assayv1.ReplayFilter) error {
+	if draft == "" && recipe == "" {
+		return fmt.Errorf("%w: draft and recipe are empty: give one of them", inspection.ErrInvalid)
+	}
+	return errors.Join(
+		inspection.ValidName("draft", draft),
+		inspection.ValidName("recipe", recipe),
+		inspection.ValidName("line", f.GetLine()),
+		inspection.ValidName("station", f.GetStation()),
+		inspection.ValidName("lot", f.GetLot()),
+	)
 }
 
 func (s handlers) GetReplay(

@@ -34,6 +34,9 @@ const (
 
 var errAway = errors.New("which is away: start that node")
 
+// errOutdated is for a test item that neither side can judge. It counts as missing, or it would block every release.
+var errOutdated = errors.New("the active revision cannot judge it either")
+
 // sides are the two sides of a replay, loaded on this node.
 type sides struct {
 	draft, baseline inspection.ResolvedRecipe // baseline is zero if there is none, or with baselineErr
@@ -118,8 +121,11 @@ func (r *runner) judgeAll(ctx context.Context, with *sides, images []ClaimedImag
 	for i := range images {
 		im := &images[i]
 		weight := min(max(im.Image.Size, share), maxBytesInFlight)
-		turn := with.turns.Add(1)
-		im.Batched = im.Abandoned == 0 && turn > firstTimed && turn%timedEvery != 0
+		im.Batched = im.Abandoned == 0
+		if im.Image.Format != inspection.FormatReduced { // that is not decoded or located, so it would seem fast
+			turn := with.turns.Add(1)
+			im.Batched = im.Batched && turn > firstTimed && turn%timedEvery != 0
+		}
 		if !im.Batched {
 			weight = maxBytesInFlight
 		}
@@ -151,12 +157,12 @@ func (r *runner) settle(ctx context.Context, with *sides, im *ClaimedImage, away
 	im.Problem = err.Error()
 	switch {
 	case ctx.Err() != nil:
-	case errors.Is(err, inspection.ErrNotFound):
+	case errors.Is(err, inspection.ErrNotFound), errors.Is(err, errOutdated):
 		im.State = ImageMissing
 	case im.Waits >= awayWaits && errors.Is(err, errAway):
 		im.State = ImageUnjudged
 		im.Away = true
-	case im.Waits >= maxWaits || inspection.PanicStack(err) != "":
+	case im.Waits >= maxWaits || inspection.PanicStack(err) != "" || errors.Is(err, inspection.ErrReduced):
 		im.State = ImageUnjudged
 	default: // its node or the bucket is away, or the engine is in trouble
 		im.Pause = r.limits.firstPause << im.Waits
@@ -206,6 +212,11 @@ func (r *runner) compareImage(
 	image inspection.Image,
 ) error {
 	draft, err := r.inspect(ctx, with.draft, im, image)
+	if errors.Is(err, inspection.ErrReduced) && im.Item != "" && with.baseline.Recipe != nil {
+		if _, now := r.inspect(ctx, with.baseline, im, image); errors.Is(now, inspection.ErrReduced) {
+			return fmt.Errorf("%w; %w", err, errOutdated)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -218,6 +229,10 @@ func (r *runner) compareImage(
 		im.Baseline = im.Draft
 	case with.baseline.Recipe != nil:
 		baseline, err := r.inspect(ctx, with.baseline, im, image)
+		if errors.Is(err, inspection.ErrReduced) {
+			im.Problem = "the active revision cannot judge: " + err.Error()
+			break
+		}
 		if err != nil {
 			return err
 		}
@@ -264,7 +279,7 @@ func (r *runner) read(
 
 // inspect judges as the line would with unlimited time. So an image that is at fault gets UNDETERMINED, and an error
 // means that another attempt may succeed.
-func (r *runner) inspect(
+func (s *Service) inspect(
 	ctx context.Context,
 	with inspection.ResolvedRecipe,
 	im *ReplayImage,
@@ -294,11 +309,11 @@ func (r *runner) inspect(
 		job.Recipe = matchingOnlyStated(*with.Recipe)
 	}
 	if err = image.Validate(); err == nil {
-		j, err = r.deps.Engine.Inspect(ctx, job)
+		j, err = s.deps.Engine.Inspect(ctx, job)
 	}
 	switch {
 	case err != nil && inspection.ReasonFor(err).DecidedByRule():
-		return inspection.ErrorJudgement(job, err, r.deps.Node, r.deps.Store.WallClock()), nil
+		return inspection.ErrorJudgement(job, err, s.deps.Node, s.deps.Store.WallClock()), nil
 	case err == nil && j.Source == inspection.SourceFallback:
 		return j, fmt.Errorf("not all regions were judged: %s", j.Detail)
 	case err == nil && im.Item != "":

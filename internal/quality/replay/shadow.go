@@ -153,6 +153,7 @@ func (r *runner) judgeLive(ctx context.Context, s *shadow, with *sides) {
 // image, because the line may keep none.
 func (r *runner) settleLive(ctx context.Context, s *shadow, with *sides, f *inspection.Result) ReplayImage {
 	image := f.Frame.Image
+	f.Image = image.Info() // the record may describe a reduced image
 	f.Image.State = inspection.ImagePending
 	im := imageOfResult(*f, s.Baseline)
 	im.Image.State = inspection.ImageShed

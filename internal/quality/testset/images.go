@@ -98,16 +98,10 @@ func (s *Service) KeepForGood(ctx context.Context, im inspection.Image) (inspect
 
 func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Duration) (inspection.ImageInfo, error) {
 	digest, err := s.store.PutTestImage(ctx, im.Data.Bytes(), keep)
-	return inspection.ImageInfo{
-		Format:      im.Format,
-		PixelFormat: im.PixelFormat,
-		Width:       im.Width,
-		Height:      im.Height,
-		Stride:      im.Stride,
-		Size:        int64(im.Data.Len()),
-		SHA256:      digest,
-		State:       inspection.ImageKept,
-	}, err
+	info := im.Info()
+	info.SHA256 = digest
+	info.State = inspection.ImageKept
+	return info, err
 }
 
 // keepImages copies and sweeps images until ctx ends.

@@ -161,6 +161,10 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 	if im.Format == inspection.FormatJPEG && !convert {
 		ex.extension = ".jpg"
 	}
+	if im.Format == inspection.FormatReduced {
+		convert = true
+		ex.id += ".reduced" // in the names of its image and its labels
+	}
 	set.examples = append(set.examples, ex)
 	if !convert {
 		return "", set.add("images/"+ex.file(), im.Data.Bytes())

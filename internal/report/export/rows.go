@@ -166,6 +166,9 @@ func newResultRow(r inspection.Result) resultRow {
 	if r.Image.Size > 0 {
 		row.Image = r.Image.State.String()
 	}
+	if r.Image.State == inspection.ImageKept && r.Image.Format == inspection.FormatReduced {
+		row.Image = r.Image.Format.String()
+	}
 	if p := poseOf(j); p != nil {
 		row.PoseX = &p.X
 		row.PoseY = &p.Y

@@ -46,6 +46,10 @@ type Host struct {
 
 // ServeImage sends an image as it was received. A name must always mean the same bytes.
 func (h *Host) ServeImage(w http.ResponseWriter, r *http.Request, name string, info inspection.ImageInfo, data []byte) {
+	if info.Format == inspection.FormatReduced {
+		h.Viewer.serveReduced(w, r, name, bytes.NewReader(data))
+		return
+	}
 	w.Header().Set("Vary", "Sec-Fetch-Dest")
 	if err := checkForBrowser(r, bytes.NewReader(data), info, h.MaxPixels); err != nil {
 		h.Errors.WriteHTTP(w, r, err)

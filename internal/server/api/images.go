@@ -1,7 +1,9 @@
 package api
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
 )
@@ -32,6 +35,10 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer func() { _ = content.Close() }()
+	if info.Format == inspection.FormatReduced {
+		s.Viewer.serveReduced(w, r, string(id), content)
+		return
+	}
 	w.Header().Set("Vary", "Sec-Fetch-Dest")
 	if err := checkForBrowser(r, content, info, s.MaxPixels); err != nil {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
@@ -41,10 +48,40 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, content)
 }
 
+// reducedAsPNG returns a reduced image as an ordinary file, at the size of its frame.
+func (v *Viewer) reducedAsPNG(ctx context.Context, data []byte) ([]byte, error) {
+	open := func(context.Context) (inspection.Image, error) {
+		return inspection.Image{Format: inspection.FormatReduced, Data: inspection.NewBuffer(nil, data)}, nil
+	}
+	return v.render(ctx, ImageSource{Key: fmt.Sprintf("%x", sha256.Sum256(data)), Open: open}, nil)
+}
+
+func (v *Viewer) serveReduced(w http.ResponseWriter, r *http.Request, name string, content io.Reader) {
+	data, err := io.ReadAll(content)
+	if err == nil {
+		data, err = v.reducedAsPNG(r.Context(), data)
+	}
+	if err != nil {
+		v.errs.WriteHTTP(w, r, err)
+		return
+	}
+	SetImageHeaders(w.Header(), name, inspection.ImageInfo{Format: inspection.FormatReduced})
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
+}
+
 // handlePNG sends an image's pixels without loss, in a file that can be taught from after the result is gone.
 func (s *ResultService) handlePNG(w http.ResponseWriter, r *http.Request) {
 	var png []byte
 	from, err := s.resultSource(r)
+	open := from.Open
+	from.Open = func(ctx context.Context) (inspection.Image, error) {
+		im, err := open(ctx)
+		if err == nil && im.Format == inspection.FormatReduced {
+			im.Data.Release()
+			return inspection.Image{}, reduced.Lacks("this needs all pixels")
+		}
+		return im, err
+	}
 	if err == nil {
 		png, err = s.Viewer.render(r.Context(), from, nil)
 	}
@@ -99,6 +136,9 @@ func SetImageHeaders(h http.Header, name string, info inspection.ImageInfo) {
 	case inspection.FormatPNG:
 		contentType = "image/png"
 		extension = "png"
+	case inspection.FormatReduced:
+		contentType = "image/png"
+		extension = "reduced.png"
 	case inspection.FormatUnknown: // an unreadable image is stored too
 	case inspection.FormatRaw:
 		h.Set("X-Image-Width", strconv.Itoa(info.Width))

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -57,6 +58,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Streams:        uint32(max(s.Load.OpenStreams(), 0)),
 		InFlight:       uint32(max(s.Load.FramesInFlight(), 0)),
 		Alarms:         s.Alarms(ctx),
+		Memory:         fromMemory(st.Memory),
 		Storage: &assayv1.Storage{
 			Directory:        st.Storage.Directory,
 			FreeBytes:        st.Storage.Free,
@@ -72,4 +74,13 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Stations: s.Readiness.readyFlags(ctx),
 		Holders:  visibleHolders(ctx, s.Stations),
 	}, nil
+}
+
+func fromMemory(m inspection.MemoryStatus) *assayv1.Memory {
+	out := &assayv1.Memory{ResidentBytes: uint64(m.Resident), LimitBytes: uint64(m.Limit), Unloaded: m.Unloaded}
+	out.Loaded = map[string]*assayv1.MemoryCost{}
+	for name, cost := range m.Loaded {
+		out.Loaded[name] = &assayv1.MemoryCost{OwnBytes: uint64(cost.Own), SharedBytes: uint64(cost.Shared)}
+	}
+	return out
 }

@@ -98,7 +98,11 @@ func (s *ResultService) GetResult(
 	}
 	resp := &assayv1.GetResultResponse{Result: fromResult(s.Node, res)}
 	if r.GetWithImage() {
-		if resp.Image, err = readImage(ctx, s.Images, id); err != nil {
+		resp.Image, err = readImage(ctx, s.Images, id)
+		if err == nil && resp.Image != nil && res.Image.Format == inspection.FormatReduced && !r.GetAsStored() {
+			resp.Image, err = s.Viewer.reducedAsPNG(ctx, resp.Image)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("image of result %s: %w", id, err)
 		}
 	}

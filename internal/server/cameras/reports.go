@@ -119,3 +119,18 @@ func (r *Registry) ListNames() (names []inspection.CameraName) {
 	}
 	return names
 }
+
+// Recipes returns the recipes that the connected cameras of all nodes name, in no order and perhaps more than once.
+func (r *Registry) Recipes() (names []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, camera := range r.cameras {
+		for _, c := range camera.conns {
+			names = append(names, c.currentReport().Recipe)
+		}
+	}
+	for _, c := range r.remoteConns {
+		names = append(names, c.Recipe)
+	}
+	return names
+}

@@ -160,6 +160,7 @@ func (st *stream) receiveHello() error {
 
 	st.helloReceived.Store(true)
 	st.registerCamera(h, report)
+	st.svc.deps.Catalog.Need(st.recipe) // the client may hang up, and come back when it is ready
 
 	lastSent := sentState{
 		peersChanged:  st.svc.deps.Cluster.Changed(),
@@ -235,13 +236,13 @@ func newRecipeSummary(r inspection.RecipeStatus) *assayv1.RecipeSummary {
 		Recipe:   proto.FromRecipeRef(r.Recipe.Ref()),
 		Fallback: proto.FromVerdict(r.Recipe.Fallback),
 		Budget:   proto.FromDuration(r.Recipe.Budget),
-		Ready:    r.Ready,
+		Ready:    r.Warm(),
 	}
 }
 
 // sameSummary reports whether two states of a recipe look the same to a camera.
 func sameSummary(a, b inspection.RecipeStatus) bool {
-	return a.Recipe.Ref() == b.Recipe.Ref() && a.Ready == b.Ready
+	return a.Recipe.Ref() == b.Recipe.Ref() && a.Warm() == b.Warm()
 }
 
 // buildJob makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,

@@ -123,6 +123,7 @@ func (s *PeerService) judge(ctx context.Context, job inspection.Job, answer *ass
 	})
 	if err == nil {
 		answer.Outcome = &assayv1.JudgeResponse_Judgement{Judgement: proto.FromJudgement(j)}
+		answer.ReducedImage = j.Reduced
 	}
 	return err
 }

@@ -40,6 +40,8 @@ type Catalog interface {
 	Resolve(recipe string) (*inspection.Recipe, inspection.ModelRef, error)
 	// Recipes returns every recipe at its current revision, by name.
 	Recipes() []inspection.RecipeStatus
+	// Need has a recipe loaded, if it is known. It must not wait.
+	Need(recipe string)
 }
 
 // JobOrders tracks each station's job order.

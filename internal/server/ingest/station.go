@@ -50,7 +50,7 @@ func (st *stream) holder() inspection.StationHolder {
 func (st *stream) canServe() bool {
 	recipe := cmp.Or(st.recipe, st.currentOrder().Recipe)
 	loading := slices.ContainsFunc(st.svc.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
-		return r.Recipe.Name == recipe && !r.Ready
+		return r.Recipe.Name == recipe && !r.Warm()
 	})
 	return !loading && !st.svc.deps.Recording().DiskFailing
 }

@@ -75,11 +75,11 @@ func (im *Store) uploadOne(ctx context.Context, o Object) error {
 	if err != nil || info.State != inspection.ImageKept {
 		return err
 	}
-	data, err := im.root.ReadFile(info.Ref)
+	data, err := im.readFile(info.Ref, info.Size)
 	if err == nil {
 		err = im.bucket.Put(ctx, o.Name, data, info.SHA256)
 	}
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrChecksum) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrChecksum) || errors.Is(err, errDamaged) {
 		im.log.Error("an image file is gone or damaged, and is not uploaded", "result", o.ID, "error", err)
 		return im.changeStates(ctx, []StateChange{{
 			ID:   o.ID,

@@ -71,7 +71,8 @@ type StateChange struct {
 	From, To inspection.ImageState
 	Ref      string
 	Size     int64  // of the file, where one was written
-	SHA256   string // of the file, where one was written; empty leaves what the row has
+	Saved    int64  // see inspection.ImageInfo; set with SHA256
+	SHA256   string // of the image, where one was written; empty leaves what the row has
 	XXH128   string // of the file; needed to take the image over from another node
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -38,18 +37,10 @@ func (im *Store) reconcilePending(ctx context.Context) error {
 		}
 		changes := make([]StateChange, len(rows))
 		for i, r := range rows {
-			changes[i] = StateChange{
-				ID:   r.ID,
-				From: inspection.ImagePending,
-				To:   inspection.ImageLost,
-			}
-			switch sha256, err := im.verifyFile(r); {
+			switch changes[i], err = im.verifyFile(r); {
 			case err != nil:
 				return fmt.Errorf("read image of result %s: %w", r.ID, err)
-			case sha256 != "":
-				changes[i].To = inspection.ImageKept
-				changes[i].Ref = r.Ref
-				changes[i].SHA256 = sha256
+			case changes[i].To == inspection.ImageKept:
 				kept++
 			default:
 				lost++
@@ -65,26 +56,30 @@ func (im *Store) reconcilePending(ctx context.Context) error {
 	return nil
 }
 
-// verifyFile checks and syncs an image's file and returns its SHA-256. It returns "" if the file is missing or has
-// other content.
-func (im *Store) verifyFile(r File) (string, error) {
-	f, err := im.root.Open(r.Ref)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+// verifyFile checks and syncs the file of a pending image. The image is lost if that is missing or has other content.
+func (im *Store) verifyFile(r File) (StateChange, error) {
+	change := StateChange{ID: r.ID, From: inspection.ImagePending, To: inspection.ImageLost}
+	if file, err := im.root.Stat(r.Ref + compressedSuffix); err == nil {
+		r.Ref += compressedSuffix
+		change.Saved = r.Size - file.Size()
 	}
-	if err != nil {
-		return "", err
+	data, err := im.readFile(r.Ref, r.Size)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errDamaged) {
+		return change, nil
 	}
-	defer func() { _ = f.Close() }()
 	hashes := newChecksums()
-	n, err := io.Copy(hashes, f)
-	if err != nil || n != r.Size || hashes.xxh128() != r.XXH128 {
-		return "", err
+	_, _ = hashes.Write(data) // never fails
+	if err != nil || int64(len(data)) != r.Size || hashes.xxh128() != r.XXH128 && !IsReduced(r.Ref) {
+		return change, err
 	}
-	if err := f.Sync(); err != nil {
-		return "", err
+	f, err := im.root.Open(r.Ref)
+	if err != nil {
+		return change, err
 	}
-	return hashes.sha256(), im.makeDayDir(path.Dir(r.Ref))
+	change.To = inspection.ImageKept
+	change.Ref = r.Ref
+	change.SHA256 = hashes.sha256()
+	return change, errors.Join(f.Sync(), f.Close(), im.makeDayDir(path.Dir(r.Ref)))
 }
 
 // CheckFiles compares rows and files. A kept image without a file of the right size is marked lost, and orphan files

@@ -1,6 +1,7 @@
 package images
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +30,7 @@ type Config struct {
 	SyncEvery  time.Duration // how long an image may wait for its group to be synced; 0 means 50 ms
 	Budget     int64         // bytes that images may take; 0 means no limit
 	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
+	Compress   bool          // raw and reduced images are compressed on disk; Open and the bucket give their own bytes
 	// ReserveSize is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
 	ReserveSize int64
 	RetainEvery time.Duration // how often retention runs; 0 means a minute
@@ -279,12 +282,12 @@ func (im *Store) openKept(
 	id inspection.ResultID,
 	info inspection.ImageInfo,
 ) (io.ReadSeekCloser, inspection.ImageInfo, error) {
-	f, err := im.root.Open(info.Ref)
-	if errors.Is(err, fs.ErrNotExist) {
+	f, err := im.openFile(info)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errDamaged) {
 		if info, err = im.readLocalInfo(ctx, id); err != nil {
 			return nil, info, err
 		}
-		im.log.Error("an image that was kept is gone: somebody removed it from the data directory",
+		im.log.Error("an image that was kept is gone: somebody removed it from the data directory, or it is damaged",
 			"result", id, "file", info.Ref)
 		err := im.changeStates(ctx, []StateChange{{ID: id, From: inspection.ImageKept, To: inspection.ImageLost}})
 		if err != nil {
@@ -305,4 +308,15 @@ func (im *Store) openKept(
 // Path returns an image's path below the images folder, by UTC day of receipt.
 func Path(id inspection.ResultID, received time.Time, format inspection.ImageFormat) string {
 	return path.Join(received.UTC().Format("2006/01/02"), string(id)+"."+format.String())
+}
+
+// IsReduced reports whether a path is that of a reduced image. Its bytes do not have the XXH128 of the frame.
+func IsReduced(ref string) bool { return strings.Contains(ref, "."+inspection.FormatReduced.String()) }
+
+func (im *Store) openFile(info inspection.ImageInfo) (io.ReadSeekCloser, error) {
+	if info.Saved == 0 {
+		return im.root.Open(info.Ref)
+	}
+	data, err := im.readFile(info.Ref, info.Size)
+	return memoryFile{bytes.NewReader(data)}, err
 }

@@ -162,21 +162,33 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 			_ = im.root.Remove(w.tmp)
 		}
 	}()
-	if err := writeImage(w.file, p.Data.Bytes()); err != nil {
+	file := p.Data.Bytes()
+	if im.cfg.Compress && !im.isBehind(p) {
+		file = compress(p.Info, file)
+	}
+	if err := writeImage(w.file, file); err != nil {
 		return w, err
 	}
-	w.size = int64(p.Data.Len())
+	w.size = int64(len(file))
 	// After the write, so that the check notices a camera that has changed its shared memory meanwhile.
 	hashes := newChecksums()
 	for part := range slices.Chunk(p.Data.Bytes(), 256<<10) { // a chunk stays in the CPU cache
 		_, _ = hashes.Write(part) // never fails
 	}
-	if got := hashes.xxh128(); w.size != p.Info.Size || got != p.Info.XXH128 {
+	got := hashes.xxh128()
+	if int64(p.Data.Len()) != p.Info.Size || got != p.Info.XXH128 && p.Info.Format != inspection.FormatReduced {
 		return w, fmt.Errorf("%w: %d bytes with %s, the result says %d with %s",
-			errDigest, w.size, got, p.Info.Size, p.Info.XXH128)
+			errDigest, p.Data.Len(), got, p.Info.Size, p.Info.XXH128)
 	}
 	w.sha256 = hashes.sha256()
 	return w, nil
+}
+
+// isBehind reports whether so many images wait behind p that compressing it could cost one of them its place.
+func (im *Store) isBehind(p Pending) bool {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	return im.queue.bytes-p.Info.Size > im.cfg.QueueBytes/4
 }
 
 // writeImage writes data into a new file.
@@ -193,6 +205,10 @@ func (g *writeGroup) finish() {
 	dirs := map[string][]StateChange{}
 	for _, w := range g.files {
 		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
+		saved := w.image.Info.Size - w.size
+		if saved > 0 {
+			ref += compressedSuffix
+		}
 		if err := g.im.syncAndRename(w, ref); err != nil {
 			_ = g.im.root.Remove(w.tmp)
 			g.handleError(w.image, err)
@@ -208,6 +224,7 @@ func (g *writeGroup) finish() {
 			To:     inspection.ImageKept,
 			Ref:    ref,
 			Size:   w.size,
+			Saved:  saved,
 			SHA256: w.sha256,
 			XXH128: w.image.Info.XXH128,
 		})

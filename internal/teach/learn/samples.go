@@ -102,6 +102,8 @@ func (s *Service) recordedSample(ctx context.Context, id inspection.ResultID, l 
 	decided := newFrame(r, s.noRead())
 	f := frame{Frame: decided.Frame, part: decided.part, boxes: l.Boxes}
 	switch {
+	case r.Image.Format == inspection.FormatReduced: // a new model has its own input, and its recipe its own limits
+		return f, refusal("only a reduced image of result %s was kept: capture the part in setup mode", id)
 	case l.Defective && decided.label == good:
 		return f, refusal("an operator judged result %s (serial %q) good: correct that decision, or leave it out",
 			id, r.Frame.Serial)

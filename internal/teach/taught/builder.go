@@ -8,7 +8,10 @@ import (
 )
 
 // builder collects the nodes and weights of a graph. Its methods take and return tensor names.
-type builder struct{ onnx.Extension }
+type builder struct {
+	onnx.Extension
+	backbone onnx.Backbone
+}
 
 type attrs = map[string]any
 
@@ -86,7 +89,7 @@ func (b *builder) output(name, x string, shape ...int) {
 		Inputs:  []string{x, b.ints(shape...)},
 		Outputs: []string{name},
 	})
-	b.Outputs = append(b.Outputs, onnx.Tensor{Name: name, Type: "float32", Shape: int64s(shape)})
+	b.Outputs = append(b.Outputs, floatTensor(name, shape...))
 }
 
 func int64s(values []int) []int64 {
@@ -95,4 +98,8 @@ func int64s(values []int) []int64 {
 		out[i] = int64(v)
 	}
 	return out
+}
+
+func floatTensor(name string, shape ...int) onnx.Tensor {
+	return onnx.Tensor{Name: name, Type: "float32", Shape: int64s(shape)}
 }

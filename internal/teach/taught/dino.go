@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -20,7 +21,7 @@ const (
 	dinoHeads  = 6
 	dinoStride = 14 // side of a patch, px
 
-	// Every graph holds the checkpoint's weights unchanged, under this prefix. So the next version of a model can be
+	// Every float graph holds the checkpoint's weights unchanged, under this prefix. So the next version of a model can be
 	// built from the last one.
 	dinoPrefix = "dinov2/"
 	digestKey  = "assay.taught.dinov2.sha256"
@@ -113,7 +114,7 @@ func ReadDINO(file []byte) (*DINO, error) {
 // is [n, patches, width]. The input is not square, so that a comparison with the reference shows swapped axes.
 func (d *DINO) File() ([]byte, error) {
 	const rows, columns = 14, 19
-	b := dinoBuilder{&builder{}, d, rows, columns}
+	b := dinoBuilder{builder: &builder{}, DINO: d, rows: rows, columns: columns}
 	image := b.input(floatInput, models.Float32, -1, 3, rows*dinoStride, columns*dinoStride)
 	b.output(TensorOutput, b.encode(image)[1], -1, rows*columns, d.width)
 	b.Metadata = map[string]string{digestKey: d.digest, "license": "facebook/dinov2-small, Apache-2.0"}
@@ -126,12 +127,27 @@ type dinoBuilder struct {
 	*builder
 	*DINO
 	rows, columns int
+	inInt8        bool
 }
 
 func (b dinoBuilder) weight(name string) string {
 	w := b.weights[name]
 	w.Name = dinoPrefix + name
 	return b.constant(w)
+}
+
+// putWeightsFirst lets all files of one precision begin their weights with the same bytes.
+func (b dinoBuilder) putWeightsFirst() {
+	var shared, own []onnx.Weight
+	for _, w := range b.Weights {
+		if strings.HasPrefix(w.Name, dinoPrefix) {
+			shared = append(shared, w)
+		} else {
+			own = append(own, w)
+		}
+	}
+	b.Weights = slices.Concat(shared, own)
+	b.backbone.Weights = len(shared)
 }
 
 // adapt converts the input of the small backbone. At 14/16 of its size, both backbones have the same grid.
@@ -155,23 +171,33 @@ func (b dinoBuilder) encode(image string) (maps []string) {
 	gain := b.weight("layernorm.weight")
 	bias := b.weight("layernorm.bias")
 	x := b.embed(image)
+	b.backbone = onnx.Backbone{Inputs: []onnx.Tensor{floatTensor(x, -1, b.tokens(), b.width)}}
+	// The layers take the number of tokens from their input, so that models of all sizes have the same ones.
+	count := b.slice(b.op("Shape", x), 0, 1, 2)
+	byHead := b.opWith("Concat", attrs{"axis": 0}, b.ints(-1), count, b.ints(dinoHeads, b.width/dinoHeads))
+	byImage := b.opWith("Concat", attrs{"axis": 0}, b.ints(-1), count, b.ints(b.width))
+	x = b.reshape(x, -1, b.width)
 	for i := range dinoLayers {
 		layer := layerName(i)
-		y := b.attention(b.norm(x, layer+"norm1"), layer+"attention.")
+		y := b.operand(b.attention(b.operand(b.norm(x, layer+"norm1")), layer+"attention.", byHead))
 		x = b.op("Add", x, b.linear(y, layer+"attention.output.dense", b.weight(layer+"layer_scale1.lambda1")))
-		y = b.gelu(b.linear(b.norm(x, layer+"norm2"), layer+"mlp.fc1", ""))
+		mlp := b
+		mlp.inInt8 = b.inInt8 && i > 0 // the first one's outliers would cause most of the rounding error
+		y = mlp.operand(b.gelu(b.linear(mlp.operand(b.norm(x, layer+"norm2")), layer+"mlp.fc1", "")))
 		x = b.op("Add", x, b.linear(y, layer+"mlp.fc2", b.weight(layer+"layer_scale2.lambda1")))
 		if i+1 == dinoMiddle || i+1 == dinoLayers {
-			tokens := b.reshape(b.normBy(x, gain, bias), -1, b.tokens(), b.width)
+			tokens := b.op("Reshape", b.normBy(x, gain, bias), byImage)
+			b.backbone.Outputs = append(b.backbone.Outputs, floatTensor(tokens, -1, b.tokens(), b.width))
 			maps = append(maps, b.slice(tokens, 1, 1, b.tokens()))
 		}
 	}
+	b.putWeightsFirst()
 	return maps
 }
 
 func (b dinoBuilder) tokens() int { return 1 + b.rows*b.columns }
 
-// embed returns the class token and the patch tokens of each image: [n * tokens, width].
+// embed returns the class token and the patch tokens of each image: [n, tokens, width].
 func (b dinoBuilder) embed(image string) string {
 	flatten := func(x string) string {
 		return b.transpose(b.reshape(x, -1, b.width, b.rows*b.columns), 0, 2, 1)
@@ -186,14 +212,13 @@ func (b dinoBuilder) embed(image string) string {
 	x := b.opWith("Conv", attrs{"strides": []int{dinoStride, dinoStride}},
 		image, b.weight(projection+".weight"), b.weight(projection+".bias"))
 	x = b.op("Pad", flatten(x), b.ints(0, 1, 0, 0, 0, 0)) // a row of zeros for the class token
-	return b.reshape(b.op("Add", x, fixed), -1, b.width)
+	return b.op("Add", x, fixed)
 }
 
-func (b dinoBuilder) attention(x, prefix string) string {
+func (b dinoBuilder) attention(x operand, prefix, byHead string) string {
 	headWidth := b.width / dinoHeads
 	heads := func(name, gain string, perm ...int) string {
-		return b.transpose(b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, headWidth),
-			perm...)
+		return b.transpose(b.op("Reshape", b.linear(x, prefix+"attention."+name, gain), byHead), perm...)
 	}
 	query := heads("query", b.scalar(1/math.Sqrt(float64(headWidth))), 0, 2, 1, 3)
 	weights := b.op("Softmax", b.op("MatMul", query, heads("key", "", 0, 2, 3, 1)))
@@ -201,14 +226,19 @@ func (b dinoBuilder) attention(x, prefix string) string {
 }
 
 // linear is a dense layer. gain, if not empty, scales its outputs at no cost.
-func (b dinoBuilder) linear(x, name, gain string) string {
-	w := b.weight(name + ".weight")
+func (b dinoBuilder) linear(x operand, name, gain string) string {
 	bias := b.weight(name + ".bias")
 	if gain != "" {
-		w = b.op("Mul", w, b.reshape(gain, -1, 1))
 		bias = b.op("Mul", bias, gain)
 	}
-	return b.opWith("Gemm", attrs{"transB": 1}, x, w, bias)
+	if x.scale != "" {
+		return b.op("Add", b.int8Product(x, name+".weight", gain), bias)
+	}
+	w := b.weight(name + ".weight")
+	if gain != "" {
+		w = b.op("Mul", w, b.reshape(gain, -1, 1))
+	}
+	return b.opWith("Gemm", attrs{"transB": 1}, x.values, w, bias)
 }
 
 func (b dinoBuilder) norm(x, name string) string {

@@ -48,7 +48,7 @@ type Extractor struct {
 	Size Size
 	DINO *DINO // nil: grade standard
 	Mask Mask
-	// Int8 runs the small backbone and the search in int8. Its features differ from the float ones, so a memory bank
+	// Int8 runs the backbones and the search in int8. Its features differ from the float ones, so a memory bank
 	// serves only the kind that made it.
 	Int8 bool
 	// Labelled says that a classifier is trained or run, so that the maps of LabelMaps are needed.
@@ -178,7 +178,10 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	b.Metadata = map[string]string{"assay.taught.threshold": strconv.FormatFloat(s.Threshold, 'g', 6, 64)}
 	if e.DINO != nil {
 		b.Metadata[digestKey] = e.DINO.digest
+	} else if err := e.markSmallBackbone(b); err != nil {
+		return nil, err
 	}
+	b.Metadata[onnx.BackboneKey] = b.backbone.String()
 	return e.finish(b, e.DINO == nil)
 }
 
@@ -274,7 +277,7 @@ func (e Extractor) extract(b *builder, small bool) []string {
 		features[0] = patches(b.opWith("AveragePool", pooling, "features"))
 	}
 	if e.DINO != nil {
-		d := dinoBuilder{b, e.DINO, e.Size.rows(), e.Size.columns()}
+		d := dinoBuilder{b, e.DINO, e.Size.rows(), e.Size.columns(), e.Int8}
 		for _, x := range d.encode(d.adapt(floatInput)) {
 			features = append(features, unit(x))
 		}
@@ -293,8 +296,25 @@ func (e Extractor) finish(b *builder, small bool) ([]byte, error) {
 	if !small {
 		return onnx.Extend(onnx.Empty("taught"), b.Extension)
 	}
+	return onnx.Extend(e.smallBackbone(), b.Extension)
+}
+
+func (e Extractor) smallBackbone() []byte {
 	if e.Int8 {
-		return onnx.Extend(int8Backbone, b.Extension)
+		return int8Backbone
 	}
-	return onnx.Extend(backbone, b.Extension)
+	return backbone
+}
+
+func (e Extractor) markSmallBackbone(b *builder) error {
+	file, err := onnx.Read(e.smallBackbone())
+	if err != nil {
+		return err
+	}
+	b.backbone = onnx.Backbone{
+		Inputs:  []onnx.Tensor{floatTensor(floatInput, -1, 3, e.Size.Height, e.Size.Width)},
+		Outputs: []onnx.Tensor{floatTensor("features", -1, Channels, e.Size.rows(), e.Size.columns())},
+		Weights: file.Weights,
+	}
+	return nil
 }

@@ -253,6 +253,7 @@ type GetStatusResponse struct {
 	Holders []*StationHolder `protobuf:"bytes,31,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The CPU and each device that models.providers selects. They do not affect ready.
 	Devices       []*Device `protobuf:"bytes,13,rep,name=devices,proto3" json:"devices,omitempty"`
+	Memory        *Memory   `protobuf:"bytes,15,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -420,6 +421,139 @@ func (x *GetStatusResponse) GetDevices() []*Device {
 	return nil
 }
 
+func (x *GetStatusResponse) GetMemory() *Memory {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// The node's main memory.
+type Memory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ResidentBytes uint64                 `protobuf:"varint,1,opt,name=resident_bytes,json=residentBytes,proto3" json:"resident_bytes,omitempty"`
+	// See models.memory_limit.
+	LimitBytes uint64 `protobuf:"varint,2,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
+	// By the name of a recipe.
+	Loaded map[string]*MemoryCost `protobuf:"bytes,3,rep,name=loaded,proto3" json:"loaded,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Recipes that are loaded when a job order, a camera or a frame names them, or when there is room.
+	Unloaded      []string `protobuf:"bytes,4,rep,name=unloaded,proto3" json:"unloaded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Memory) Reset() {
+	*x = Memory{}
+	mi := &file_assay_v1_node_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Memory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Memory) ProtoMessage() {}
+
+func (x *Memory) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Memory.ProtoReflect.Descriptor instead.
+func (*Memory) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Memory) GetResidentBytes() uint64 {
+	if x != nil {
+		return x.ResidentBytes
+	}
+	return 0
+}
+
+func (x *Memory) GetLimitBytes() uint64 {
+	if x != nil {
+		return x.LimitBytes
+	}
+	return 0
+}
+
+func (x *Memory) GetLoaded() map[string]*MemoryCost {
+	if x != nil {
+		return x.Loaded
+	}
+	return nil
+}
+
+func (x *Memory) GetUnloaded() []string {
+	if x != nil {
+		return x.Unloaded
+	}
+	return nil
+}
+
+// An estimate of what a recipe holds: weights, tensors and templates.
+type MemoryCost struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	OwnBytes uint64                 `protobuf:"varint,1,opt,name=own_bytes,json=ownBytes,proto3" json:"own_bytes,omitempty"`
+	// Its backbone, which all taught models of a grade hold together.
+	SharedBytes   uint64 `protobuf:"varint,2,opt,name=shared_bytes,json=sharedBytes,proto3" json:"shared_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryCost) Reset() {
+	*x = MemoryCost{}
+	mi := &file_assay_v1_node_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryCost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryCost) ProtoMessage() {}
+
+func (x *MemoryCost) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryCost.ProtoReflect.Descriptor instead.
+func (*MemoryCost) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *MemoryCost) GetOwnBytes() uint64 {
+	if x != nil {
+		return x.OwnBytes
+	}
+	return 0
+}
+
+func (x *MemoryCost) GetSharedBytes() uint64 {
+	if x != nil {
+		return x.SharedBytes
+	}
+	return 0
+}
+
 // A station's ready flag, as the PLC and MQTT get it from this node.
 type StationStatus struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -437,7 +571,7 @@ type StationStatus struct {
 
 func (x *StationStatus) Reset() {
 	*x = StationStatus{}
-	mi := &file_assay_v1_node_proto_msgTypes[5]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +583,7 @@ func (x *StationStatus) String() string {
 func (*StationStatus) ProtoMessage() {}
 
 func (x *StationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[5]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +596,7 @@ func (x *StationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationStatus.ProtoReflect.Descriptor instead.
 func (*StationStatus) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StationStatus) GetLine() string {
@@ -522,7 +656,7 @@ type Storage struct {
 
 func (x *Storage) Reset() {
 	*x = Storage{}
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +668,7 @@ func (x *Storage) String() string {
 func (*Storage) ProtoMessage() {}
 
 func (x *Storage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +681,7 @@ func (x *Storage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Storage.ProtoReflect.Descriptor instead.
 func (*Storage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Storage) GetDirectory() string {
@@ -628,7 +762,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06member\x18\x02 \x01(\v2\x10.assay.v1.MemberR\x06member\x123\n" +
 	"\x06status\x18\x03 \x01(\v2\x1b.assay.v1.GetStatusResponseR\x06status\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\"\x12\n" +
-	"\x10GetStatusRequest\"\xdb\a\n" +
+	"\x10GetStatusRequest\"\x85\b\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -649,7 +783,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\areasons\x18\f \x03(\tR\areasons\x123\n" +
 	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x121\n" +
 	"\aholders\x18\x1f \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12*\n" +
-	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x1a9\n" +
+	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x12(\n" +
+	"\x06memory\x18\x0f \x01(\v2\x10.assay.v1.MemoryR\x06memory\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
@@ -658,7 +793,20 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x81\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf3\x01\n" +
+	"\x06Memory\x12%\n" +
+	"\x0eresident_bytes\x18\x01 \x01(\x04R\rresidentBytes\x12\x1f\n" +
+	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
+	"limitBytes\x124\n" +
+	"\x06loaded\x18\x03 \x03(\v2\x1c.assay.v1.Memory.LoadedEntryR\x06loaded\x12\x1a\n" +
+	"\bunloaded\x18\x04 \x03(\tR\bunloaded\x1aO\n" +
+	"\vLoadedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
+	"\x05value\x18\x02 \x01(\v2\x14.assay.v1.MemoryCostR\x05value:\x028\x01\"L\n" +
+	"\n" +
+	"MemoryCost\x12\x1b\n" +
+	"\town_bytes\x18\x01 \x01(\x04R\bownBytes\x12!\n" +
+	"\fshared_bytes\x18\x02 \x01(\x04R\vsharedBytes\"\x81\x01\n" +
 	"\rStationStatus\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x14\n" +
@@ -700,50 +848,56 @@ func file_assay_v1_node_proto_rawDescGZIP() []byte {
 	return file_assay_v1_node_proto_rawDescData
 }
 
-var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_assay_v1_node_proto_goTypes = []any{
 	(*ListNodesRequest)(nil),    // 0: assay.v1.ListNodesRequest
 	(*ListNodesResponse)(nil),   // 1: assay.v1.ListNodesResponse
 	(*NodeReport)(nil),          // 2: assay.v1.NodeReport
 	(*GetStatusRequest)(nil),    // 3: assay.v1.GetStatusRequest
 	(*GetStatusResponse)(nil),   // 4: assay.v1.GetStatusResponse
-	(*StationStatus)(nil),       // 5: assay.v1.StationStatus
-	(*Storage)(nil),             // 6: assay.v1.Storage
-	nil,                         // 7: assay.v1.GetStatusResponse.FramesEntry
-	nil,                         // 8: assay.v1.GetStatusResponse.JudgedByEntry
-	nil,                         // 9: assay.v1.GetStatusResponse.LibrariesEntry
-	nil,                         // 10: assay.v1.Storage.ImagesEntry
-	(*Member)(nil),              // 11: assay.v1.Member
-	(*durationpb.Duration)(nil), // 12: google.protobuf.Duration
-	(*Alarm)(nil),               // 13: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 14: assay.v1.WaitingBoard
-	(*StationHolder)(nil),       // 15: assay.v1.StationHolder
-	(*Device)(nil),              // 16: assay.v1.Device
+	(*Memory)(nil),              // 5: assay.v1.Memory
+	(*MemoryCost)(nil),          // 6: assay.v1.MemoryCost
+	(*StationStatus)(nil),       // 7: assay.v1.StationStatus
+	(*Storage)(nil),             // 8: assay.v1.Storage
+	nil,                         // 9: assay.v1.GetStatusResponse.FramesEntry
+	nil,                         // 10: assay.v1.GetStatusResponse.JudgedByEntry
+	nil,                         // 11: assay.v1.GetStatusResponse.LibrariesEntry
+	nil,                         // 12: assay.v1.Memory.LoadedEntry
+	nil,                         // 13: assay.v1.Storage.ImagesEntry
+	(*Member)(nil),              // 14: assay.v1.Member
+	(*durationpb.Duration)(nil), // 15: google.protobuf.Duration
+	(*Alarm)(nil),               // 16: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 17: assay.v1.WaitingBoard
+	(*StationHolder)(nil),       // 18: assay.v1.StationHolder
+	(*Device)(nil),              // 19: assay.v1.Device
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
-	11, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
+	14, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
 	4,  // 2: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
-	12, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	6,  // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	7,  // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	8,  // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
-	13, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	14, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	9,  // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	5,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	15, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
-	16, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	10, // 13: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	3,  // 14: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	0,  // 15: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
-	4,  // 16: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	1,  // 17: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
-	16, // [16:18] is the sub-list for method output_type
-	14, // [14:16] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	15, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	8,  // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	9,  // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	10, // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
+	16, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	17, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	11, // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	7,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	18, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	19, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	5,  // 13: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
+	12, // 14: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
+	13, // 15: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	6,  // 16: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
+	3,  // 17: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	0,  // 18: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	4,  // 19: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	1,  // 20: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	19, // [19:21] is the sub-list for method output_type
+	17, // [17:19] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -757,14 +911,14 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_members_proto_init()
 	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
+	file_assay_v1_node_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_node_proto_rawDesc), len(file_assay_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,7 +37,7 @@ type Recipe struct {
 	Views []string `protobuf:"bytes,6,rep,name=views,proto3" json:"views,omitempty"`
 	// Keys of its templates.
 	References []string `protobuf:"bytes,7,rep,name=references,proto3" json:"references,omitempty"`
-	// Its model is warm: frames are judged.
+	// Frames are judged. If no station uses the recipe, the first one may wait for its model: see Memory.unloaded.
 	Ready bool `protobuf:"varint,8,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Why it is not ready, or why its file on this node is not used.
 	Message string `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`

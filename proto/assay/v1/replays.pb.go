@@ -544,6 +544,121 @@ func (x *StartReplayResponse) GetReplays() []*Replay {
 	return nil
 }
 
+// The fields are as in StartReplayRequest.
+type PreviewReplayRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Draft         string                 `protobuf:"bytes,1,opt,name=draft,proto3" json:"draft,omitempty"`
+	Recipe        string                 `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	Filter        *ReplayFilter          `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewReplayRequest) Reset() {
+	*x = PreviewReplayRequest{}
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewReplayRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewReplayRequest) ProtoMessage() {}
+
+func (x *PreviewReplayRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewReplayRequest.ProtoReflect.Descriptor instead.
+func (*PreviewReplayRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *PreviewReplayRequest) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
+}
+
+func (x *PreviewReplayRequest) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *PreviewReplayRequest) GetFilter() *ReplayFilter {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+type PreviewReplayResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Frames of which only a reduced image is kept.
+	Reduced int32 `protobuf:"varint,1,opt,name=reduced,proto3" json:"reduced,omitempty"`
+	// Those of them that the replay cannot judge.
+	Unjudged      int32 `protobuf:"varint,2,opt,name=unjudged,proto3" json:"unjudged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewReplayResponse) Reset() {
+	*x = PreviewReplayResponse{}
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewReplayResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewReplayResponse) ProtoMessage() {}
+
+func (x *PreviewReplayResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewReplayResponse.ProtoReflect.Descriptor instead.
+func (*PreviewReplayResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *PreviewReplayResponse) GetReduced() int32 {
+	if x != nil {
+		return x.Reduced
+	}
+	return 0
+}
+
+func (x *PreviewReplayResponse) GetUnjudged() int32 {
+	if x != nil {
+		return x.Unjudged
+	}
+	return 0
+}
+
 type GetReplayRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -555,7 +670,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -567,7 +682,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -580,7 +695,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetReplayRequest) GetId() string {
@@ -606,7 +721,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -618,7 +733,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -631,7 +746,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -656,7 +771,7 @@ type ListReplaysRequest struct {
 
 func (x *ListReplaysRequest) Reset() {
 	*x = ListReplaysRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +783,7 @@ func (x *ListReplaysRequest) String() string {
 func (*ListReplaysRequest) ProtoMessage() {}
 
 func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +796,7 @@ func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysRequest.ProtoReflect.Descriptor instead.
 func (*ListReplaysRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListReplaysRequest) GetRecipe() string {
@@ -723,7 +838,7 @@ type ListReplaysResponse struct {
 
 func (x *ListReplaysResponse) Reset() {
 	*x = ListReplaysResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -735,7 +850,7 @@ func (x *ListReplaysResponse) String() string {
 func (*ListReplaysResponse) ProtoMessage() {}
 
 func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -748,7 +863,7 @@ func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysResponse.ProtoReflect.Descriptor instead.
 func (*ListReplaysResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListReplaysResponse) GetReplays() []*Replay {
@@ -776,7 +891,7 @@ type CancelReplayRequest struct {
 
 func (x *CancelReplayRequest) Reset() {
 	*x = CancelReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +903,7 @@ func (x *CancelReplayRequest) String() string {
 func (*CancelReplayRequest) ProtoMessage() {}
 
 func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +916,7 @@ func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayRequest.ProtoReflect.Descriptor instead.
 func (*CancelReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CancelReplayRequest) GetId() string {
@@ -827,7 +942,7 @@ type CancelReplayResponse struct {
 
 func (x *CancelReplayResponse) Reset() {
 	*x = CancelReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +954,7 @@ func (x *CancelReplayResponse) String() string {
 func (*CancelReplayResponse) ProtoMessage() {}
 
 func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +967,7 @@ func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayResponse.ProtoReflect.Descriptor instead.
 func (*CancelReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelReplayResponse) GetReplay() *Replay {
@@ -877,7 +992,7 @@ type ListReplayImagesRequest struct {
 
 func (x *ListReplayImagesRequest) Reset() {
 	*x = ListReplayImagesRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -889,7 +1004,7 @@ func (x *ListReplayImagesRequest) String() string {
 func (*ListReplayImagesRequest) ProtoMessage() {}
 
 func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -902,7 +1017,7 @@ func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListReplayImagesRequest) GetId() string {
@@ -945,7 +1060,7 @@ type ListReplayImagesResponse struct {
 
 func (x *ListReplayImagesResponse) Reset() {
 	*x = ListReplayImagesResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -957,7 +1072,7 @@ func (x *ListReplayImagesResponse) String() string {
 func (*ListReplayImagesResponse) ProtoMessage() {}
 
 func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -970,7 +1085,7 @@ func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesResponse.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListReplayImagesResponse) GetImages() []*ReplayImage {
@@ -999,7 +1114,7 @@ type ReplaySide struct {
 
 func (x *ReplaySide) Reset() {
 	*x = ReplaySide{}
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +1126,7 @@ func (x *ReplaySide) String() string {
 func (*ReplaySide) ProtoMessage() {}
 
 func (x *ReplaySide) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +1139,7 @@ func (x *ReplaySide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaySide.ProtoReflect.Descriptor instead.
 func (*ReplaySide) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReplaySide) GetRecipe() *RecipeRef {
@@ -1083,7 +1198,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1210,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1223,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Replay) GetId() string {
@@ -1281,7 +1396,7 @@ type ReplayReport struct {
 
 func (x *ReplayReport) Reset() {
 	*x = ReplayReport{}
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1408,7 @@ func (x *ReplayReport) String() string {
 func (*ReplayReport) ProtoMessage() {}
 
 func (x *ReplayReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1421,7 @@ func (x *ReplayReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayReport.ProtoReflect.Descriptor instead.
 func (*ReplayReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReplayReport) GetImages() int32 {
@@ -1393,7 +1508,7 @@ type ReplayComparison struct {
 
 func (x *ReplayComparison) Reset() {
 	*x = ReplayComparison{}
-	mi := &file_assay_v1_replays_proto_msgTypes[18]
+	mi := &file_assay_v1_replays_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1520,7 @@ func (x *ReplayComparison) String() string {
 func (*ReplayComparison) ProtoMessage() {}
 
 func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[18]
+	mi := &file_assay_v1_replays_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1533,7 @@ func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayComparison.ProtoReflect.Descriptor instead.
 func (*ReplayComparison) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReplayComparison) GetGood() int32 {
@@ -1476,7 +1591,7 @@ type ReplayScore struct {
 
 func (x *ReplayScore) Reset() {
 	*x = ReplayScore{}
-	mi := &file_assay_v1_replays_proto_msgTypes[19]
+	mi := &file_assay_v1_replays_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1488,7 +1603,7 @@ func (x *ReplayScore) String() string {
 func (*ReplayScore) ProtoMessage() {}
 
 func (x *ReplayScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[19]
+	mi := &file_assay_v1_replays_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1501,7 +1616,7 @@ func (x *ReplayScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayScore.ProtoReflect.Descriptor instead.
 func (*ReplayScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReplayScore) GetEscapes() *Rate {
@@ -1556,7 +1671,7 @@ type ReplayLatency struct {
 
 func (x *ReplayLatency) Reset() {
 	*x = ReplayLatency{}
-	mi := &file_assay_v1_replays_proto_msgTypes[20]
+	mi := &file_assay_v1_replays_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1683,7 @@ func (x *ReplayLatency) String() string {
 func (*ReplayLatency) ProtoMessage() {}
 
 func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[20]
+	mi := &file_assay_v1_replays_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1696,7 @@ func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayLatency.ProtoReflect.Descriptor instead.
 func (*ReplayLatency) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReplayLatency) GetImages() int32 {
@@ -1658,7 +1773,7 @@ type ReplayImage struct {
 
 func (x *ReplayImage) Reset() {
 	*x = ReplayImage{}
-	mi := &file_assay_v1_replays_proto_msgTypes[21]
+	mi := &file_assay_v1_replays_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1670,7 +1785,7 @@ func (x *ReplayImage) String() string {
 func (*ReplayImage) ProtoMessage() {}
 
 func (x *ReplayImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[21]
+	mi := &file_assay_v1_replays_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1683,7 +1798,7 @@ func (x *ReplayImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayImage.ProtoReflect.Descriptor instead.
 func (*ReplayImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReplayImage) GetName() string {
@@ -1813,7 +1928,14 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x05share\x18\x01 \x01(\x01R\x05share\x121\n" +
 	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\"A\n" +
 	"\x13StartReplayResponse\x12*\n" +
-	"\areplays\x18\x01 \x03(\v2\x10.assay.v1.ReplayR\areplays\"Q\n" +
+	"\areplays\x18\x01 \x03(\v2\x10.assay.v1.ReplayR\areplays\"t\n" +
+	"\x14PreviewReplayRequest\x12\x14\n" +
+	"\x05draft\x18\x01 \x01(\tR\x05draft\x12\x16\n" +
+	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12.\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.assay.v1.ReplayFilterR\x06filter\"M\n" +
+	"\x15PreviewReplayResponse\x12\x18\n" +
+	"\areduced\x18\x01 \x01(\x05R\areduced\x12\x1a\n" +
+	"\bunjudged\x18\x02 \x01(\x05R\bunjudged\"Q\n" +
 	"\x10GetReplayRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12-\n" +
 	"\x04wait\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"=\n" +
@@ -1932,9 +2054,10 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x17REPLAY_IMAGE_STATE_SAME\x10\x02\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_CHANGED\x10\x03\x12\x1e\n" +
 	"\x1aREPLAY_IMAGE_STATE_MISSING\x10\x04\x12\x1f\n" +
-	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\xd1\x05\n" +
+	"\x1bREPLAY_IMAGE_STATE_UNJUDGED\x10\x052\xc8\x06\n" +
 	"\rReplayService\x12j\n" +
-	"\vStartReplay\x12\x1c.assay.v1.StartReplayRequest\x1a\x1d.assay.v1.StartReplayResponse\"\x1e\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/replays\x12f\n" +
+	"\vStartReplay\x12\x1c.assay.v1.StartReplayRequest\x1a\x1d.assay.v1.StartReplayResponse\"\x1e\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x10:\x01*\"\v/v1/replays\x12u\n" +
+	"\rPreviewReplay\x12\x1e.assay.v1.PreviewReplayRequest\x1a\x1f.assay.v1.PreviewReplayResponse\"#\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x15\x12\x13/v1/replays/preview\x12f\n" +
 	"\tGetReplay\x12\x1a.assay.v1.GetReplayRequest\x1a\x1b.assay.v1.GetReplayResponse\" \x8a\xb5\x18\x04\b\x04 \x01\x82\xd3\xe4\x93\x02\x12\x12\x10/v1/replays/{id}\x12e\n" +
 	"\vListReplays\x12\x1c.assay.v1.ListReplaysRequest\x1a\x1d.assay.v1.ListReplaysResponse\"\x19\x8a\xb5\x18\x02\b\x04\x82\xd3\xe4\x93\x02\r\x12\v/v1/replays\x12w\n" +
 	"\fCancelReplay\x12\x1d.assay.v1.CancelReplayRequest\x1a\x1e.assay.v1.CancelReplayResponse\"(\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1c:\x01*\"\x17/v1/replays/{id}/cancel\x12\x80\x01\n" +
@@ -1954,7 +2077,7 @@ func file_assay_v1_replays_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_replays_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_assay_v1_replays_proto_goTypes = []any{
 	(ReplayState)(0),                    // 0: assay.v1.ReplayState
 	(ReplayImageState)(0),               // 1: assay.v1.ReplayImageState
@@ -1965,87 +2088,92 @@ var file_assay_v1_replays_proto_goTypes = []any{
 	(*StartReplayRequest)(nil),          // 6: assay.v1.StartReplayRequest
 	(*LiveReplay)(nil),                  // 7: assay.v1.LiveReplay
 	(*StartReplayResponse)(nil),         // 8: assay.v1.StartReplayResponse
-	(*GetReplayRequest)(nil),            // 9: assay.v1.GetReplayRequest
-	(*GetReplayResponse)(nil),           // 10: assay.v1.GetReplayResponse
-	(*ListReplaysRequest)(nil),          // 11: assay.v1.ListReplaysRequest
-	(*ListReplaysResponse)(nil),         // 12: assay.v1.ListReplaysResponse
-	(*CancelReplayRequest)(nil),         // 13: assay.v1.CancelReplayRequest
-	(*CancelReplayResponse)(nil),        // 14: assay.v1.CancelReplayResponse
-	(*ListReplayImagesRequest)(nil),     // 15: assay.v1.ListReplayImagesRequest
-	(*ListReplayImagesResponse)(nil),    // 16: assay.v1.ListReplayImagesResponse
-	(*ReplaySide)(nil),                  // 17: assay.v1.ReplaySide
-	(*Replay)(nil),                      // 18: assay.v1.Replay
-	(*ReplayReport)(nil),                // 19: assay.v1.ReplayReport
-	(*ReplayComparison)(nil),            // 20: assay.v1.ReplayComparison
-	(*ReplayScore)(nil),                 // 21: assay.v1.ReplayScore
-	(*ReplayLatency)(nil),               // 22: assay.v1.ReplayLatency
-	(*ReplayImage)(nil),                 // 23: assay.v1.ReplayImage
-	(*timestamppb.Timestamp)(nil),       // 24: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),         // 25: google.protobuf.Duration
-	(*RecipeRef)(nil),                   // 26: assay.v1.RecipeRef
-	(*ModelRef)(nil),                    // 27: assay.v1.ModelRef
-	(*Rate)(nil),                        // 28: assay.v1.Rate
-	(Truth)(0),                          // 29: assay.v1.Truth
-	(*Judgement)(nil),                   // 30: assay.v1.Judgement
+	(*PreviewReplayRequest)(nil),        // 9: assay.v1.PreviewReplayRequest
+	(*PreviewReplayResponse)(nil),       // 10: assay.v1.PreviewReplayResponse
+	(*GetReplayRequest)(nil),            // 11: assay.v1.GetReplayRequest
+	(*GetReplayResponse)(nil),           // 12: assay.v1.GetReplayResponse
+	(*ListReplaysRequest)(nil),          // 13: assay.v1.ListReplaysRequest
+	(*ListReplaysResponse)(nil),         // 14: assay.v1.ListReplaysResponse
+	(*CancelReplayRequest)(nil),         // 15: assay.v1.CancelReplayRequest
+	(*CancelReplayResponse)(nil),        // 16: assay.v1.CancelReplayResponse
+	(*ListReplayImagesRequest)(nil),     // 17: assay.v1.ListReplayImagesRequest
+	(*ListReplayImagesResponse)(nil),    // 18: assay.v1.ListReplayImagesResponse
+	(*ReplaySide)(nil),                  // 19: assay.v1.ReplaySide
+	(*Replay)(nil),                      // 20: assay.v1.Replay
+	(*ReplayReport)(nil),                // 21: assay.v1.ReplayReport
+	(*ReplayComparison)(nil),            // 22: assay.v1.ReplayComparison
+	(*ReplayScore)(nil),                 // 23: assay.v1.ReplayScore
+	(*ReplayLatency)(nil),               // 24: assay.v1.ReplayLatency
+	(*ReplayImage)(nil),                 // 25: assay.v1.ReplayImage
+	(*timestamppb.Timestamp)(nil),       // 26: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),         // 27: google.protobuf.Duration
+	(*RecipeRef)(nil),                   // 28: assay.v1.RecipeRef
+	(*ModelRef)(nil),                    // 29: assay.v1.ModelRef
+	(*Rate)(nil),                        // 30: assay.v1.Rate
+	(Truth)(0),                          // 31: assay.v1.Truth
+	(*Judgement)(nil),                   // 32: assay.v1.Judgement
 }
 var file_assay_v1_replays_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListUnprovenRecipesResponse.recipes:type_name -> assay.v1.UnprovenRecipe
-	24, // 1: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
-	24, // 2: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
+	26, // 1: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
+	26, // 2: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
 	5,  // 3: assay.v1.StartReplayRequest.filter:type_name -> assay.v1.ReplayFilter
 	7,  // 4: assay.v1.StartReplayRequest.live:type_name -> assay.v1.LiveReplay
-	25, // 5: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
-	18, // 6: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
-	25, // 7: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
-	18, // 8: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
-	18, // 9: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
-	18, // 10: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
-	1,  // 11: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
-	23, // 12: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
-	26, // 13: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
-	27, // 14: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
-	17, // 15: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
-	17, // 16: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
-	5,  // 17: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
-	0,  // 18: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
-	24, // 19: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
-	24, // 20: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
-	19, // 21: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
-	7,  // 22: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
-	20, // 23: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
-	20, // 24: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
-	20, // 25: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
-	22, // 26: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
-	22, // 27: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
-	21, // 28: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
-	21, // 29: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
-	28, // 30: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
-	28, // 31: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
-	25, // 32: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
-	25, // 33: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
-	25, // 34: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
-	25, // 35: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
-	29, // 36: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
-	1,  // 37: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
-	30, // 38: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
-	30, // 39: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
-	6,  // 40: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
-	9,  // 41: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
-	11, // 42: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
-	13, // 43: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
-	15, // 44: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
-	2,  // 45: assay.v1.ReplayService.ListUnprovenRecipes:input_type -> assay.v1.ListUnprovenRecipesRequest
-	8,  // 46: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
-	10, // 47: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
-	12, // 48: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
-	14, // 49: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
-	16, // 50: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
-	3,  // 51: assay.v1.ReplayService.ListUnprovenRecipes:output_type -> assay.v1.ListUnprovenRecipesResponse
-	46, // [46:52] is the sub-list for method output_type
-	40, // [40:46] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	27, // 5: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
+	20, // 6: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
+	5,  // 7: assay.v1.PreviewReplayRequest.filter:type_name -> assay.v1.ReplayFilter
+	27, // 8: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
+	20, // 9: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
+	20, // 10: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
+	20, // 11: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
+	1,  // 12: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
+	25, // 13: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
+	28, // 14: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
+	29, // 15: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
+	19, // 16: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
+	19, // 17: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
+	5,  // 18: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
+	0,  // 19: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
+	26, // 20: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
+	26, // 21: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
+	21, // 22: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
+	7,  // 23: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
+	22, // 24: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
+	22, // 25: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
+	22, // 26: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
+	24, // 27: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
+	24, // 28: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
+	23, // 29: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
+	23, // 30: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
+	30, // 31: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
+	30, // 32: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
+	27, // 33: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
+	27, // 34: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
+	27, // 35: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
+	27, // 36: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
+	31, // 37: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
+	1,  // 38: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
+	32, // 39: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
+	32, // 40: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
+	6,  // 41: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
+	9,  // 42: assay.v1.ReplayService.PreviewReplay:input_type -> assay.v1.PreviewReplayRequest
+	11, // 43: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
+	13, // 44: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
+	15, // 45: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
+	17, // 46: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
+	2,  // 47: assay.v1.ReplayService.ListUnprovenRecipes:input_type -> assay.v1.ListUnprovenRecipesRequest
+	8,  // 48: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
+	10, // 49: assay.v1.ReplayService.PreviewReplay:output_type -> assay.v1.PreviewReplayResponse
+	12, // 50: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
+	14, // 51: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
+	16, // 52: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
+	18, // 53: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
+	3,  // 54: assay.v1.ReplayService.ListUnprovenRecipes:output_type -> assay.v1.ListUnprovenRecipesResponse
+	48, // [48:55] is the sub-list for method output_type
+	41, // [41:48] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_replays_proto_init() }
@@ -2062,7 +2190,7 @@ func file_assay_v1_replays_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_replays_proto_rawDesc), len(file_assay_v1_replays_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

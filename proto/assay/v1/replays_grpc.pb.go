@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	ReplayService_StartReplay_FullMethodName         = "/assay.v1.ReplayService/StartReplay"
+	ReplayService_PreviewReplay_FullMethodName       = "/assay.v1.ReplayService/PreviewReplay"
 	ReplayService_GetReplay_FullMethodName           = "/assay.v1.ReplayService/GetReplay"
 	ReplayService_ListReplays_FullMethodName         = "/assay.v1.ReplayService/ListReplays"
 	ReplayService_CancelReplay_FullMethodName        = "/assay.v1.ReplayService/CancelReplay"
@@ -35,6 +36,8 @@ const (
 type ReplayServiceClient interface {
 	// Starts one replay for each recipe that the draft changes, and returns at once.
 	StartReplay(ctx context.Context, in *StartReplayRequest, opts ...grpc.CallOption) (*StartReplayResponse, error)
+	// Counts the frames of a filter that a replay would leave unjudged, because their reduced images lack pixels.
+	PreviewReplay(ctx context.Context, in *PreviewReplayRequest, opts ...grpc.CallOption) (*PreviewReplayResponse, error)
 	// Returns progress and report. It can wait for the end.
 	GetReplay(ctx context.Context, in *GetReplayRequest, opts ...grpc.CallOption) (*GetReplayResponse, error)
 	// Returns a page of replays, the newest first.
@@ -59,6 +62,16 @@ func (c *replayServiceClient) StartReplay(ctx context.Context, in *StartReplayRe
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(StartReplayResponse)
 	err := c.cc.Invoke(ctx, ReplayService_StartReplay_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *replayServiceClient) PreviewReplay(ctx context.Context, in *PreviewReplayRequest, opts ...grpc.CallOption) (*PreviewReplayResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewReplayResponse)
+	err := c.cc.Invoke(ctx, ReplayService_PreviewReplay_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -123,6 +136,8 @@ func (c *replayServiceClient) ListUnprovenRecipes(ctx context.Context, in *ListU
 type ReplayServiceServer interface {
 	// Starts one replay for each recipe that the draft changes, and returns at once.
 	StartReplay(context.Context, *StartReplayRequest) (*StartReplayResponse, error)
+	// Counts the frames of a filter that a replay would leave unjudged, because their reduced images lack pixels.
+	PreviewReplay(context.Context, *PreviewReplayRequest) (*PreviewReplayResponse, error)
 	// Returns progress and report. It can wait for the end.
 	GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error)
 	// Returns a page of replays, the newest first.
@@ -145,6 +160,9 @@ type UnimplementedReplayServiceServer struct{}
 
 func (UnimplementedReplayServiceServer) StartReplay(context.Context, *StartReplayRequest) (*StartReplayResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method StartReplay not implemented")
+}
+func (UnimplementedReplayServiceServer) PreviewReplay(context.Context, *PreviewReplayRequest) (*PreviewReplayResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewReplay not implemented")
 }
 func (UnimplementedReplayServiceServer) GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetReplay not implemented")
@@ -196,6 +214,24 @@ func _ReplayService_StartReplay_Handler(srv interface{}, ctx context.Context, de
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ReplayServiceServer).StartReplay(ctx, req.(*StartReplayRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ReplayService_PreviewReplay_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewReplayRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ReplayServiceServer).PreviewReplay(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ReplayService_PreviewReplay_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ReplayServiceServer).PreviewReplay(ctx, req.(*PreviewReplayRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -300,6 +336,10 @@ var ReplayService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "StartReplay",
 			Handler:    _ReplayService_StartReplay_Handler,
+		},
+		{
+			MethodName: "PreviewReplay",
+			Handler:    _ReplayService_PreviewReplay_Handler,
 		},
 		{
 			MethodName: "GetReplay",

@@ -1083,7 +1083,9 @@ type GetResultRequest struct {
 	Id  string    `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Key *FrameKey `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// Include the image's bytes.
-	WithImage     bool `protobuf:"varint,3,opt,name=with_image,json=withImage,proto3" json:"with_image,omitempty"`
+	WithImage bool `protobuf:"varint,3,opt,name=with_image,json=withImage,proto3" json:"with_image,omitempty"`
+	// Give a reduced image in the node's own format, not as PNG.
+	AsStored      bool `protobuf:"varint,4,opt,name=as_stored,json=asStored,proto3" json:"as_stored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1137,13 @@ func (x *GetResultRequest) GetKey() *FrameKey {
 func (x *GetResultRequest) GetWithImage() bool {
 	if x != nil {
 		return x.WithImage
+	}
+	return false
+}
+
+func (x *GetResultRequest) GetAsStored() bool {
+	if x != nil {
+		return x.AsStored
 	}
 	return false
 }
@@ -1437,7 +1446,9 @@ type ListResultsRequest struct {
 	Ascending bool `protobuf:"varint,4,opt,name=ascending,proto3" json:"ascending,omitempty"`
 	// Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case.
 	// The answer is one page, of the most recent serials. Never use it to decide whether a part may pass.
-	Search        string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
+	Search string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
+	// Leave out results whose image is reduced.
+	FullSize      bool `protobuf:"varint,6,opt,name=full_size,json=fullSize,proto3" json:"full_size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1505,6 +1516,13 @@ func (x *ListResultsRequest) GetSearch() string {
 		return x.Search
 	}
 	return ""
+}
+
+func (x *ListResultsRequest) GetFullSize() bool {
+	if x != nil {
+		return x.FullSize
+	}
+	return false
 }
 
 type ListResultsResponse struct {
@@ -1775,12 +1793,13 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +
 	"\fdispositions\x18\x03 \x03(\v2\x18.assay.v1.NewDispositionR\fdispositions\"F\n" +
 	"\x1aRecordDispositionsResponse\x12(\n" +
-	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"g\n" +
+	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\"\x84\x01\n" +
 	"\x10GetResultRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x12\x1d\n" +
 	"\n" +
-	"with_image\x18\x03 \x01(\bR\twithImage\"S\n" +
+	"with_image\x18\x03 \x01(\bR\twithImage\x12\x1b\n" +
+	"\tas_stored\x18\x04 \x01(\bR\basStored\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
 	"\x05image\x18\x02 \x01(\fR\x05image\"\xaa\x05\n" +
@@ -1809,14 +1828,15 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
 	"\aflagged\x18\x17 \x01(\bR\aflagged\x12\x1a\n" +
-	"\bproducts\x18\x18 \x01(\bR\bproducts\"\xb6\x01\n" +
+	"\bproducts\x18\x18 \x01(\bR\bproducts\"\xd3\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1c\n" +
 	"\tascending\x18\x04 \x01(\bR\tascending\x12\x16\n" +
-	"\x06search\x18\x05 \x01(\tR\x06search\"\x88\x01\n" +
+	"\x06search\x18\x05 \x01(\tR\x06search\x12\x1b\n" +
+	"\tfull_size\x18\x06 \x01(\bR\bfullSize\"\x88\x01\n" +
 	"\x13ListResultsResponse\x12*\n" +
 	"\aresults\x18\x01 \x03(\v2\x10.assay.v1.ResultR\aresults\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1d\n" +

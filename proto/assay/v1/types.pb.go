@@ -202,6 +202,9 @@ const (
 	ImageFormat_IMAGE_FORMAT_JPEG        ImageFormat = 1
 	ImageFormat_IMAGE_FORMAT_PNG         ImageFormat = 2
 	ImageFormat_IMAGE_FORMAT_RAW         ImageFormat = 3
+	// Only in results: the pixels that the tools were given. Its download is a PNG of the frame's size, black where
+	// nothing was kept. size and sha256 are those of the stored file.
+	ImageFormat_IMAGE_FORMAT_REDUCED ImageFormat = 4
 )
 
 // Enum value maps for ImageFormat.
@@ -211,12 +214,14 @@ var (
 		1: "IMAGE_FORMAT_JPEG",
 		2: "IMAGE_FORMAT_PNG",
 		3: "IMAGE_FORMAT_RAW",
+		4: "IMAGE_FORMAT_REDUCED",
 	}
 	ImageFormat_value = map[string]int32{
 		"IMAGE_FORMAT_UNSPECIFIED": 0,
 		"IMAGE_FORMAT_JPEG":        1,
 		"IMAGE_FORMAT_PNG":         2,
 		"IMAGE_FORMAT_RAW":         3,
+		"IMAGE_FORMAT_REDUCED":     4,
 	}
 )
 
@@ -2340,12 +2345,13 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\fROLE_PRIMARY\x10\x00\x12\r\n" +
 	"\tROLE_LATE\x10\x01\x12\x12\n" +
 	"\x0eROLE_DUPLICATE\x10\x02\x12\x10\n" +
-	"\fROLE_REJUDGE\x10\x03*n\n" +
+	"\fROLE_REJUDGE\x10\x03*\x88\x01\n" +
 	"\vImageFormat\x12\x1c\n" +
 	"\x18IMAGE_FORMAT_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11IMAGE_FORMAT_JPEG\x10\x01\x12\x14\n" +
 	"\x10IMAGE_FORMAT_PNG\x10\x02\x12\x14\n" +
-	"\x10IMAGE_FORMAT_RAW\x10\x03*g\n" +
+	"\x10IMAGE_FORMAT_RAW\x10\x03\x12\x18\n" +
+	"\x14IMAGE_FORMAT_REDUCED\x10\x04*g\n" +
 	"\n" +
 	"ImageState\x12\x17\n" +
 	"\x13IMAGE_STATE_PENDING\x10\x00\x12\x14\n" +

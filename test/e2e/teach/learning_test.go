@@ -288,7 +288,12 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	text := must(l.create(goodCovers(4), "size=128")).GetRecipe()
-	check(l.apply(strings.NewReplacer("1/20", "all", "1MB/s", "none", "review_at: 0.5", "review_at: 1").Replace(text)))
+	check(
+		l.apply(
+			strings.NewReplacer("1/20", "all", "1/100, reduced: true", "none", "review_at: 0.5", "review_at: 1").
+				Replace(text),
+		),
+	)
 	var ids []inspection.ResultID
 	for i := range 3 {
 		a := l.inspect(i, parts.Good)
@@ -346,7 +351,7 @@ func TestPassedPartsThatACandidateCallsAreReviewedFirst(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	text := must(l.create(goodCovers(8), "size=128")).GetRecipe()
-	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "1MB/s", "all", "review_at: 0.5", "review_at: 1")
+	blind := strings.NewReplacer(inspection.TaughtSpotCheck, "none", "review_at: 0.5", "review_at: 1")
 	check(l.apply(blind.Replace(text) + "review_share: 10%\n"))
 	defective := map[inspection.ResultID]bool{}
 	for i := range 8 {

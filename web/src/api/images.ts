@@ -78,3 +78,11 @@ export function templateOf(result: Result, keys: string[]): ImageSource | undefi
 
 export const fetchTaughtImage = (id: string, signal: AbortSignal) =>
   call('GET /v1/results/{id}/taught', { path: { id }, signal })
+
+/** Only the pixels that the tools were given were kept. */
+export const isReduced = ({ image }: Pick<Result, 'image'>) =>
+  image?.format === 'IMAGE_FORMAT_REDUCED'
+
+/** A new model or region needs the image as the camera sent it. */
+export const hasFullImage = (result: Result) =>
+  result.image?.state === 'IMAGE_STATE_KEPT' && !isReduced(result)

@@ -231,6 +231,7 @@ export const en = (part: string) => ({
   clean: 'No defect',
   sameSerial: 'Other images of this serial',
   drawMissedDefect: 'Draw a box around the defect that was missed. Esc cancels.',
+  reducedImage: 'Reduced image: only what the tools saw',
   noImageToDrawOn: `There is no image to draw on: judge the whole ${part}.`,
   missedDefectPrompt: 'What was missed?',
   realDefectPrompt: 'Which kind of defect is it?',

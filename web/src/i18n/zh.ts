@@ -214,6 +214,7 @@ export const zh = (part: string): Texts => ({
   clean: '无缺陷',
   sameSerial: '此序列号的其他图像',
   drawMissedDefect: '请框出漏检的缺陷。按 Esc 取消。',
+  reducedImage: '缩减图像：仅含工具所见的像素',
   noImageToDrawOn: `没有可框选的图像：请对此${part}作整体判定。`,
   missedDefectPrompt: '漏检的是什么？',
   realDefectPrompt: '这是哪类缺陷？',

@@ -1,5 +1,5 @@
 import { useEffect, useState, type ComponentProps, type ReactNode } from 'react'
-import { imageOf } from '../api/images.ts'
+import { isReduced, imageOf } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { ImageStatus } from '../state/display.ts'
@@ -90,6 +90,7 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
       <ScaleBar item={item} viewport={viewport} />
       <span className="pane-label" key={`${title} ${item.id}`}>
         {title} <span data-testid="serial">{item.result.frame?.serial}</span>
+        {isReduced(item.result) && <span>{t.reducedImage}</span>}
       </span>
       {children}
     </div>

@@ -29,11 +29,16 @@ type Bucket interface {
 	Remove(ctx context.Context, name string) error
 }
 
-func objectName(digest, file string) string { return path.Join("models", digest, file) }
+func objectName(digest string, f models.FileInfo) string {
+	if f.IsShared() {
+		return path.Join("models", f.Name)
+	}
+	return path.Join("models", digest, f.Name)
+}
 
 func (r *Registry) bucketSource(v version) source {
 	return source{"the bucket", func(ctx context.Context, f models.FileInfo) ([]byte, error) {
-		data, err := r.deps.Bucket.Get(ctx, objectName(v.Digest, f.Name), f.Size, f.SHA256)
+		data, err := r.deps.Bucket.Get(ctx, objectName(v.Digest, f), f.Size, f.SHA256)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
@@ -90,7 +95,7 @@ func (r *Registry) uploadAll(ctx context.Context, uploaded map[string]bool) (fai
 
 // upload puts a version into the bucket, unless a node has done so.
 func (r *Registry) upload(ctx context.Context, digest string, files []models.FileInfo) error {
-	complete := models.Describe(objectName(digest, completeObject), []byte(digest))
+	complete := models.Describe(objectName(digest, models.FileInfo{Name: completeObject}), []byte(digest))
 	if _, err := r.deps.Bucket.Get(ctx, complete.Name, complete.Size, complete.SHA256); err == nil {
 		return nil
 	}
@@ -98,7 +103,7 @@ func (r *Registry) upload(ctx context.Context, digest string, files []models.Fil
 		var data bytes.Buffer
 		err := r.SendFile(digest, f.Name, &data)
 		if err == nil {
-			err = r.deps.Bucket.Put(ctx, objectName(digest, f.Name), data.Bytes(), f.SHA256)
+			err = r.deps.Bucket.Put(ctx, objectName(digest, f), data.Bytes(), f.SHA256)
 		}
 		if err != nil {
 			return err
@@ -136,7 +141,10 @@ func (r *Registry) deleteFiles(ctx context.Context, v version) error {
 	if r.deps.Bucket != nil {
 		body, _ := v.body() // without it, no file was uploaded
 		for _, f := range append(body.Files, models.FileInfo{Name: completeObject}) {
-			if err := r.deps.Bucket.Remove(ctx, objectName(v.Digest, f.Name)); err != nil {
+			if f.IsShared() { // another node may be adding a version that has it
+				continue
+			}
+			if err := r.deps.Bucket.Remove(ctx, objectName(v.Digest, f)); err != nil {
 				return err
 			}
 		}

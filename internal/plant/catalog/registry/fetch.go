@@ -3,8 +3,6 @@ package registry
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -20,8 +18,8 @@ const (
 	// A failed attempt may have transferred much, so the pause after it grows with the time that it took.
 	pauseFactor        = 10
 	minPause, maxPause = time.Second, 30 * time.Second
-	// chunkBytes is how much of a file is sent at a time.
-	chunkBytes = 256 << 10
+	// messageBytes is how much of a file is sent at a time.
+	messageBytes = 256 << 10
 )
 
 // Peers are the other nodes of a cluster. cluster.Peers implements it, and documents the methods.
@@ -230,23 +228,14 @@ func (r *Registry) SendFile(digest, name string, w io.Writer) error {
 	if m == nil {
 		return fmt.Errorf("%w: this node has no such model file", inspection.ErrNotFound)
 	}
-	file, err := m.Open(name)
-	if err != nil {
+	data, err := m.Chunk(name)
+	if err != nil || models.Describe(name, data) != f {
 		return r.reportDamage(m.Ref, name)
 	}
-	defer file.Close()
-	sum := sha256.New()
-	chunk := make([]byte, min(chunkBytes, f.Size+1))
-	for err == nil {
-		var n int
-		n, err = file.Read(chunk)
-		sum.Write(chunk[:n])
-		if _, err := w.Write(chunk[:n]); err != nil {
+	for part := range slices.Chunk(data, messageBytes) {
+		if _, err := w.Write(part); err != nil {
 			return err
 		}
-	}
-	if hex.EncodeToString(sum.Sum(nil)) != f.SHA256 { // also after a read error
-		return r.reportDamage(m.Ref, name)
 	}
 	return nil
 }

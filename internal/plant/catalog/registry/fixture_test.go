@@ -123,8 +123,12 @@ const trainingImage = "good/0001.png"
 
 // filesOf returns the files of a version that its description tells from others.
 func filesOf(t *testing.T, description string) map[string][]byte {
+	graph := onnxtest.YOLO(0).File(t)
+	if strings.HasPrefix(description, "taught") {
+		graph = withBackbone(t, description)
+	}
 	return map[string][]byte{
-		models.GraphFile: onnxtest.YOLO(0).File(t),
+		models.GraphFile: graph,
 		trainingImage:    []byte("picture"),
 		models.ManifestFile: []byte(`task: detect
 description: ` + description + `

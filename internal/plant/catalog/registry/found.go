@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -77,7 +76,7 @@ func (r *Registry) foundChanges() (changes []inspection.ConfigChange, _ error) {
 		if !r.isNew(e) {
 			continue
 		}
-		contents, err := e.Model.Contents()
+		contents, err := e.Model.Chunks()
 		if err != nil {
 			return nil, err
 		}
@@ -141,12 +140,7 @@ func (r *Registry) foundSources(v version) []source {
 		return nil
 	}
 	return []source{{"models.dir", func(_ context.Context, f models.FileInfo) ([]byte, error) {
-		file, err := m.Open(f.Name)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		return io.ReadAll(file)
+		return m.Chunk(f.Name)
 	}}}
 }
 

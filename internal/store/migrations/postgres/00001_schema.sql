@@ -41,6 +41,7 @@ CREATE TABLE results (
     height            BIGINT NOT NULL DEFAULT 0,
     stride            BIGINT NOT NULL DEFAULT 0,
     image_size        BIGINT NOT NULL DEFAULT 0,
+    image_saved       BIGINT NOT NULL DEFAULT 0,
     image_xxh128      TEXT COLLATE "C" NOT NULL DEFAULT '',
     image_sha256      TEXT COLLATE "C" NOT NULL DEFAULT '',
     image_ref         TEXT COLLATE "C" NOT NULL DEFAULT '',
@@ -1187,7 +1188,7 @@ BEGIN
         ranges AS (DELETE FROM gaps WHERE (line, station, camera, session, last) IN
             (SELECT line, station, camera, session, seq FROM gone WHERE stub = 1)),
         counts AS (INSERT INTO result_counts (image_node, simulated, verdict, image_state, results, bytes, band)
-            SELECT image_node, simulated, effective_verdict, image_state, -count(*), -sum(image_size),
+            SELECT image_node, simulated, effective_verdict, image_state, -count(*), -sum(image_size - image_saved),
                 coalesce((SELECT band FROM result_counts c WHERE (c.image_node, c.simulated, c.verdict, c.image_state) =
                     (g.image_node, g.simulated, g.effective_verdict, g.image_state) ORDER BY band DESC LIMIT 1), 0)
             FROM gone g GROUP BY 1, 2, 3, 4

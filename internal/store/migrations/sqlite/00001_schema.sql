@@ -43,6 +43,7 @@ CREATE TABLE results (
     height            INTEGER NOT NULL DEFAULT 0,
     stride            INTEGER NOT NULL DEFAULT 0,
     image_size        INTEGER NOT NULL DEFAULT 0,
+    image_saved       INTEGER NOT NULL DEFAULT 0, -- bytes, by compression
     image_xxh128      TEXT    NOT NULL DEFAULT '', -- tells a retry from another image
     image_sha256      TEXT    NOT NULL DEFAULT '', -- written when the file is stored
     image_ref         TEXT    NOT NULL DEFAULT '', -- the path below the images folder

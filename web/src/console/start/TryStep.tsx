@@ -1,4 +1,5 @@
 import { useMemo, useRef, useState, type FormEvent } from 'react'
+import { hasFullImage } from '../../api/images.ts'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { useRequest } from '../../ui/hooks.ts'
@@ -38,8 +39,8 @@ export function TryStep({ progress, onChanged }: StepProps) {
     </button>
   )
   const latestFrame = async ({ line, station }: StationKey) => {
-    const frames = await listFrames({ line, station, page_size: 10 })
-    const frame = frames.find(({ image }) => image?.state === 'IMAGE_STATE_KEPT')
+    const frames = await listFrames({ line, station, full_size: true, page_size: 10 })
+    const frame = frames.find(hasFullImage)
     if (!frame) throw new Error(text.noFrame)
     return frameAsFile(frame)
   }

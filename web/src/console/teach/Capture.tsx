@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react'
+import { hasFullImage } from '../../api/images.ts'
 import { useLatest } from '../../ui/hooks.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { listFrames, type Camera } from './api.ts'
@@ -42,7 +43,7 @@ export function Capture({ camera, bad, onSample, onProblem }: Props) {
         for (const result of await listFrames(filter)) {
           if (seen.has(result.id)) continue
           if (left === 0 || result.image?.state === 'IMAGE_STATE_PENDING') break
-          const isKept = result.image?.state === 'IMAGE_STATE_KEPT'
+          const isKept = hasFullImage(result)
           const sample = isKept && (await sampleFromFrame(result).catch(() => undefined))
           if (cancelled) return
           seen.add(result.id)

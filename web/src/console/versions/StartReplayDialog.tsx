@@ -2,7 +2,7 @@ import { useState } from 'react'
 import { apiURL, longCall } from '../../api/routes.ts'
 import type { StartReplayRequest, TestCounts } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Field } from '../ui/layout.tsx'
+import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, type TabProps } from './api.ts'
@@ -17,6 +17,17 @@ interface Props extends TabProps {
   draft?: string
   onStarted(id: string): void
   onClose(): void
+}
+
+const rarely = 3600_000
+
+/** Says how many recorded images the replay cannot judge. */
+function ReducedImages(query: { draft: string; recipe: string } & ReturnType<typeof toFilter>) {
+  const text = useTexts(texts).replays
+  const { value, error } = useResource(apiURL('/v1/replays/preview', { query }), rarely)
+  if (!value) return error ? <ErrorText error={error} /> : <p className="muted">{text.counting}</p>
+  if (value.unjudged) return <Note tone="warning">{text.reducedLackPixels(value.unjudged)}</Note>
+  return value.reduced > 0 && <p className="muted">{text.allReducedServe(value.reduced)}</p>
 }
 
 export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }: Props) {
@@ -100,6 +111,9 @@ export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }
       )}
       {source !== 'testSet' && (
         <FramesFields value={frames} withoutTimes={source === 'live'} onChange={setFrames} />
+      )}
+      {source === 'recorded' && (
+        <ReducedImages draft={draft} recipe={recipe.name} {...toFilter(frames)} />
       )}
     </FormDialog>
   )

@@ -90,6 +90,7 @@ export function LimitsTab({ judgement }: { judgement?: Judgement }) {
             options={[...Object.entries(text.shares), ['1MB/s', text.keepRate]]}
           />
         </div>
+        <FlagSetting label={text.keepReduced} path={['keep', 'reduced']} />
       </Card>
       <Card title={text.plc}>
         <div className="pair">

@@ -1,5 +1,5 @@
 import { useRef, useState, type DragEvent } from 'react'
-import { previewURL } from '../../../api/images.ts'
+import { hasFullImage, previewURL } from '../../../api/images.ts'
 import { apiURL, type ApiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { formatTime } from '../../../i18n/index.ts'
@@ -77,7 +77,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
   const text = useTexts(texts)
   const stations = useResource(apiURL('/v1/stations'), rarely)
   const resultsURL = (verdict?: ('PASS' | 'FAIL')[]) =>
-    apiURL('/v1/results', { query: { recipe, verdict, page_size: pageSize } })
+    apiURL('/v1/results', { query: { recipe, verdict, full_size: true, page_size: pageSize } })
   const sources: { title: string; url: ApiURL<Frames> }[] = [
     ...(stations.value?.stations ?? [])
       .filter(({ mode }) => mode === 'STATION_MODE_SETUP')
@@ -92,9 +92,7 @@ function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void 
   ]
   const [url = sources[0].url, setURL] = useState<ApiURL<Frames>>()
   const frames = useResource(stations.value || stations.error ? url : undefined, rarely)
-  const kept = (frames.value?.results ?? frames.value?.frames ?? []).filter(
-    ({ image }) => image?.state === 'IMAGE_STATE_KEPT',
-  )
+  const kept = (frames.value?.results ?? frames.value?.frames ?? []).filter(hasFullImage)
   const [chosen, setChosen] = useState<Result[]>([])
   const isChosen = (result: Result) => chosen.some(({ id }) => id === result.id)
   const nameOf = (result: Result) => result.frame?.serial || formatTime(result.received!, language)

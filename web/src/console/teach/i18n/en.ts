@@ -31,7 +31,7 @@ export const en = {
   choose: 'Choose files',
   stop: (n: number, total: number) => `Stop (${n} of ${total})`,
   notKept: (n: number) =>
-    `Frames without a stored image: ${n}. Set keep: {pass: all} in the station’s current recipe.`,
+    `Frames without a full-size image: ${n}. Use setup mode, or set keep: {pass: all} in the station’s current recipe.`,
   unreadable: (names: string) => `Not added, because they are no readable JPEG or PNG: ${names}`,
   labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
   chosen: (n: number, total: number) => `${n} of ${total} chosen`,

@@ -25,7 +25,8 @@ export const zh: typeof en = {
   drop: { good: '良品：将 JPEG 或 PNG 图像拖到此处。', bad: '不良品（如有）：将图像拖到此处。' },
   choose: '选择文件',
   stop: (n, total) => `停止（${n} / ${total}）`,
-  notKept: (n) => `${n} 帧未保存图像。请在该工位当前的配方中设置 keep: {pass: all}。`,
+  notKept: (n) =>
+    `${n} 帧未保存全尺寸图像。请使用调试模式，或在该工位当前的配方中设置 keep: {pass: all}。`,
   unreadable: (names) => `以下文件不是可读的 JPEG 或 PNG，未添加：${names}`,
   labels: { good: '良品', bad: '不良', out: '排除' },
   chosen: (n, total) => `已选 ${n} / ${total}`,

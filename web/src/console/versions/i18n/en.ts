@@ -189,9 +189,14 @@ export const en = {
     sourceHints: {
       testSet:
         'Images that are known to be good or defective. Only these count for a release rule.',
-      recorded: 'What the line has inspected. By default, few images of passed parts are kept.',
+      recorded:
+        'What the line has inspected. Passed parts count as far as the recipe keeps their images.',
       live: 'The draft also sees the images that arrive from now on. Its verdicts are only recorded.',
     },
+    counting: 'Counting the reduced images…',
+    allReducedServe: (n: number) => `Reduced images: ${n}. They have the pixels that are needed.`,
+    reducedLackPixels: (n: number) =>
+      `Images that will stay unjudged: ${n}. They were kept reduced and lack pixels that are needed now, or their node is away.`,
     noSets: 'This recipe has no test images yet. Add some under Test sets, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
     onSet: (name: string) => `Test set ${name}`,

@@ -158,9 +158,13 @@ export const zh: typeof en = {
     sources: { testSet: '测试集', recorded: '已记录的图像', live: '实时图像' },
     sourceHints: {
       testSet: '已知为良品或有缺陷的图像。只有测试集的回放计入发布规则。',
-      recorded: '产线检测过的图像。默认只保留少量合格工件的图像。',
+      recorded: '产线检测过的图像。合格工件以配方保留的图像为限。',
       live: '草稿同时判定从现在起到达的图像，其结果仅作记录。',
     },
+    counting: '正在统计缩减图像…',
+    allReducedServe: (n) => `缩减图像：${n} 张，均含所需的像素。`,
+    reducedLackPixels: (n) =>
+      `${n} 张图像将无法判定：它们以缩减形式保存，缺少现在所需的像素，或其节点离线。`,
     noSets: '此配方还没有测试图像。请在“测试集”中添加，或使用已记录的图像。',
     setSize: (defective, good) => `缺陷 ${defective}，良品 ${good}`,
     onSet: (name) => `测试集 ${name}`,

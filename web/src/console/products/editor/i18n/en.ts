@@ -218,11 +218,13 @@ export const en = {
   shares: {
     none: 'None',
     '1/200': 'One in 200',
+    '1/100': 'One in 100',
     '1/50': 'One in 50',
     '1/20': 'One in 20',
     '1/10': 'One in 10',
     all: 'All',
   },
+  keepReduced: 'Keep a reduced image of each remaining passed part, to judge it again',
   keepRate: 'All, up to 1 MB/s',
   yaml: 'Recipe as YAML',
   noYaml: 'The text is no valid YAML. Mend it on the YAML tab, or undo the last edit.',

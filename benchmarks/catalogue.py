@@ -1,0 +1,247 @@
+#!/usr/bin/env python3
+"""Measure many taught products on one node, grade fine in int8, and reduced images (`make bench BENCH=catalogue`).
+
+With --before, an older assayd gets the same products in the same run, and the exit status is 1 if a bar is missed.
+benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
+"""
+
+import argparse
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+
+import numpy as np
+from PIL import Image
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+ASSAYD = ROOT / "bin/assayd"
+GOOD = 8  # images of a product: they fill its memory bank
+FRAMES = 10
+
+
+def run(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def wait(condition):
+    deadline = time.monotonic() + 3600
+    while not condition():
+        if time.monotonic() > deadline:
+            sys.exit("the node has not got on for an hour: see its node.log")
+        time.sleep(0.05)
+
+
+def teach(args, name, grade, render):
+    """Returns the folder of a product, which is kept for later runs. render turns a cover into one of its images."""
+    home = args.out / "products" / name
+    if (home / "recipes").exists():
+        return home
+    shutil.rmtree(home, ignore_errors=True)
+    for i, cover in enumerate(sorted((args.out / "covers/good").iterdir())[: GOOD + FRAMES]):
+        folder = home / ("good" if i < GOOD else "frames")
+        folder.mkdir(parents=True, exist_ok=True)
+        render(Image.open(cover).convert("L")).save(folder / f"{name}-{i}.pgm")
+    flags = [f"--models={home}/models", f"--recipes={home}/recipes", f"--set=models.dir={args.out}", "--align=none"]
+    run(ASSAYD, "teach", f"--name={name}", f"--grade={grade}", *flags, home / "good")
+    return home
+
+
+def products(args, grade, count):
+    """Each shows the cover at its own angle and aspect ratio, so the inputs have many sizes."""
+
+    def one(number):
+        draw = random.Random(number)
+        angle = draw.uniform(0, 360)
+        size = draw.randrange(480, 960), draw.randrange(480, 720)
+        return teach(args, f"{grade}-{number:03}", grade, lambda cover: cover.rotate(angle).resize(size))
+
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        return list(pool.map(one, range(count)))
+
+
+class Node:
+    def __init__(self, args, program):
+        self.program = program
+        self.home = pathlib.Path(args.stack.enter_context(tempfile.TemporaryDirectory(dir=args.out)))
+        self.log = self.home / "node.log"
+        self.products = []
+        (self.home / "recipes").mkdir()
+
+    def add(self, homes):
+        """An older program gets what it would have taught: no int8 graph in grade fine, and no reduced images."""
+        for home in homes:
+            shutil.copytree(home / "models", self.home / "models", dirs_exist_ok=True, copy_function=os.link)
+            recipe = (home / f"recipes/{home.name}.yaml").read_text()
+            if self.program != ASSAYD:
+                recipe = re.sub(r"(?m)^keep: .*", "keep: {pass: all}", recipe)
+            (self.home / f"recipes/{home.name}.yaml").write_text(recipe)
+            if self.program != ASSAYD and home.name.startswith("fine"):
+                manifest = self.home / f"models/{home.name}/1/model.yaml"
+                text = re.sub(r"(?m)^variants:\n.*\n", "", manifest.read_text())
+                manifest.unlink()
+                manifest.write_text(text)
+        self.products += homes
+        return self
+
+    @contextlib.contextmanager
+    def running(self, *more):
+        """Starts the node, and notes the seconds until it is ready."""
+        settings = [f"{key}.dir={self.home}/{key}" for key in ("models", "recipes")]
+        settings += [f"node.data_dir={self.home}/data", "listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0", *more]
+        start = time.monotonic()
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen([self.program, *(f"--set={s}" for s in settings)], stderr=log)
+        try:
+            wait(self.is_ready)
+            self.seconds = time.monotonic() - start
+            yield self
+        finally:
+            self.process.terminate()
+            self.process.wait()
+
+    def is_ready(self):
+        log = self.log.read_text()
+        if self.process.poll() is not None or "level=ERROR" in log:
+            sys.exit(log[-2000:])
+        with contextlib.suppress(AttributeError, OSError):
+            self.grpc, self.http = re.search(r'"node is up".* grpc=(\S+) http=(\S+)', log).groups()
+            return self.get("readyz")
+        return False
+
+    def get(self, path):
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.http}/{path}") as r:
+            return json.load(r)
+
+    def assay(self, *command):
+        return run(ROOT / "bin/assay", "--addr", self.grpc, *command)
+
+    def stream(self, home, *flags):
+        """Sends a product's frames, and returns the frames/s."""
+        out = self.assay("stream", "--json", "-r", home.name, "--station", home.name, *flags, home / "frames")
+        *answers, total = out.splitlines()
+        return len(answers) / json.loads(total)["summary"]["seconds"]
+
+    def resident_after_frames(self):
+        """In MB, with all products loaded."""
+        wait(lambda: self.is_ready() and self.log.read_text().count("recipe is active") >= len(self.products))
+        for home in self.products:
+            self.stream(home)
+        if "is unloaded to stay" in self.log.read_text():
+            sys.exit("the machine has too little memory to keep all products loaded")
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) * 1024 / 1e6
+
+
+def megabytes(folder, pattern="*"):
+    return [file.stat().st_size / 1e6 for file in folder.rglob(pattern) if file.is_file()]
+
+
+def catalogue(args, grade, bar):
+    nodes = [Node(args, program).add(products(args, grade, 30)) for program in args.programs]
+    resident = []
+    for node in nodes:
+        with node.running():
+            resident.append(node.resident_after_frames())
+            node.assay("job", "--line=line-1", "--station=station-1", "--recipe", node.products[-1].name)
+        with node.running():  # a restart, so the models are profiled already
+            pass
+    yield f"30 products, {grade}: resident memory, MB", resident, "<=", bar
+    yield f"30 products, {grade}: ready for the job order, s", [node.seconds for node in nodes], "<=", 0.2
+    yield f"30 products, {grade}: models on disk, MB", [sum(megabytes(n.home / "data/models")) for n in nodes], "", ""
+    if grade == "standard":
+        with nodes[0].add(products(args, grade, 100)[30:]).running() as node:
+            yield "100 products, standard: resident memory, MB", [node.resident_after_frames()], "at most", 2000
+
+
+def speed(args):
+    [home] = products(args, "fine", 1)
+    nodes = [args.stack.enter_context(Node(args, program).add([home]).running()) for program in args.programs]
+    rounds = [[node.stream(home, "--loop=3") for node in nodes] for _ in range(7)]
+    yield "grade fine, frames/s", [statistics.median(of) for of in zip(*rounds, strict=True)], ">=", 1.3
+
+
+def with_5_mp(cover):
+    pixels = np.asarray(cover.resize((2448, 2048), Image.Resampling.BILINEAR))
+    noise = np.random.default_rng(int(pixels.sum())).normal(0, 3.5, pixels.shape)
+    return Image.fromarray((pixels + noise).clip(0, 255).astype(np.uint8))
+
+
+def differing_scores(node, name):
+    """Replays a draft that calls every part, because a replay keeps no scores of those that pass."""
+    draft = node.home / "draft.yaml"
+    draft.write_text((node.home / f"recipes/{name}.yaml").read_text().replace("review_at: 0.5", "review_at: 0.1"))
+    node.assay("replay", draft, "--since=1h")
+    replay = node.get("v1/replays")["replays"][0]["id"]
+    for image in node.get(f"v1/replays/{replay}/images")["images"]:
+        result = node.get(f"v1/results/{image['result']}")["result"]
+        if result["image"]["format"] == "IMAGE_FORMAT_REDUCED":
+            scores = [max(d["score"] for d in j["defects"]) for j in (result["judgements"][0], image["draft"])]
+            yield scores[0] != scores[1]
+
+
+def images(args):
+    home = teach(args, "large", "standard", with_5_mp)
+    sizes = []
+    for program in args.programs:
+        with Node(args, program).add([home]).running() as node:
+            node.stream(home, "--loop=5")
+            if program == ASSAYD:
+                differ = list(differing_scores(node, home.name))
+        sizes.append(statistics.median(megabytes(node.home / "data/images")))
+    yield "a passed raw frame of 5 MP on disk, MB", sizes, "<=", 0.1
+    yield f"scores that differ in a replay of {len(differ)} reduced images", [sum(differ)], "at most", 0
+    with Node(args, ASSAYD).add([home]).running("images.compress=true") as node:
+        node.stream(home)
+    for kind in ("raw", "reduced"):
+        size = statistics.median(megabytes(node.home / "data/images", f"*.{kind}.zst"))
+        yield f"with images.compress: a {kind} image, MB", [size], "", ""
+
+
+CASES = {
+    "speed": speed,
+    "images": images,
+    "standard": lambda args: catalogue(args, "standard", 0.12),
+    "fine": lambda args: catalogue(args, "fine", 0.2),
+}
+
+
+def print_row(name, figures, sign, bar):
+    """Returns whether the bar is missed. "at most" bounds the figure itself, the other signs its ratio to before."""
+    now = figures[0]
+    before = figures[1] if len(figures) > 1 else np.nan
+    missed = {"<=": now / before > (bar or 0), ">=": now / before < (bar or 0), "at most": now > (bar or 0)}.get(sign)
+    cells = ["" if np.isnan(v) else f"{v:.0f}" if v >= 100 else f"{v:.3g}" for v in (now, before, now / before)]
+    print(f"| {name} | {' | '.join(cells)} | {sign} {bar}{': MISSED' if missed else ''} |", flush=True)
+    return missed
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/catalogue", help="has dinov2-small.onnx")
+    parser.add_argument("--before", type=pathlib.Path, help="an older assayd")
+    parser.add_argument("--cases", nargs="*", choices=CASES)
+    args = parser.parse_args()
+    args.programs = [ASSAYD, args.before] if args.before else [ASSAYD]
+    if not (args.out / "covers").exists():
+        run(ROOT / "bin/assay", "render", "--covers", args.out / "covers")
+    print("| | now | before | ratio | bar |\n|---|---|---|---|---|")
+    missed = []
+    for case in args.cases or CASES:
+        with contextlib.ExitStack() as args.stack:
+            missed += [print_row(*row) for row in CASES[case](args)]
+    sys.exit(int(any(missed)))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,122 @@
+//go:build gocv_specific_modules
+
+package imaging
+
+import (
+	"bytes"
+	"image"
+	"math"
+
+	"github.com/assay-vision/assay/inference/reduced"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// LastInput returns a copy of the resized frame of the last Fill. Call it before the worker or that Fill's image is used
+// again.
+func (w *Worker) LastInput(spec Spec, area image.Rectangle, place inspection.Placement) reduced.Patch {
+	p := w.resized
+	return reduced.Patch{
+		Input: spec.ResizeKey(), Area: area, Placement: place,
+		Width: p.w, Height: p.h, Channels: p.c, RGB: p.rgb, Pixels: bytes.Clone(p.buf),
+	}
+}
+
+// Window returns a copy of a rectangle within p, which must not be empty.
+func (p *Image) Window(r image.Rectangle) reduced.Patch {
+	var cut Image
+	cut.borrow(make([]byte, r.Dx()*r.Dy()*p.c), r.Dx(), r.Dy(), p.c)
+	cropInto(&cut, p, r.Min.X, r.Min.Y)
+	return reduced.Patch{Area: r, Width: cut.w, Height: cut.h, Channels: p.c, RGB: p.rgb, Pixels: cut.buf}
+}
+
+// SetInput lets p borrow a kept input. Fill then writes the sample that it wrote for the frame.
+func (p *Image) SetInput(patch reduced.Patch) {
+	p.borrow(patch.Pixels, patch.Width, patch.Height, patch.Channels)
+	p.rgb = patch.RGB
+	p.frameW = patch.Placement.Width
+	p.frameH = patch.Placement.Height
+}
+
+// SetWindows makes p a frame of full size that is black outside the kept windows.
+func (p *Image) SetWindows(f *reduced.Frame) error {
+	if err := p.allocate(f.Facts.Width, f.Facts.Height, f.Channels); err != nil {
+		return err
+	}
+	clear(p.buf)
+	for _, patch := range f.Patches {
+		if patch.Input != "" {
+			continue
+		}
+		p.rgb = patch.RGB
+		row := patch.Width * p.c
+		for y := range patch.Height {
+			copy(p.buf[((patch.Area.Min.Y+y)*p.w+patch.Area.Min.X)*p.c:], patch.Pixels[y*row:][:row])
+		}
+	}
+	return nil
+}
+
+// decodeReduced serves only a model that gets the whole frame as the line's did.
+func decodeReduced(data []byte, specs []Spec, dst *Image) error {
+	f, err := reduced.Parse(data)
+	if err != nil {
+		return err
+	}
+	if len(specs) != 1 {
+		return reduced.Lacks("this needs all pixels")
+	}
+	patch, err := f.Input(image.Rectangle{}, specs[0].ResizeKey())
+	dst.SetInput(patch)
+	return err
+}
+
+// showReduced draws the kept pixels where they were in the frame, so that boxes and regions fit. The rest is black.
+func showReduced(data []byte, dst *Image) error {
+	f, err := reduced.Parse(data)
+	if err != nil {
+		return err
+	}
+	if err := dst.allocate(f.Facts.Width, f.Facts.Height, f.Channels); err != nil {
+		return err
+	}
+	clear(dst.buf)
+	for _, patch := range f.Patches { // the windows come last
+		pose := f.Pose()
+		switch {
+		case patch.Input == "":
+			pose = inspection.Pose{}
+			patch.Placement = inspection.Placement{ScaleX: 1, ScaleY: 1}
+		case patch.Area.Empty():
+			pose = inspection.Pose{}
+			patch.Area = f.Bounds()
+		}
+		dst.drawPatch(patch, pose)
+	}
+	return nil
+}
+
+// drawPatch takes the nearest pixel, so that nobody mistakes the lower resolution for a lens out of focus.
+func (p *Image) drawPatch(patch reduced.Patch, pose inspection.Pose) {
+	area := inspection.BoxOf(patch.Area)
+	place := patch.Placement
+	sin, cos := math.Sincos(pose.Angle * math.Pi / 180)
+	for span := range pose.AreaToFrame(inspection.BoxArea(area).Polygon).Spans(image.Rect(0, 0, p.w, p.h)) {
+		first := pose.ToTemplate(inspection.Point{X: float64(span.Min.X) + 0.5, Y: float64(span.Min.Y) + 0.5})
+		row := p.buf[(span.Min.Y*p.w+span.Min.X)*p.c:]
+		for i := range span.Dx() {
+			x := (first.X+cos*float64(i)-area.X1)*place.ScaleX + place.OffsetX
+			y := (first.Y-sin*float64(i)-area.Y1)*place.ScaleY + place.OffsetY
+			if !(x >= 0 && y >= 0 && x < float64(patch.Width) && y < float64(patch.Height)) {
+				continue
+			}
+			pixel := patch.Pixels[(int(y)*patch.Width+int(x))*patch.Channels:]
+			for c := range p.c {
+				from := c
+				if patch.RGB {
+					from = 2 - c
+				}
+				row[i*p.c+c] = pixel[min(from, patch.Channels-1)]
+			}
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package ort
+
+import (
+	"crypto/sha256"
+	"errors"
+	"slices"
+	"sync"
+
+	onnx "github.com/yalue/onnxruntime_go"
+
+	"github.com/assay-vision/assay/inference/provider"
+	graphs "github.com/assay-vision/assay/models/onnx"
+)
+
+// stage is a graph, or a part of one, for one session of ONNX Runtime.
+type stage struct {
+	bytes           []byte
+	inputs, outputs []string
+	// passed are the outputs that the next stage takes; nil for the last one.
+	passed []graphs.Tensor
+	// digest is set if the stage is a backbone, whose session serves all models that have it.
+	digest [sha256.Size]byte
+}
+
+func (s stage) isShared() bool { return s.digest != [sha256.Size]byte{} }
+
+// stagesOf cuts a graph before and after its backbone. The Go binding cannot share weights between sessions, so models
+// share the backbone's session. A GPU gets the whole graph: each cut would copy its tensors to the host and back.
+func (t target) stagesOf(g loadedGraph, inputs, outputs []string) []stage {
+	whole := []stage{{bytes: g.bytes, inputs: inputs, outputs: outputs}}
+	file := g.info.File
+	backbone, ok := file.Backbone()
+	if !ok || t.Provider != provider.CPU || len(g.casts) > 0 || !slices.Equal(inputs, namesOf(file.Inputs)) {
+		return whole
+	}
+	before, hasBefore := graphs.Extract(g.bytes, file.Inputs, backbone.Inputs)
+	shared, hasShared := graphs.Extract(g.bytes, ofAnySize(backbone.Inputs), ofAnySize(backbone.Outputs))
+	head, hasHead := graphs.Extract(g.bytes, backbone.Outputs, file.Outputs)
+	if !hasBefore || !hasShared || !hasHead { // another program has edited the graph
+		return whole
+	}
+	begin := namesOf(backbone.Inputs)
+	end := namesOf(backbone.Outputs)
+	return []stage{
+		{bytes: before, inputs: inputs, outputs: begin, passed: backbone.Inputs},
+		{bytes: shared, inputs: begin, outputs: end, passed: backbone.Outputs, digest: sha256.Sum256(shared)},
+		{bytes: head, inputs: end, outputs: outputs},
+	}
+}
+
+func namesOf(tensors []graphs.Tensor) (names []string) {
+	for _, t := range tensors {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+func ofAnySize(tensors []graphs.Tensor) (open []graphs.Tensor) {
+	for _, t := range tensors {
+		t.Shape = slices.Repeat([]int64{-1}, len(t.Shape))
+		open = append(open, t)
+	}
+	return open
+}
+
+// network is the loaded stages of a graph, in order.
+type network []loadedStage
+
+type loadedStage struct {
+	session *onnx.DynamicAdvancedSession
+	passed  []graphs.Tensor
+	release func() error
+}
+
+func (t target) newNetwork(stages []stage, settings runSettings) (n network, err error) {
+	for _, s := range stages {
+		loaded := loadedStage{passed: s.passed}
+		load := func() (*onnx.DynamicAdvancedSession, error) { return t.loadStage(s, settings) }
+		if s.isShared() {
+			key := backboneKey{s.digest, settings.threads, settings.fastInt8}
+			loaded.session, err = backbones.acquire(key, load)
+			loaded.release = func() error { return backbones.release(key) }
+		} else {
+			loaded.session, err = load()
+			loaded.release = loaded.session.Destroy
+		}
+		if err != nil {
+			return nil, errors.Join(err, n.destroy())
+		}
+		n = append(n, loaded)
+	}
+	return n, nil
+}
+
+// betweenStages holds the memory of the tensors that one stage passes to the next, as *[]float32. All models share it.
+var betweenStages = sync.Pool{New: func() any { return new([]float32) }}
+
+// run runs a batch of this size. The runtime allocates the outputs that are nil.
+func (n network) run(size int, inputs, outputs []onnx.Value) error {
+	if len(n) == 1 {
+		return n[0].session.Run(inputs, outputs)
+	}
+	var passed []onnx.Value
+	for _, t := range n[0].passed {
+		shape := append(onnx.Shape{int64(size)}, t.Shape[1:]...)
+		memory, _ := betweenStages.Get().(*[]float32)
+		defer betweenStages.Put(memory)
+		if int64(len(*memory)) < shape.FlattenedSize() {
+			*memory = make([]float32, shape.FlattenedSize())
+		}
+		tensor, err := onnx.NewTensor(shape, (*memory)[:shape.FlattenedSize()])
+		if err != nil {
+			return err
+		}
+		defer func() { _ = tensor.Destroy() }()
+		passed = append(passed, tensor)
+	}
+	if err := n[0].session.Run(inputs, passed); err != nil {
+		return err
+	}
+	return n[1:].run(size, passed, outputs)
+}
+
+func (n network) destroy() (err error) {
+	for _, s := range n {
+		err = errors.Join(err, s.release())
+	}
+	return err
+}
+
+// backbones belong to the process, as ONNX Runtime's environment does.
+var backbones = sharedSessions{byKey: map[backboneKey]*sharedSession{}}
+
+type backboneKey struct {
+	digest   [sha256.Size]byte
+	threads  int
+	fastInt8 bool
+}
+
+type sharedSessions struct {
+	mu    sync.Mutex // never held while a session loads: a frame may release one
+	byKey map[backboneKey]*sharedSession
+}
+
+type sharedSession struct {
+	get   func() (*onnx.DynamicAdvancedSession, error)
+	users int
+}
+
+func (s *sharedSessions) acquire(
+	key backboneKey,
+	load func() (*onnx.DynamicAdvancedSession, error),
+) (*onnx.DynamicAdvancedSession, error) {
+	s.mu.Lock()
+	shared := s.byKey[key]
+	if shared == nil {
+		shared = &sharedSession{get: sync.OnceValues(load)}
+		s.byKey[key] = shared
+	}
+	shared.users++
+	s.mu.Unlock()
+	session, err := shared.get()
+	if err != nil {
+		return nil, errors.Join(err, s.release(key))
+	}
+	return session, nil
+}
+
+// release frees the session with its last user.
+func (s *sharedSessions) release(key backboneKey) error {
+	s.mu.Lock()
+	shared := s.byKey[key]
+	shared.users--
+	last := shared.users == 0
+	if last {
+		delete(s.byKey, key)
+	}
+	s.mu.Unlock()
+	if session, err := shared.get(); last && err == nil {
+		return session.Destroy()
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package ort
+
+import (
+	"bytes"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/fstest"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/teach/taught/taughttest"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// taughtModel has random memory banks. Without the mark, it runs as one graph.
+func taughtModel(t *testing.T, e taught.Extractor, marked bool) *models.Model {
+	s := taught.Scorer{Threshold: 1}
+	random := rand.New(rand.NewPCG(uint64(e.Size.Width), 0))
+	for _, i := range e.BankMaps() {
+		patches := make([]float32, 16*e.Widths()[i])
+		for k := range patches {
+			patches[k] = (random.Float32() - 0.5) / 8
+		}
+		s.Banks = append(s.Banks, taught.Bank{Patches: patches, Weight: 1})
+	}
+	graph := must(e.Graph(s))
+	if !marked {
+		graph = bytes.Replace(graph, []byte(onnx.BackboneKey), bytes.ToUpper([]byte(onnx.BackboneKey)), 1)
+	}
+	files := fstest.MapFS{
+		"m/1/model.onnx": {Data: graph},
+		"m/1/model.yaml": {Data: e.Manifest(models.DecodeFull, 2, 0, nil)},
+	}
+	m := must(must(models.Open(models.Root{Name: t.Name(), FS: files})).Get("m", "1"))
+	return withManifest(m, func(m *models.Manifest) { m.BatchSizes = []int{1, 2} })
+}
+
+// firstAnswer returns the outputs for the first sample of a batch of noise.
+func firstAnswer(t *testing.T, s *Session, size int) (values []float32) {
+	b := lease(t, s, size)
+	defer b.Release()
+	must(rand.NewChaCha8([32]byte{}).Read(b.Inputs()[0]))
+	for _, o := range must(b.Run()) {
+		values = append(values, part(o, 0)...)
+	}
+	return values
+}
+
+func TestTaughtModelsOfAnySizeShareTheirBackbone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loads models")
+	}
+	r := newRuntime(t, Config{})
+	dino := must(taught.ReadDINO(taughttest.Backbone(t)))
+	for name, square := range map[string]taught.Extractor{
+		"standard":       {},
+		"standard, int8": {Int8: true},
+		"fine":           {DINO: dino},
+		"fine, int8":     {DINO: dino, Int8: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			square.Size = taught.SizeFor(1, taught.MinSide)
+			wide := square
+			wide.Size = taught.SizeFor(2, taught.MinSide)
+			wide.Mask = taught.NewMask(
+				wide.Size,
+				inspection.Size{Width: 9, Height: 9},
+				[]inspection.Box{{X2: 3, Y2: 3}},
+			)
+			var sessions []*Session
+			chunks := map[string][]byte{}
+			for _, e := range []taught.Extractor{square, wide} {
+				m := taughtModel(t, e, true)
+				sessions = append(sessions, open(t, r, m))
+				maps.Copy(chunks, must(m.Chunks()))
+			}
+			maps.DeleteFunc(
+				chunks,
+				func(name string, data []byte) bool { return !models.Describe(name, data).IsShared() },
+			)
+			if len(backbones.byKey) != 1 || len(chunks) != 1 {
+				t.Fatalf("got %d backbones in memory and %d on disk, want 1", len(backbones.byKey), len(chunks))
+			}
+			must(0, sessions[0].Close())
+			got := firstAnswer(t, sessions[1], 1)
+			if d := furthest(got, firstAnswer(t, open(t, r, taughtModel(t, wide, false)), 1)); !(d < 1e-5) {
+				t.Errorf("the scores differ by %g from those of the whole graph", d)
+			}
+			if !slices.Equal(got, firstAnswer(t, sessions[1], 2)) {
+				t.Error("the scores depend on the batch")
+			}
+			if err := sessions[1].Close(); err != nil || len(backbones.byKey) != 0 {
+				t.Errorf("got %v and %d backbones after the last model, want none", err, len(backbones.byKey))
+			}
+		})
+	}
+}

@@ -1,0 +1,144 @@
+package catalog
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const recipeBytes = 100
+
+func (e *fakeEngine) Memory(*inspection.Recipe, inspection.ModelRef) inspection.MemoryCost {
+	return inspection.MemoryCost{Own: recipeBytes}
+}
+
+// smallNode has the recipes a, b, c and x, and room for four and a half.
+type smallNode struct {
+	*fixture
+	demand atomic.Pointer[Demand]
+	other  atomic.Int64 // bytes that are no recipe's
+}
+
+func newSmallNode(t *testing.T) *smallNode {
+	s := &smallNode{fixture: newFixture(t, 0)}
+	s.recentUse = 0
+	s.demand.Store(&Demand{})
+	s.cfg.Memory = Memory{
+		Limit:  4.5 * recipeBytes,
+		Used:   func() int64 { return s.other.Load() + int64(recipeBytes*len(s.loaded())) },
+		Demand: func() Demand { return *s.demand.Load() },
+	}
+	for _, name := range "abcx" {
+		s.commit(string(name), "1s")
+	}
+	return s
+}
+
+func (s *smallNode) loaded() (names string) {
+	for _, r := range s.Recipes() {
+		if r.Warm() {
+			names += r.Recipe.Name
+		}
+	}
+	return names
+}
+
+func (s *smallNode) waitLoaded(names string) {
+	s.t.Helper()
+	s.waitFor("the loaded recipes are "+names, func() bool {
+		s.needed.Notify() // instead of the next tick
+		return s.loaded() == names && s.engine.pinned(1) == len(names)
+	})
+}
+
+func TestRecipesThatWereUnusedLongestAreUnloaded(t *testing.T) {
+	s := newSmallNode(t)
+	s.start()
+	s.waitLoaded("abcx")
+	for i, name := range "bxac" {
+		s.lastUse.Store(string(name), time.Unix(int64(i), 0))
+	}
+	s.other.Store(2 * recipeBytes)
+	s.waitLoaded("ac")
+	if faults := append(s.unready(), s.warnings()...); len(faults) > 0 {
+		t.Errorf("got %q, want no fault", faults)
+	}
+
+	s.demand.Store(&Demand{Ordered: []string{"b"}, OfCameras: []string{"x"}})
+	s.waitLoaded("bx")
+	s.other.Store(9 * recipeBytes)
+	s.waitForWarning("models.memory_limit")
+	s.waitLoaded("bx")
+
+	s.other.Store(0)
+	s.waitLoaded("abcx")
+}
+
+func TestFrameLoadsItsRecipe(t *testing.T) {
+	s := newSmallNode(t)
+	s.recentUse = time.Hour
+	s.other.Store(9 * recipeBytes)
+	s.start()
+	s.waitFor("the node has started", s.StartupDone)
+	s.waitLoaded("")
+	if got := <-s.inspect(time.Time{}); got.err != nil || got.j.Model.Name != "m" {
+		t.Errorf("got %+v, want the frame judged", got)
+	}
+	s.waitLoaded("x")
+}
+
+func TestNodeIsReadyWithTheRecipesOfItsJobOrders(t *testing.T) {
+	s := newSmallNode(t)
+	s.demand.Store(&Demand{Ordered: []string{"x"}})
+	loads := make(chan struct{})
+	s.engine.prepare = func(ctx context.Context, _ *inspection.Recipe) error {
+		select {
+		case <-loads:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}
+	s.start()
+	s.waitFor("it waits for x", func() bool { return strings.HasPrefix(strings.Join(s.unready(), ""), `recipe "x"`) })
+	loads <- struct{}{}
+	s.waitLoaded("x")
+	if reasons := s.unready(); len(reasons) > 0 {
+		t.Errorf("it is not ready: %q", reasons)
+	}
+	close(loads)
+	s.waitLoaded("abcx")
+}
+
+func TestFrameDoesNotWaitForAnIdleRecipesModel(t *testing.T) {
+	s := newSmallNode(t)
+	s.recentUse = time.Hour
+	var loads atomic.Int32
+	s.engine.prepare = func(ctx context.Context, _ *inspection.Recipe) error {
+		if loads.Add(1) == 1 {
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	}
+	s.start()
+	s.waitFor("a is being loaded", func() bool { return loads.Load() == 1 })
+	if got := <-s.inspect(time.Now().Add(time.Minute)); got.err != nil {
+		t.Fatal(got.err)
+	}
+	s.waitLoaded("abcx")
+}
+
+func TestUntriedRecipesMakeNoBrokenNodeReady(t *testing.T) {
+	s := newSmallNode(t)
+	s.other.Store(9 * recipeBytes)
+	s.demand.Store(&Demand{Ordered: []string{"x"}})
+	s.engine.prepare = func(context.Context, *inspection.Recipe) error { return inspection.ErrUnavailable }
+	s.start()
+	s.waitFor("the node has started", s.StartupDone)
+	if len(s.unready()) == 0 {
+		t.Error("it is ready, and all that it has tried has failed")
+	}
+}

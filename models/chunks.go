@@ -1,0 +1,173 @@
+package models
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/models/onnx"
+)
+
+// sharedDir, in a store, holds the weights of each backbone once, under their SHA-256. It sorts after the versions, so a
+// backup that has a version also has its weights.
+const sharedDir = "shared-weights"
+
+// IsShared reports whether the file is a backbone's weights, which other versions may list too.
+func (f FileInfo) IsShared() bool {
+	return f.Name == path.Join(sharedDir, f.SHA256) && isDigest(f.SHA256)
+}
+
+// Chunks returns the files in which a store keeps one file of a version, and in which nodes exchange it. A graph with a
+// backbone has two: shared-weights/SHA256, and the rest as NAME.OFFSET.SHA256. Any other file is its own chunk.
+func Chunks(name string, data []byte) map[string][]byte {
+	var from, to int
+	if path.Ext(name) == ".onnx" {
+		from, to = onnx.BackboneWeights(data)
+	}
+	if from == to {
+		return map[string][]byte{name: data}
+	}
+	sum := Describe("", data[from:to]).SHA256
+	return map[string][]byte{
+		fmt.Sprintf("%s.%d.%s", name, from, sum): slices.Concat(data[:from], data[to:]),
+		path.Join(sharedDir, sum):                data[from:to],
+	}
+}
+
+// Chunks returns the chunks of all files of the version, by name. Errors are those of Contents.
+func (m *Model) Chunks() (map[string][]byte, error) {
+	contents, err := m.Contents()
+	all := map[string][]byte{}
+	for name, data := range contents {
+		maps.Copy(all, Chunks(name, data))
+	}
+	return all, err
+}
+
+// Chunk reads one of Chunks. The caller must check it.
+func (m *Model) Chunk(name string) ([]byte, error) {
+	data, err := fs.ReadFile(m.root.FS, path.Join(m.dir, name))
+	if !errors.Is(err, fs.ErrNotExist) {
+		return data, err
+	}
+	if all, _ := m.Chunks(); all[name] != nil { // the version is in no store, so its graphs are whole
+		return all[name], nil
+	}
+	return nil, err
+}
+
+// storedFolder is a version's folder in a store. ReadFile reads both chunks and whole files.
+type storedFolder struct {
+	fs.FS
+	store fs.FS
+}
+
+func (s *Store) folder(digest string) storedFolder {
+	return storedFolder{os.DirFS(s.dir(digest)), os.DirFS(s.cfg.Dir)}
+}
+
+// ReadFile implements fs.ReadFileFS.
+func (f storedFolder) ReadFile(name string) ([]byte, error) {
+	data, err := fs.ReadFile(f.FS, name)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return data, err
+	}
+	if path.Dir(name) == sharedDir {
+		return fs.ReadFile(f.store, name)
+	}
+	chunks, _ := fs.Glob(f.FS, name+".*.*") // a valid name is a valid pattern
+	for _, chunk := range chunks {
+		number, sum, _ := strings.Cut(strings.TrimPrefix(chunk, name+"."), ".")
+		offset, notNumber := strconv.Atoi(number)
+		if notNumber != nil || !isDigest(sum) {
+			continue
+		}
+		own, ownErr := fs.ReadFile(f.FS, chunk)
+		shared, sharedErr := fs.ReadFile(f.store, path.Join(sharedDir, sum))
+		offset = min(max(offset, 0), len(own)) // the version's digest then shows the damage
+		return bytes.Join([][]byte{own[:offset], shared, own[offset:]}, nil), errors.Join(ownErr, sharedErr)
+	}
+	return nil, err
+}
+
+// splitGraphs replaces each uploaded graph by its chunks.
+func (u *Upload) splitGraphs() error {
+	for _, f := range u.Files() {
+		if path.Ext(f.Name) != ".onnx" {
+			continue
+		}
+		at := filepath.Join(u.dir, filepath.FromSlash(f.Name))
+		data, err := os.ReadFile(at)
+		if err != nil {
+			return writeError("read what was sent", err)
+		}
+		chunks := Chunks(f.Name, data)
+		if len(chunks) == 1 {
+			continue
+		}
+		if err := os.Remove(at); err != nil {
+			return writeError("split "+f.Name, err)
+		}
+		u.files = slices.DeleteFunc(u.files, func(other FileInfo) bool { return other == f })
+		u.remaining += f.Size
+		for _, name := range slices.Sorted(maps.Keys(chunks)) {
+			if u.has(name) { // two graphs have one backbone
+				continue
+			}
+			if err := u.add(Describe(name, chunks[name]), chunks[name]); err != nil {
+				return err
+			}
+		}
+	}
+	return u.finish()
+}
+
+// moveShared moves an upload's shared weights to their place, where they replace a copy that may be damaged.
+func (u *Upload) moveShared() error {
+	dir := filepath.Join(u.store.cfg.Dir, sharedDir)
+	for _, f := range u.files {
+		if !f.IsShared() {
+			continue
+		}
+		err := errors.Join(
+			os.MkdirAll(dir, 0o750),
+			os.Rename(filepath.Join(u.dir, sharedDir, f.SHA256), filepath.Join(dir, f.SHA256)),
+			atomicfile.SyncDir(dir),
+		)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeUnusedWeights deletes the shared weights that no version names. mu is held.
+func (s *Store) removeUnusedWeights() error {
+	used := map[string]bool{}
+	var shared []string
+	err := fs.WalkDir(os.DirFS(s.cfg.Dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if path.Dir(name) == sharedDir {
+			shared = append(shared, entry.Name())
+		}
+		used[path.Ext(name)] = true
+		if strings.HasPrefix(name, uploadPrefix) { // it brings its own copy
+			return fs.SkipDir
+		}
+		return err
+	})
+	for _, sum := range shared {
+		if err == nil && !used["."+sum] {
+			err = os.Remove(filepath.Join(s.cfg.Dir, sharedDir, sum))
+		}
+	}
+	return err
+}

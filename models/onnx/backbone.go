@@ -1,0 +1,121 @@
+package onnx
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// BackboneKey is the key of a Backbone in a file's metadata.
+const BackboneKey = "assay.backbone"
+
+// Backbone marks the part of a graph that other models have too. Other programs ignore it. See ADR 0100.
+type Backbone struct {
+	// Inputs and Outputs are the float32 tensors at which it begins and ends. Only their first axis, the batch, is open.
+	Inputs, Outputs []Tensor
+	// Weights is the number of initialisers, from the first on, that other files have byte for byte.
+	Weights int
+}
+
+// String returns the value for BackboneKey.
+func (b Backbone) String() string {
+	text, _ := json.Marshal(b) // only strings and numbers
+	return string(text)
+}
+
+// Backbone returns the file's mark, if it has a valid one.
+func (m *Model) Backbone() (b Backbone, ok bool) {
+	err := json.Unmarshal([]byte(m.Metadata[BackboneKey]), &b)
+	isInvalid := func(t Tensor) bool {
+		const maxValues = 1 << 26 // of one sample
+		values := 1.0
+		for _, n := range t.Shape[min(1, len(t.Shape)):] {
+			values *= float64(max(n, 0))
+		}
+		return t.Type != "float32" || len(t.Shape) < 2 || values < 1 || values > maxValues || m.nodes[t.Name] == nil
+	}
+	isComplete := err == nil && len(b.Inputs) > 0 && len(b.Outputs) > 0
+	return b, isComplete && !slices.ContainsFunc(slices.Concat(b.Inputs, b.Outputs), isInvalid)
+}
+
+// BackboneWeights returns the range of a file's bytes that holds Backbone.Weights. It is empty without a mark.
+func BackboneWeights(file []byte) (from, to int) {
+	m, err := Read(file)
+	if err != nil {
+		return 0, 0
+	}
+	b, ok := m.Backbone()
+	seen := 0
+	for _, f := range graphFields(file) {
+		if !ok || f.number != graphInitializerField || seen >= b.Weights {
+			continue
+		}
+		at := cap(file) - cap(f.raw)
+		if seen++; seen == 1 {
+			from = at
+		}
+		to = at + len(f.raw)
+	}
+	return from, to
+}
+
+// graphFields returns the fields of a validated file's main graph. They are slices of the file.
+func graphFields(file []byte) (all []field) {
+	_ = forEachField(file, func(f field) error {
+		if f.number != modelGraphField {
+			return nil
+		}
+		return forEachField(f.body, func(f field) error {
+			all = append(all, f)
+			return nil
+		})
+	})
+	return all
+}
+
+// Extract returns the part of a validated file that computes outputs from inputs, as onnx.utils.extract_model does. It
+// leaves out the metadata, so equal parts of different files have equal bytes. ok is false if the outputs need more
+// than those inputs. The nodes must be in topological order, and have no subgraphs.
+func Extract(file []byte, inputs, outputs []Tensor) (part []byte, ok bool) {
+	needed := map[string]bool{}
+	need := func(name string) {
+		if name != "" && !slices.ContainsFunc(inputs, func(t Tensor) bool { return t.Name == name }) {
+			needed[name] = true
+		}
+	}
+	for _, t := range outputs {
+		need(t.Name)
+	}
+	provide := func(names []string) bool {
+		before := len(needed)
+		for _, name := range names {
+			delete(needed, name)
+		}
+		return len(needed) < before
+	}
+	fields := graphFields(file)
+	var kept [][]byte
+	for _, f := range slices.Backward(fields) {
+		if f.number != graphNodeField || !provide(stringFields(f.body, nodeOutputField)) {
+			continue
+		}
+		kept = append(kept, f.raw)
+		for _, name := range stringFields(f.body, nodeInputField) {
+			need(name)
+		}
+	}
+	slices.Reverse(kept)
+	for _, f := range fields {
+		if f.number == graphInitializerField && provide(stringFields(f.body, tensorNameField)) {
+			kept = append(kept, f.raw)
+		}
+	}
+	ends, err := Extension{Inputs: inputs, Outputs: outputs}.encode()
+	kept = append(kept, ends, appendString(nil, graphNameField, "part"))
+	_ = forEachField(file, func(f field) error {
+		if f.number == modelIRVersionField || f.number == modelOpsetImportField {
+			part = append(part, f.raw...)
+		}
+		return nil
+	})
+	return appendBytes(part, modelGraphField, slices.Concat(kept...)), err == nil && len(needed) == 0
+}
