@@ -60,7 +60,7 @@ func (p *httpLoadClient) runClosedLoop(ctx context.Context, length time.Duration
 	start := time.Now()
 	var next atomic.Int64
 	return p.runConnections(func(add func(loadgen.Outcome, error)) {
-		for time.Since(start) < length && ctx.Err() == nil {
+		for more := true; more; more = time.Since(start) < length && ctx.Err() == nil { // at least one each
 			add(
 				p.outcome(ctx, start,
 					loadgen.Outcome{FrameIndex: int(next.Add(1)) % len(p.bodies), Due: time.Since(start)}),

@@ -26,5 +26,13 @@ func registerArena() error {
 	if err != nil {
 		return err
 	}
-	return onnx.CreateAndRegisterAllocator(cpu, nil)
+	// Free blocks merge only within a region. So one large region, of which only the used pages are resident, takes less
+	// than many that double in size.
+	const firstRegion, maxWasteInBlock = 256 << 20, 64 << 10
+	arena, err := onnx.NewArenaCfg(0, -1, firstRegion, maxWasteInBlock)
+	if err != nil {
+		return err
+	}
+	defer arena.Destroy()
+	return onnx.CreateAndRegisterAllocator(cpu, arena)
 }
