@@ -101,10 +101,16 @@ func (n network) run(size int, inputs, outputs []onnx.Value) error {
 		return n[0].session.Run(inputs, outputs)
 	}
 	var passed []onnx.Value
+	var borrowed []*[]float32
+	defer func() {
+		for i, tensor := range passed {
+			_ = tensor.Destroy()
+			betweenStages.Put(borrowed[i])
+		}
+	}()
 	for _, t := range n[0].passed {
 		shape := append(onnx.Shape{int64(size)}, t.Shape[1:]...)
 		memory, _ := betweenStages.Get().(*[]float32)
-		defer betweenStages.Put(memory)
 		if int64(len(*memory)) < shape.FlattenedSize() {
 			*memory = make([]float32, shape.FlattenedSize())
 		}
@@ -112,7 +118,7 @@ func (n network) run(size int, inputs, outputs []onnx.Value) error {
 		if err != nil {
 			return err
 		}
-		defer func() { _ = tensor.Destroy() }()
+		borrowed = append(borrowed, memory)
 		passed = append(passed, tensor)
 	}
 	if err := n[0].session.Run(inputs, passed); err != nil {

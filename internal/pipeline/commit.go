@@ -48,8 +48,8 @@ func (c *Coordinator) commit(
 	effect := effectForLine(rec)
 	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
 	data := f.image
-	if info.State == inspection.ImageShed && passes && !frame.Simulated && f.job.Recipe.Keep.Reduced {
-		info, data = reduce(info, data, reduced, j.Facts)
+	if passes {
+		info, data = f.reduce(info, reduced, j.Facts)
 	}
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 

@@ -106,16 +106,18 @@ func (k *imageRetention) admit(
 	return keep
 }
 
-// reduce keeps the reduced image of a frame, or the frame itself if the engine has made none.
-func reduce(
+// reduce keeps the reduced image of a passed frame that would be shed, or the frame itself if the engine has made none.
+func (f *inFlightFrame) reduce(
 	info inspection.ImageInfo,
-	whole *inspection.Buffer,
 	reduced []byte,
 	facts *inspection.ImageFacts,
 ) (inspection.ImageInfo, *inspection.Buffer) {
+	if info.State != inspection.ImageShed || f.job.Frame.Simulated || !f.job.Recipe.Keep.Reduced {
+		return info, f.image
+	}
 	info.State = inspection.ImagePending
 	if len(reduced) == 0 || facts == nil {
-		return info, whole
+		return info, f.image
 	}
 	info.Format = inspection.FormatReduced
 	info.Width = facts.Width
