@@ -135,9 +135,21 @@ func (r *residency) queue() []*binding {
 			others = append(others, b)
 		}
 	}
+	if ordersFirst {
+		r.endStartupIfServed()
+	}
 	// A changed recipe does not wait for the rest of the catalogue.
 	due := slices.DeleteFunc(slices.Clone(others), (*binding).isUnloaded)
 	return slices.Concat(needed, due, slices.DeleteFunc(others, func(b *binding) bool { return !b.isUnloaded() }))
+}
+
+// endStartupIfServed keeps a starting node from waiting for new recipe files that no station needs. mu must be held.
+func (r *residency) endStartupIfServed() {
+	isAwaited := func(name string) bool { return r.isNamed(name) && r.bindingOf(name).isDue() }
+	if r.scanned && !slices.ContainsFunc(r.names(), isAwaited) {
+		r.startupDone = true
+		r.notifyChanged()
+	}
 }
 
 // loadOrYield is load, but gives up a recipe that nobody needs as soon as a station waits for another one.

@@ -2,6 +2,8 @@ package catalog
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -95,7 +97,13 @@ func TestNodeIsReadyWithTheRecipesOfItsJobOrders(t *testing.T) {
 	s := newSmallNode(t)
 	s.demand.Store(&Demand{Ordered: []string{"x"}})
 	loads := make(chan struct{})
-	s.engine.prepare = func(ctx context.Context, _ *inspection.Recipe) error {
+	if err := os.WriteFile(filepath.Join(s.dir, "y.yaml"), []byte(recipeText("y", "1s")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.engine.prepare = func(ctx context.Context, r *inspection.Recipe) error {
+		if r.Name == "y" { // the check of the new file never ends
+			<-ctx.Done()
+		}
 		select {
 		case <-loads:
 		case <-ctx.Done():
@@ -106,9 +114,7 @@ func TestNodeIsReadyWithTheRecipesOfItsJobOrders(t *testing.T) {
 	s.waitFor("it waits for x", func() bool { return strings.HasPrefix(strings.Join(s.unready(), ""), `recipe "x"`) })
 	loads <- struct{}{}
 	s.waitLoaded("x")
-	if reasons := s.unready(); len(reasons) > 0 {
-		t.Errorf("it is not ready: %q", reasons)
-	}
+	s.waitFor("it is ready", func() bool { return len(s.unready()) == 0 })
 	close(loads)
 	s.waitLoaded("abcx")
 }
