@@ -82,6 +82,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay",
+	"/assay.v1.ReplayService/PreviewReplay",
 	"/assay.v1.ReplayService/CancelReplay",
 	// These change an agent's file, and write one audit entry.
 	"/assay.v1.AgentService/Attach", "/assay.v1.CameraService/AddCamera", "/assay.v1.CameraService/ChangeCamera",
