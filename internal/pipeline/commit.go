@@ -47,10 +47,7 @@ func (c *Coordinator) commit(
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
 	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
-	data := f.image
-	if passes {
-		info, data = f.reduce(info, reduced, j.Facts)
-	}
+	info, data := f.reduce(info, passes, reduced, j.Facts)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 
 	entries := []inspection.Entry{{

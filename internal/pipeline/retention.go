@@ -109,10 +109,11 @@ func (k *imageRetention) admit(
 // reduce keeps the reduced image of a passed frame that would be shed, or the frame itself if the engine has made none.
 func (f *inFlightFrame) reduce(
 	info inspection.ImageInfo,
+	passes bool,
 	reduced []byte,
 	facts *inspection.ImageFacts,
 ) (inspection.ImageInfo, *inspection.Buffer) {
-	if info.State != inspection.ImageShed || f.job.Frame.Simulated || !f.job.Recipe.Keep.Reduced {
+	if !passes || info.State != inspection.ImageShed || f.job.Frame.Simulated || !f.job.Recipe.Keep.Reduced {
 		return info, f.image
 	}
 	info.State = inspection.ImagePending

@@ -102,10 +102,7 @@ func (r *residency) readDemand() {
 // starting node has job orders.
 func (r *residency) queue() []*binding {
 	r.readDemand()
-	var used int64
-	if r.Limit > 0 {
-		used = r.Used()
-	}
+	used := r.usedBytes()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ordersFirst := !r.startupDone && slices.ContainsFunc(r.demand.Ordered, func(name string) bool {
@@ -182,6 +179,13 @@ func (r *residency) isAnyAwaited() bool {
 		}
 	}
 	return false
+}
+
+func (r *residency) usedBytes() int64 {
+	if r.Limit == 0 {
+		return 0
+	}
+	return r.Used()
 }
 
 func (r *residency) hasRoom(used int64, name string) bool {
