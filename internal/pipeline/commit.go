@@ -49,7 +49,6 @@ func (c *Coordinator) commit(
 	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
 	info, data := f.reduce(info, passes, reduced, j.Facts)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
-
 	entries := []inspection.Entry{{
 		Key:        frame.Key,
 		Frame:      frame,

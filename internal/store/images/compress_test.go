@@ -30,7 +30,7 @@ func commitRaw(t *testing.T, s *store.Store, seq uint64) images.Pending {
 	return p
 }
 
-func TestCompressedImagesOutliveACrashAndTheSetting(t *testing.T) {
+func TestIntegrationCompressedImagesOutliveACrashAndTheSetting(t *testing.T) {
 	s3 := newS3Server(t)
 	n := newAgingNode(t, pgtest.Database(t), "a", images.Config{Compress: true, Bucket: s3.cfg})
 	n.im.Keep(commitRaw(t, n.s, 1))
