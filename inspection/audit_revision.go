@@ -45,14 +45,15 @@ func (r Revision) auditAction() string {
 	case r.Kind == RevisionModel:
 		return "model.add"
 	case r.Kind == RevisionActivation:
-		return "model." + string(r.activation().Act)
+		return "model." + string(r.Activation().Act)
 	case r.Rollback:
 		return string(r.Kind) + ".rollback"
 	}
 	return string(r.Kind) + ".change"
 }
 
-func (r Revision) activation() Activation {
+// Activation returns the body of a RevisionActivation.
+func (r Revision) Activation() Activation {
 	a := Activation{Act: ActivationSet}
 	_ = json.Unmarshal(r.Body, &a) // one that cannot be read leaves no version active
 	return a
@@ -68,7 +69,7 @@ func (r Revision) auditText() string {
 	case r.Kind == RevisionModel:
 		return fmt.Sprintf("digest: %s\n", r.Digest)
 	case r.Kind == RevisionActivation:
-		return fmt.Sprintf("version: %s\ndigest: %s\n", r.activation().To, r.Digest)
+		return fmt.Sprintf("version: %s\ndigest: %s\n", r.Activation().To, r.Digest)
 	}
 	lines := []string{strings.TrimSuffix(string(r.Body), "\n")}
 	for _, a := range r.Attachments {

@@ -18,6 +18,12 @@ type Checker interface {
 	Judge(Observation) ToolResult
 }
 
+// FileUser is a Checker that reads files of the node. A backup takes them along.
+type FileUser interface {
+	// Files returns their full paths. Some may not exist.
+	Files() []string
+}
+
 // NetworkRuntime runs networks for a kind that prepares their input and reads their output itself.
 type NetworkRuntime interface {
 	// OpenNetwork loads an ONNX graph with one input and one output, both float32, for the life of the process. It also

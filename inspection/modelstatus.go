@@ -109,6 +109,8 @@ type RunEstimate struct {
 type ModelUpload interface {
 	io.Writer
 	File(name string, size int64, sha256 string) error
+	// Check validates the version in place of Commit, and adds nothing.
+	Check() (ModelRef, error)
 	Commit(ctx context.Context) (ref ModelRef, existed bool, err error)
 	Close() error
 }

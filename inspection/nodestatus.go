@@ -21,6 +21,7 @@ type NodeStatus struct {
 // StorageStatus describes the data directory. Sizes are in bytes.
 type StorageStatus struct {
 	Directory   string
+	Shared      bool // the results are in a shared database
 	Free, Used  uint64
 	ImageBudget uint64
 	ImageBytes  uint64

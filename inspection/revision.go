@@ -23,6 +23,8 @@ const (
 	RevisionSettings RevisionKind = "settings"
 	// RevisionCalibration is a camera's calibration. Name is LINE/STATION/CAMERA, and Body is JSON.
 	RevisionCalibration RevisionKind = "calibration"
+	// RevisionPLC has the PLC ports of a station. Name is LINE/STATION, and Body is JSON.
+	RevisionPLC RevisionKind = "plc"
 )
 
 // Revision is one state of one part of the plant's configuration. It never changes. Of the revisions of one kind and

@@ -27,10 +27,17 @@ const (
 	CauseSetup  StopCause = "SETUP"  // the station is in setup mode
 )
 
+// Problem is a message that a client words in its own language. The codes are part of the API: never rename one.
+type Problem struct {
+	Code    string
+	Subject string // the camera, view or recipe; may be empty
+}
+
 // StationStatus is a station's readiness as one node sees it. The PLC, MQTT, the page and the status API all report it.
 type StationStatus struct {
 	Line, Station string
 	Cause         StopCause
+	Problem       Problem
 	Reason        string // for a person, with the remedy
 	// Unused means that the station is not ready only because it has no camera at this node, and none is expected.
 	Unused bool
@@ -53,51 +60,51 @@ type Station struct {
 
 // Status returns the station's readiness, with the first reason if it is not ready.
 func (s Station) Status() StationStatus {
-	status := StationStatus{Line: s.Line, Station: s.Name}
-	if s.Setup {
-		status.Cause = CauseSetup
-		status.Reason = "the station is in setup mode, and passes no part until an engineer lets it go live"
-		return status
-	}
-	status.Cause, status.Reason = s.checkCameras()
+	status := s.checkCameras()
 	switch {
+	case s.Setup:
+		status = notReady(CauseSetup, "SETUP", "",
+			"the station is in setup mode, and passes no part until an engineer lets it go live")
 	case !status.Ready():
 	case len(s.Cameras.Local) == 0:
-		status.Cause = CauseCamera
-		status.Reason = "no camera is connected to this node: start the camera's client, and check its network"
+		status = notReady(CauseCamera, "NO_CAMERA", "",
+			"no camera is connected to this node: start the camera's client, and check its network")
 		status.Unused = len(s.Cameras.Remote) > 0 || !s.Armed && !s.Cameras.Left
 	case s.Recording.DiskFailing:
-		status.Cause = CauseNode
-		status.Reason = "the data disk accepts no writes: free some space, or replace it"
+		status = notReady(CauseNode, "DISK", "", "the data disk accepts no writes: free some space, or replace it")
 	case s.Recording.DatabaseAway:
-		status.Cause = CauseNode
-		status.Reason = "the shared database is unreachable: check the server that record.url names"
+		status = notReady(CauseNode, "DATABASE", "",
+			"the shared database is unreachable: check the server that record.url names")
 	default:
-		status.Cause, status.Reason = s.checkRecipes()
+		status = cmp.Or(s.checkRecipes(), s.checkHolder())
 	}
-	if status.Ready() {
-		status.Cause, status.Reason = s.checkHolder()
-	}
+	status.Line = s.Line
+	status.Station = s.Name
 	return status
 }
 
+func notReady(cause StopCause, code, subject, format string, args ...any) StationStatus {
+	return StationStatus{Cause: cause, Problem: Problem{code, subject}, Reason: fmt.Sprintf(format, args...)}
+}
+
 // checkHolder checks that the requests of an armed station meet its images at this node.
-func (s Station) checkHolder() (StopCause, string) {
+func (s Station) checkHolder() (ready StationStatus) {
 	switch h := s.Holder; {
 	case h == nil, h.Confirmed:
-		return "", ""
+		return ready
 	case h.Here:
-		return CauseNode, "this node has lost its lease: check the server that record.url names"
+		return notReady(CauseNode, "HOLDER", "", "this node has lost its lease: check the server that record.url names")
 	case h.Node == "":
-		return CauseNode, "no node holds the station yet: if this lasts, check the server that record.url names"
+		return notReady(CauseNode, "HOLDER", "",
+			"no node holds the station yet: if this lasts, check the server that record.url names")
 	default:
-		return CauseNode, fmt.Sprintf("node %s holds the station, and a camera is connected to this one: "+
+		return notReady(CauseNode, "HOLDER", "", "node %s holds the station, and a camera is connected to this one: "+
 			"if this lasts, let the camera reach that node", h.Node)
 	}
 }
 
 // checkCameras checks the cameras at all nodes, because a part needs every view.
-func (s Station) checkCameras() (StopCause, string) {
+func (s Station) checkCameras() (ready StationStatus) {
 	cameras := s.Cameras.All()
 	for _, c := range cameras {
 		// After a reconnect, a camera's old connection remains listed for a while.
@@ -106,10 +113,11 @@ func (s Station) checkCameras() (StopCause, string) {
 		}
 		switch {
 		case c.Fault != "" && !slices.ContainsFunc(cameras, works):
-			return CauseCamera, fmt.Sprintf("camera %s: %s", c.Key.Camera, c.Fault)
+			return notReady(CauseCamera, "CAMERA_FAULT", c.Key.Camera, "camera %s: %s", c.Key.Camera, c.Fault)
 		case c.Fault == "" && s.Order.Contradicts(c.Recipe):
-			return CauseRecipe, fmt.Sprintf("camera %s names recipe %q, and the job order %q: "+
-				"let the camera name no recipe, or correct the order", c.Key.Camera, c.Recipe, s.Order.Recipe)
+			return notReady(CauseRecipe, "WRONG_RECIPE", c.Key.Camera,
+				"camera %s names recipe %q, and the job order %q: let the camera name no recipe, or correct the order",
+				c.Key.Camera, c.Recipe, s.Order.Recipe)
 		}
 	}
 	for _, c := range cameras {
@@ -117,27 +125,29 @@ func (s Station) checkCameras() (StopCause, string) {
 		for _, view := range recipe.PartSpec().Views {
 			showsView := func(c CameraConn) bool { return c.View == "" || c.View == view }
 			if !slices.ContainsFunc(cameras, showsView) {
-				return CauseCamera, fmt.Sprintf("recipe %q requires view %q, and no camera of that view is connected: "+
-					"start its client, and check its settings", recipe.Name, view)
+				return notReady(CauseCamera, "NO_VIEW", view,
+					"recipe %q requires view %q, and no camera of that view is connected: "+
+						"start its client, and check its settings", recipe.Name, view)
 			}
 		}
 	}
-	return "", ""
+	return ready
 }
 
 // checkRecipes checks the recipes of the cameras that are connected to this node.
-func (s Station) checkRecipes() (StopCause, string) {
+func (s Station) checkRecipes() (ready StationStatus) {
 	for _, c := range s.Cameras.Local {
 		name := cmp.Or(c.Recipe, s.Order.Recipe)
 		isReady := func(r RecipeStatus) bool { return r.Ready }
 		switch {
 		case name != "" && !s.recipe(name).Warm():
-			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
+			return notReady(CauseRecipe, "RECIPE_NOT_READY", name,
+				"recipe %q is missing or not ready: see 'assay recipes'", name)
 		case !slices.ContainsFunc(s.Recipes, isReady): // without a name, its frames may select any recipe
-			return CauseRecipe, "no recipe is ready: see 'assay recipes'"
+			return notReady(CauseRecipe, "RECIPE_NOT_READY", "", "no recipe is ready: see 'assay recipes'")
 		}
 	}
-	return "", ""
+	return ready
 }
 
 // recipe returns the zero value for a recipe that the node lacks.

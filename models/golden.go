@@ -68,7 +68,7 @@ type GoldenHeatmap struct {
 
 // Bounds of a golden set: it is read whenever a version is, and run whenever one is loaded.
 const (
-	maxGoldenImages = 16
+	MaxGoldenImages = 16
 	// MaxGoldenFileBytes is the most bytes of one of its files.
 	MaxGoldenFileBytes = 8 << 20
 )
@@ -114,8 +114,8 @@ func (d *manifestParser) validateGolden(m *Manifest) {
 			least,
 		)
 	}
-	if n := len(g.Images); n < 1 || n > maxGoldenImages {
-		d.errorf("golden.images", "%d images: list 1 to %d, or leave golden out", n, maxGoldenImages)
+	if n := len(g.Images); n < 1 || n > MaxGoldenImages {
+		d.errorf("golden.images", "%d images: list 1 to %d, or leave golden out", n, MaxGoldenImages)
 	}
 	for i := range g.Images {
 		d.validateGoldenImage(fmt.Sprintf("golden.images[%d]", i), m, g.Images[i])

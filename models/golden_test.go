@@ -141,7 +141,7 @@ func TestGoldenTextRoundTrip(t *testing.T) {
 			},
 		}
 		g.ReportAt = 0.01 + g.Tolerance.Score
-		for i := range rapid.IntRange(1, maxGoldenImages).Draw(t, "images") {
+		for i := range rapid.IntRange(1, MaxGoldenImages).Draw(t, "images") {
 			p := GoldenImage{Image: fmt.Sprintf("golden/%d.png", i), Expect: []GoldenCandidate{}}
 			if rapid.Bool().Draw(t, "heatmap") {
 				p.Heatmap = GoldenHeatmap{

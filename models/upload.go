@@ -29,7 +29,7 @@ type Upload struct {
 }
 
 // maxFiles is how many files an upload may bring: three for each golden image, the manifest, and a few graphs.
-const maxFiles = 3*maxGoldenImages + MaxTrainingImages + 16
+const maxFiles = 3*MaxGoldenImages + MaxTrainingImages + 16
 
 // incomingFile is the file that is being received.
 type incomingFile struct {
@@ -304,4 +304,14 @@ func (u *Upload) Close() error {
 	u.release()
 	u.release = nil
 	return errors.Join(errs...)
+}
+
+// WriteFile gives a whole file to an upload.
+func WriteFile(up inspection.ModelUpload, name string, data []byte) error {
+	f := Describe(name, data)
+	if err := up.File(f.Name, f.Size, f.SHA256); err != nil {
+		return err
+	}
+	_, err := up.Write(data)
+	return err
 }

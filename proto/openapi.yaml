@@ -3431,6 +3431,82 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List setup frames
+  /v1/stations/plc:
+    get:
+      tags:
+        - Stations
+      description: Returns a station's ports.
+      operationId: getPlcPorts
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PlcPorts'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get plc ports
+    post:
+      tags:
+        - Stations
+      description: Replaces a station's ports, without a restart. A station with a port is armed on all nodes, so its first port is added, and its last one removed, only in setup mode. Other stations keep their connections.
+      operationId: setPlcPorts
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SetPlcPortsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PlcPorts'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/Stale'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Set plc ports
   /v1/challenges:
     get:
       tags:
@@ -3861,6 +3937,178 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Export
+  /v1/stations/last-part:
+    get:
+      tags:
+        - Reports
+      description: Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+      operationId: getLastPart
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/LastPart'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get last part
+  /v1/line-events:
+    get:
+      tags:
+        - Reports
+      description: Lists the changes that may explain a line's yield.
+      operationId: listLineEvents
+      parameters:
+        - name: line
+          in: query
+          description: Required.
+          schema:
+            type: string
+        - name: station
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: Both are required. from is inclusive, to exclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          schema:
+            type: string
+            format: date-time
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListLineEventsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List line events
+  /v1/defect-change:
+    get:
+      tags:
+        - Reports
+      description: Counts the defects in the 500 frames before a time, and in the 500 after it. Master parts do not count.
+      operationId: getDefectChange
+      parameters:
+        - name: line
+          in: query
+          description: These three limit the frames, unless they are empty.
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: recipe
+          in: query
+          schema:
+            type: string
+        - name: at
+          in: query
+          description: Required.
+          schema:
+            type: string
+            format: date-time
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DefectChange'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get defect change
+  /v1/lot:
+    get:
+      tags:
+        - Reports
+      description: Says what has judged a lot on a line, and how those stations were checked. Its counts are in the statistics.
+      operationId: getLot
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: lot
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Lot'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get lot
   /v1/alarms:
     get:
       tags:
@@ -5251,6 +5499,91 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Save thresholds
+  /v1/recipes/{name}/archive:
+    get:
+      tags:
+        - Recipes
+      description: Returns a recipe's active revision with its templates and models, as one ZIP file for another plant.
+      operationId: exportProduct
+      parameters:
+        - name: name
+          in: path
+          description: The recipe's name.
+          required: true
+          schema:
+            type: string
+        - name: test_set
+          in: query
+          description: Adds the recipe's own test set. Its images show serials and defects of this plant.
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: The archive.
+          content:
+            application/zip:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The archive would be too large.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Export product
+  /v1/recipes/import:
+    post:
+      tags:
+        - Recipes
+      description: Adds an archive's product as a draft, under names that are free. An archive that is refused changes nothing.
+      operationId: importProduct
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/ImportProductForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ImportProductResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Import product
   /v1/models:
     get:
       tags:
@@ -5620,6 +5953,44 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List activations
+  /v1/models/golden:
+    post:
+      tags:
+        - Models
+      description: Adds a copy of a version whose golden set is its answers on these images. It does not activate it.
+      operationId: recordGolden
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/RecordGoldenForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PushModelResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Record golden
   /v1/models/{name}/import:
     post:
       tags:
@@ -7728,6 +8099,47 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List nodes
+  /v1/backup:
+    get:
+      tags:
+        - Backup
+      description: Streams the backup of a node that has no shared database, for `assayd restore`. It holds the node's secrets, and is audited. If it fails midway, the connection is reset.
+      operationId: getBackup
+      parameters:
+        - name: without_images
+          in: query
+          description: Leaves the images of results out. Those of models, templates and test sets stay.
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: A tar archive that is compressed with Zstandard.
+          content:
+            application/zstd:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The node is in a cluster or lacks disk space.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get backup
 components:
   schemas:
     Account:
@@ -8041,7 +8453,7 @@ components:
           description: It holds no user name or password.
         state:
           type: string
-          description: connecting, streaming, away, failed or ended.
+          description: connecting, streaming, backlog, away, failed or ended.
         problem:
           type: string
           description: Why it does not stream.
@@ -9963,6 +10375,20 @@ components:
         - tool
         - templateBox
         - count
+    DefectChange:
+      type: object
+      properties:
+        before:
+          allOf:
+            - $ref: '#/components/schemas/DefectSample'
+          nullable: true
+        after:
+          allOf:
+            - $ref: '#/components/schemas/DefectSample'
+          nullable: true
+      required:
+        - before
+        - after
     DefectCounts:
       type: object
       properties:
@@ -9985,6 +10411,26 @@ components:
         - falseCalls
         - real
         - missed
+    DefectSample:
+      type: object
+      properties:
+        frames:
+          type: integer
+          format: int64
+        classes:
+          type: object
+          additionalProperties:
+            type: integer
+            format: uint32
+          description: The frames in which each class was called, whatever an operator has decided since.
+        notInspected:
+          type: integer
+          description: 'The frames that did not pass, and have no called defect: late or dark ones, for example.'
+          format: int64
+      required:
+        - frames
+        - classes
+        - notInspected
     Delivery:
       type: object
       properties:
@@ -11379,6 +11825,40 @@ components:
         - nextVersion
         - family
         - warnings
+    ImportProductForm:
+      type: object
+      properties:
+        file:
+          type: string
+          description: The archive.
+          format: byte
+        name:
+          type: string
+          description: 'Of the new recipe. Empty: that in the archive. A number is added to a name that is taken.'
+        by:
+          type: string
+          description: The requester's name. A credential's name replaces it.
+        reason:
+          type: string
+      description: A multipart form.
+    ImportProductResponse:
+      type: object
+      properties:
+        recipe:
+          type: string
+          description: The name that the recipe has got.
+        draft:
+          type: string
+          description: The id of its draft.
+        notes:
+          type: array
+          items:
+            type: string
+          description: What was changed, and what to do before the release.
+      required:
+        - recipe
+        - draft
+        - notes
     InviteRequest:
       type: object
       properties: {}
@@ -11612,6 +12092,34 @@ components:
         - revoked
         - by
         - at
+    LastPart:
+      type: object
+      properties:
+        ok:
+          type: boolean
+          description: The interlock lets the part pass, its PLC was not told NG, and the station is ready.
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: 'Why not: a refusal of the interlock, a station''s problem, or HANDSHAKE. Absent with ok.'
+          nullable: true
+        detail:
+          type: string
+          description: The same in English, with the remedy.
+        serial:
+          type: string
+          description: Empty if it has none.
+        frame:
+          allOf:
+            - $ref: '#/components/schemas/Result'
+          description: The part's frame with the strictest verdict. Absent without a part, and in setup mode.
+          nullable: true
+      required:
+        - ok
+        - problem
+        - detail
+        - serial
+        - frame
     LearnRequest:
       type: object
       properties:
@@ -11793,6 +12301,30 @@ components:
         - reviewShare
         - lineParts
         - inReview
+    LineEvent:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: release, job_order, camera or failed_check.
+        time:
+          type: string
+          format: date-time
+          nullable: true
+        station:
+          type: string
+          description: Empty for a release, which concerns each station that runs its recipe.
+        recipe:
+          type: string
+        subject:
+          type: string
+          description: 'By kind: the recipe''s revision or MODEL@VERSION, the lot, the camera''s name, or the master part''s serial.'
+      required:
+        - kind
+        - time
+        - station
+        - recipe
+        - subject
     LineRates:
       type: object
       properties:
@@ -12060,6 +12592,16 @@ components:
             $ref: '#/components/schemas/Key'
       required:
         - keys
+    ListLineEventsResponse:
+      type: object
+      properties:
+        events:
+          type: array
+          items:
+            $ref: '#/components/schemas/LineEvent'
+          description: The oldest first. Of each kind there are the latest 1000.
+      required:
+        - events
     ListMembersResponse:
       type: object
       properties:
@@ -12318,6 +12860,56 @@ components:
       required:
         - name
         - password
+    Lot:
+      type: object
+      properties:
+        revisions:
+          type: array
+          items:
+            $ref: '#/components/schemas/LotRevision'
+          description: By their first frame.
+        checks:
+          type: array
+          items:
+            $ref: '#/components/schemas/ChallengeEvent'
+          description: 'Of each station and recipe: the checks with master parts during the lot, the last one before it, and the first one after it.'
+      required:
+        - revisions
+        - checks
+    LotRevision:
+      type: object
+      properties:
+        station:
+          type: string
+        recipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          nullable: true
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: Absent for frames that no model has judged.
+          nullable: true
+        frames:
+          type: integer
+          format: int64
+        first:
+          type: string
+          description: When the first and the last one were received.
+          format: date-time
+          nullable: true
+        last:
+          type: string
+          format: date-time
+          nullable: true
+      description: The frames of a lot that one revision has judged at one station.
+      required:
+        - station
+        - recipe
+        - model
+        - frames
+        - first
+        - last
     Mask:
       type: object
       properties:
@@ -12582,10 +13174,10 @@ components:
       properties:
         kind:
           type: string
-          description: genicam, uvc or rtsp.
+          description: genicam, uvc, rtsp or watch.
         device:
           type: string
-          description: FoundDevice.device, the IPv4 address of a GigE Vision camera, or an RTSP URL.
+          description: FoundDevice.device, the IPv4 address of a GigE Vision camera, an RTSP URL, or a folder on the agent's computer. The folder must be new, empty, or one that was watched before.
         user:
           type: string
           description: The login of an RTSP camera. Only the agent's configuration file keeps it.
@@ -12594,6 +13186,9 @@ components:
         view:
           type: string
           description: 'The side of the part that it shows. Empty: the camera''s name.'
+        paced:
+          type: boolean
+          description: 'The folder holds samples: its files are sent as fast as they can be judged.'
       description: The source of a new camera.
     NewDisposition:
       type: object
@@ -13193,6 +13788,74 @@ components:
         - "y"
         - width
         - height
+    PlcPort:
+      type: object
+      properties:
+        node:
+          type: string
+          description: The node that listens. A node without a cluster opens every port, so it may be renamed.
+        protocol:
+          type: string
+          description: modbus or text.
+        listen:
+          type: string
+          description: IP address and port, such as 10.0.0.5:502. Stations may share a Modbus port, but no text port.
+        allow:
+          type: array
+          items:
+            type: string
+          description: 'The addresses or networks of the PLCs that may reach this station. Required: these protocols have no login.'
+        unit:
+          type: integer
+          description: The Modbus unit id, 0 to 255.
+          format: int64
+        lowByteFirst:
+          type: boolean
+          description: The low byte of a register holds the first character of a string.
+        s7Header:
+          type: boolean
+          description: Strings begin with the two length bytes of a Siemens STRING.
+      description: One port of one node, as one station uses it.
+      required:
+        - node
+        - protocol
+        - listen
+        - allow
+        - unit
+        - lowByteFirst
+        - s7Header
+    PlcPorts:
+      type: object
+      properties:
+        ports:
+          type: array
+          items:
+            $ref: '#/components/schemas/PlcPort'
+        revision:
+          type: integer
+          description: '0: the station has never had one.'
+          format: int32
+        fromFile:
+          type: array
+          items:
+            $ref: '#/components/schemas/PlcPort'
+          description: Those in the configuration file of the node that answers. They can be changed only there.
+        nodes:
+          type: array
+          items:
+            type: string
+          description: The running nodes. The first is the one that answers.
+        warnings:
+          type: array
+          items:
+            type: string
+          description: The ports that this node cannot open, and the nodes that lack a change. Other nodes name theirs in their status.
+      required:
+        - ports
+        - revision
+        - fromFile
+        - nodes
+        - warnings
     Point:
       type: object
       properties:
@@ -13242,6 +13905,19 @@ components:
       required:
         - reduced
         - unjudged
+    Problem:
+      type: object
+      properties:
+        code:
+          type: string
+          description: 'Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER.'
+        subject:
+          type: string
+          description: The camera, view or recipe that it is about. May be empty.
+      description: A message that a client words in its own language.
+      required:
+        - code
+        - subject
     Product:
       type: object
       properties:
@@ -13711,6 +14387,33 @@ components:
           description: The updated result, without heatmap PNGs.
       required:
         - result
+    RecordGoldenForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/RecordGoldenRequest'
+        image:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: 1 to 16 JPEG or PNG files of at most 8 MiB.
+        template:
+          type: string
+          description: The reference image, for a model that compares with one.
+          format: byte
+      description: A multipart form.
+    RecordGoldenRequest:
+      type: object
+      properties:
+        name:
+          type: string
+          description: The model version that judges the images.
+        version:
+          type: string
+        by:
+          type: string
+          description: The requester's name. A credential's name replaces it.
     RecordPartDispositionsRequest:
       type: object
       properties:
@@ -15214,6 +15917,28 @@ components:
           $ref: '#/components/schemas/JobOrder'
       required:
         - job
+    SetPlcPortsRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        ports:
+          type: array
+          items:
+            $ref: '#/components/schemas/PlcPort'
+          description: 'At most 16. Empty: none.'
+        base:
+          type: integer
+          description: The revision that the caller has seen.
+          format: int32
+        by:
+          type: string
+          description: The requester's name. A credential's name replaces it.
+        reason:
+          type: string
+          description: For the audit log. Required.
     SetSerialRequest:
       type: object
       properties:
@@ -15430,6 +16155,11 @@ components:
         warning:
           type: string
           description: 'Only for a station in setup mode that the request names: a node that has its cameras may not know the mode.'
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The reason as a code. Absent without one.
+          nullable: true
       description: A place of a line where parts are inspected.
       required:
         - line
@@ -15444,6 +16174,7 @@ components:
         - stopped
         - handshake
         - warning
+        - problem
     StationCamera:
       type: object
       properties:
@@ -15525,6 +16256,11 @@ components:
         reason:
           type: string
           description: The same for a person, with the remedy.
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The reason as a code. Absent while it is ready.
+          nullable: true
       description: A station's ready flag, as the PLC and MQTT get it from this node.
       required:
         - line
@@ -15532,6 +16268,7 @@ components:
         - ready
         - cause
         - reason
+        - problem
     StatsFigures:
       type: object
       properties:
@@ -15690,12 +16427,18 @@ components:
         reason:
           type: string
           description: The cause for a person, with the remedy.
+        problem:
+          allOf:
+            - $ref: '#/components/schemas/Problem'
+          description: The reason as a code.
+          nullable: true
       description: A station at which a good part cannot pass now.
       required:
         - line
         - station
         - cause
         - reason
+        - problem
     Storage:
       type: object
       properties:
@@ -15734,6 +16477,9 @@ components:
         full:
           type: boolean
           description: Nothing can be recorded now.
+        sharedDatabase:
+          type: boolean
+          description: The results are in PostgreSQL, and not in this directory.
       description: The data directory.
       required:
         - directory
@@ -15744,6 +16490,7 @@ components:
         - images
         - results
         - full
+        - sharedDatabase
     Study:
       type: object
       properties:
@@ -17038,6 +17785,8 @@ tags:
     description: A replay tries a draft on kept images, and compares it with the active revision.
   - name: Node
     description: The node and its cluster.
+  - name: Backup
+    description: The backup of a single node. It is for admins.
 servers:
   - url: /
 security:

@@ -15,6 +15,7 @@ func FromStationInfo(s inspection.StationInfo) *assayv1.Station {
 		Mode:    assayv1.StationMode_STATION_MODE_PRODUCTION,
 		Cause:   string(s.Cause),
 		Reason:  s.Reason,
+		Problem: FromProblem(s.Problem),
 		Armed:   s.Armed,
 		Stopped: s.Stopped,
 		Warning: s.Warning,
@@ -50,4 +51,12 @@ func ToMode(m assayv1.StationMode) inspection.Mode {
 		assayv1.StationMode_STATION_MODE_PRODUCTION: inspection.ModeProduction,
 		assayv1.StationMode_STATION_MODE_SETUP:      inspection.ModeSetup,
 	}[m]
+}
+
+// FromProblem returns nil for the zero value.
+func FromProblem(p inspection.Problem) *assayv1.Problem {
+	if p.Code == "" {
+		return nil
+	}
+	return &assayv1.Problem{Code: p.Code, Subject: p.Subject}
 }

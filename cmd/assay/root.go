@@ -34,7 +34,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "assay",
 		Short: "Send images to an Assay node, query its results and administer it",
-		Long: "Send images to an Assay node, query its results and administer it.\n\n" +
+		Long: usage.OpenThePage + "Send images to an Assay node, query its results and administer it.\n\n" +
 			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 a check failed (a frame without a recorded\n" +
 			"model verdict, a part that may not pass, a node that is not ready, too few defects found in the\n" +
 			"demo).",
@@ -69,22 +69,14 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 
 // addCommands groups the commands by what the reader of --help wants to do.
 func addCommands(a *cli.App, root *cobra.Command) {
-	group := func(title string, commands ...*cobra.Command) {
-		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
-		for _, c := range commands {
-			c.GroupID = title
-			root.AddCommand(c)
-		}
-	}
-
-	group("See results",
+	usage.Group(root, "See results",
 		results.Command(a),
 		parts.Command(a),
 		parts.InterlockCommand(a),
 		results.ExportCommand(a),
 		status.AlarmsCommand(a),
 	)
-	group("Operate",
+	usage.Group(root, "Operate",
 		status.Command(a),
 		admin.ClusterCommand(a),
 		settingscmd.Command(a),
@@ -98,23 +90,24 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		cameras.Command(a),
 		hermescmd.Command(a),
 	)
-	group("Models and recipes",
+	usage.Group(root, "Models and recipes",
 		modelcmd.Command(a),
 		recipes.Command(a),
 		recipes.DraftsCommand(a),
+		recipes.ProductsCommand(a),
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
 		replays.Command(a),
 		results.TestSetsCommand(a),
 		evalcmd.Command(a),
 	)
-	group("Access",
+	usage.Group(root, "Access",
 		admin.KeysCommand(a),
 		admin.UsersCommand(a),
 		admin.CertsCommand(a),
 		admin.AuditCommand(a),
 	)
-	group("Try it",
+	usage.Group(root, "Try it",
 		demo.Command(a),
 		evalcmd.RenderCommand(a),
 		bench.Command(a),

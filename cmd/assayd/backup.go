@@ -2,43 +2,47 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/node/backup"
 )
 
-func oneDirectory(_ *cobra.Command, args []string) error {
+func oneBackup(_ *cobra.Command, args []string) error {
 	if len(args) != 1 {
-		return fmt.Errorf("%w: got %d arguments: name the backup's directory", usage.Err, len(args))
+		return fmt.Errorf("%w: got %d arguments: name the backup's file", usage.Err, len(args))
 	}
 	return nil
 }
 
 func backupCommand(load func() (config.Config, error)) *cobra.Command {
-	return &cobra.Command{
-		Use:   "backup DIRECTORY",
-		Short: "Copy node.data_dir into a new directory, also while the node runs",
-		Long: "Copy node.data_dir into a new or empty directory, also while the node runs.\n" +
+	var withoutImages bool
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Write a single node's results, models and settings into one file, also while it runs",
+		Long: "Write a single node's results, images, recipes, models and settings into a new file, also while it runs.\n" +
 			"Run it as the node's user. The backup holds keys and certificates: only admins may read it.",
-		Example: "  assayd --config assay.yaml backup /backup/assay-2026-11-22",
-		Args:    oneDirectory,
+		Example: "  assayd --config assay.yaml backup /backup/assay-2026-11-22.tar.zst",
+		Args:    oneBackup,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, err := load()
 			if err != nil {
 				return err
 			}
-			if err := node.Backup(cmd.Context(), cfg, args[0]); err != nil {
-				return err
+			if err := backup.WriteFile(cmd.Context(), cfg.Node.DataDir, args[0], withoutImages); err != nil {
+				return fmt.Errorf("back up node.data_dir: %w", err)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(),
-				"Backed up %s to %s.\nBack up the configuration and models.dir separately.\n",
-				cfg.Node.DataDir, args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "Backed up %s to %s.\n", cfg.Node.DataDir, args[0])
 			return nil
 		},
 	}
+	cmd.Flags().BoolVar(&withoutImages, "without-images", false, "leave the images of results out")
+	return cmd
 }
 
 const restoreWarning = "Parts that were measured before may have failed since the backup:\n" +
@@ -48,22 +52,29 @@ const restoreWarning = "Parts that were measured before may have failed since th
 
 func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{
-		Use:   "restore DIRECTORY",
-		Short: "Copy a backup into an empty node.data_dir",
-		Long: "Copy a backup into node.data_dir, which must be new or empty. Run it as the node's user.\n\n" +
+		Use:   "restore FILE",
+		Short: "Unpack a backup into an empty node.data_dir",
+		Long: "Unpack a backup into node.data_dir, which must be new or empty. Run it as the node's user.\n\n" +
 			restoreWarning,
-		Example: "  assayd --config assay.yaml restore /backup/assay-2026-11-22",
-		Args:    oneDirectory,
+		Example: "  assayd --config assay.yaml restore /backup/assay-2026-11-22.tar.zst",
+		Args:    oneBackup,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg, err := load()
 			if err != nil {
 				return err
 			}
-			if err := node.Restore(cmd.Context(), cfg, args[0]); err != nil {
-				return err
+			toCopy, err := backup.Restore(cmd.Context(), args[0], cfg.Node.DataDir)
+			if err != nil {
+				return fmt.Errorf("restore node.data_dir: %w", err)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Restored %s to %s. Start the node.\n%s\n",
-				args[0], cfg.Node.DataDir, restoreWarning)
+			out := cmd.OutOrStdout()
+			fmt.Fprintf(out, "Restored %s to %s. Start the node.\n", args[0], cfg.Node.DataDir)
+			fmt.Fprintf(out, "It has the old node's settings from %s, unless your configuration overrides them.\n",
+				filepath.Join(cfg.Node.DataDir, config.RestoredFile))
+			for _, path := range slices.Sorted(maps.Keys(toCopy)) {
+				fmt.Fprintf(out, "A recipe or consumer needs %s: copy %s there.\n", path, toCopy[path])
+			}
+			fmt.Fprintln(out, restoreWarning)
 			return nil
 		},
 	}

@@ -60,7 +60,8 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "assayd",
 		Short: "Run an Assay node until SIGTERM, SIGINT or SIGHUP, which drain it",
-		Long: "Run an Assay node. SIGTERM, SIGINT and SIGHUP drain it: accepted frames are judged, recorded and\n" +
+		Long: usage.OpenThePage +
+			"Run an Assay node. SIGTERM, SIGINT and SIGHUP drain it: accepted frames are judged, recorded and\n" +
 			"answered, then cameras fail over to other nodes. Without --config it uses the defaults and the\n" +
 			"built-in models.",
 		Version:       version,
@@ -80,7 +81,17 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVarP(&path, "config", "c", "", "configuration file (YAML)")
 	root.PersistentFlags().
 		StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
-	root.AddCommand(&cobra.Command{
+	usage.Group(root, "Set up", configCommand(load), devicesCommand(load), runtimeCommand(load))
+	usage.Group(root, "Models", teachCommand(load), learnCommand(load), goldenCommand(load))
+	usage.Group(root, "Backup", backupCommand(load), restoreCommand(load))
+	usage.Group(root, "Cluster", initCommand(&path, &set), joinCommand(&path, &set), recordCommand(load))
+	root.AddCommand(workerCommand())
+	usage.AddAliases(root)
+	return root
+}
+
+func configCommand(load func() (config.Config, error)) *cobra.Command {
+	return &cobra.Command{
 		Use:   "config",
 		Short: "Print the effective configuration with a description of each setting",
 		Args:  noArgs,
@@ -91,10 +102,5 @@ func newRoot() *cobra.Command {
 			}
 			return cfg.Print(cmd.OutOrStdout())
 		},
-	})
-	root.AddCommand(goldenCommand(load), teachCommand(load), initCommand(&path, &set), joinCommand(&path, &set))
-	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load), learnCommand(load), workerCommand())
-	root.AddCommand(devicesCommand(load), runtimeCommand(load))
-	usage.AddAliases(root)
-	return root
+	}
 }

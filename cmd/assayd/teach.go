@@ -118,6 +118,9 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		return err
 	}
 	model, err := alignment.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
+	if err == nil {
+		alignment, err = alignment.WithReference(node.TeachConfig(cfg), model, req.Good)
+	}
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}

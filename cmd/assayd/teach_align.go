@@ -64,15 +64,15 @@ func (t teachFlags) chooseAlignment(
 
 // writeTemplate writes the template of a new recipe. It comes first, so that a node never reads the recipe without it.
 func (t teachFlags) writeTemplate(out io.Writer, a teach.Alignment) error {
-	if _, err := os.Stat(t.recipeFile()); err == nil || !a.Rigid() {
+	if _, err := os.Stat(t.recipeFile()); err == nil {
 		return nil
 	}
 	dir := filepath.Join(t.recipes, teach.TemplateFolder(t.name))
-	for key, template := range a.Reference.Templates {
-		if err := teach.WriteFiles(dir, map[string][]byte{key + ".png": template.Data}); err != nil {
+	for _, template := range a.Reference.Templates {
+		if err := teach.WriteFiles(dir, map[string][]byte{template.Path: template.Data}); err != nil {
 			return fmt.Errorf("write the template: %w", err)
 		}
-		fmt.Fprintf(out, "%s is the template.\n", filepath.Join(dir, key+".png"))
+		fmt.Fprintf(out, "%s is the template.\n", filepath.Join(dir, template.Path))
 	}
 	return nil
 }

@@ -9,11 +9,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ReferenceYAML returns the section reference of a recipe with inspection.AlignRigid, and else nothing. folder is that
-// of the templates.
+// ReferenceYAML returns the section reference of a taught recipe. folder is that of the templates.
 func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
-	if ref.Align != inspection.AlignRigid {
+	switch {
+	case ref.Align == inspection.AlignRigid:
+	case len(ref.Templates) == 0:
 		return ""
+	default:
+		return fmt.Sprintf("%-30s # regions are drawn on this image\n  folder: %q\n", "reference:", folder)
 	}
 	var text strings.Builder
 	line := func(comment, format string, args ...any) {

@@ -37,7 +37,7 @@ type Right uint8
 
 // The rights.
 const (
-	Administer    Right = iota // manage credentials
+	Administer    Right = iota // manage credentials, PLC ports and backups
 	Maintain                   // use profiling and reflection
 	Inspect                    // send frames
 	Observe                    // read the status of the node and its recipes

@@ -29,17 +29,19 @@ var clusterFileKeys = []string{
 // Preview returns what Load would if the ClusterFile held these settings, by their keys. It does not validate.
 func Preview(cluster map[string]any, path string, environ, set []string) (Config, error) {
 	own := koanf.New(".")
-	if cfg, err := readOwnKeys(own, path, environ, set); err != nil {
+	cfg, err := readOwnKeys(own, path, environ, set)
+	if err != nil {
 		return cfg, err
 	}
-	return decodeOver(cluster, own)
+	return decodeOver(cfg.Node.DataDir, cluster, own)
 }
 
-// decodeOver applies the user's own keys on top of the cluster's.
-func decodeOver(cluster map[string]any, own *koanf.Koanf) (Config, error) {
+// decodeOver applies the user's own keys on top of the cluster's, and those on top of the restored ones.
+func decodeOver(dataDir string, cluster map[string]any, own *koanf.Koanf) (Config, error) {
 	cfg := Default()
 	all := koanf.New(".")
-	err := errors.Join(all.Load(confmap.Provider(cluster, "."), nil), all.Merge(own))
+	beneath, err := withRestored(dataDir, cluster)
+	err = errors.Join(err, all.Load(confmap.Provider(beneath, "."), nil), all.Merge(own))
 	if err == nil {
 		err = decode(all, &cfg)
 	}

@@ -151,11 +151,8 @@ func (a Arming) Names() (names []arming.Name) {
 
 // Stations returns the stations that have a PLC interface. A station may occur twice.
 func (c PLC) Stations() (names []arming.Name) {
-	for _, s := range c.Modbus.Stations {
-		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
-	}
-	for _, s := range c.Text.Stations {
-		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
+	for _, e := range c.Endpoints() {
+		names = append(names, e.Station)
 	}
 	return names
 }
@@ -205,4 +202,24 @@ func (c Log) Logger(w io.Writer) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(w, opts))
 	}
 	return slog.New(slog.NewTextHandler(w, opts))
+}
+
+// Endpoints returns the ports of a valid configuration.
+func (c PLC) Endpoints() (all []plc.Endpoint) {
+	allow, _ := plc.ParseAllow(c.Allow) // Validate reports the error
+	for _, s := range c.Modbus.Stations {
+		all = append(all, plc.Endpoint{
+			Station:  arming.Name{Line: s.Line, Station: s.Station},
+			Protocol: plc.Modbus,
+			Listen:   c.Modbus.Listen,
+			Allow:    allow,
+			Unit:     uint8(s.Unit),
+			Format:   plc.StringFormat{LowByteFirst: s.ByteOrder == LowByteFirst, S7Header: s.S7Header},
+		})
+	}
+	for _, s := range c.Text.Stations {
+		name := arming.Name{Line: s.Line, Station: s.Station}
+		all = append(all, plc.Endpoint{Station: name, Protocol: plc.Text, Listen: s.Listen, Allow: allow})
+	}
+	return all
 }

@@ -23,7 +23,7 @@ import (
 // each pod beside a service called assayd.
 const EnvPrefix = "ASSAYD_"
 
-// Load applies the data directory's ClusterFile if there is one, the YAML file at path (empty: none), the environment
+// Load applies the data directory's RestoredFile and ClusterFile, the YAML file at path (empty: none), the environment
 // and the key=value pairs of set on top of Default, in this order. Unknown keys and invalid values are errors.
 func Load(path string, environ []string, set []string) (Config, error) {
 	cfg, err := readKeys(koanf.New("."), path, environ, set)
@@ -40,10 +40,10 @@ func readKeys(k *koanf.Koanf, path string, environ []string, set []string) (Conf
 		return cfg, err
 	}
 	cluster, err := readClusterFile(cfg.Node.DataDir)
-	if err != nil || cluster == nil {
+	if err != nil {
 		return cfg, err
 	}
-	return decodeOver(cluster, k)
+	return decodeOver(cfg.Node.DataDir, cluster, k)
 }
 
 // readOwnKeys is readKeys without the ClusterFile.

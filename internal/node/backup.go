@@ -1,26 +1,16 @@
 package node
 
-import (
-	"context"
-	"fmt"
+import "github.com/assay-vision/assay/inspection"
 
-	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/store/datadir"
-)
-
-// Backup copies the data directory into a new or empty directory. The node may run meanwhile.
-func Backup(ctx context.Context, cfg config.Config, to string) error {
-	if err := datadir.Copy(ctx, cfg.Node.DataDir, to); err != nil {
-		return fmt.Errorf("back up node.data_dir: %w", err)
+// pinnedFiles returns the files that the plant's settings and recipes name.
+func (n *Node) pinnedFiles() []string {
+	files := n.settings.Current().Delivery.SecretFiles()
+	for _, status := range n.catalog.Recipes() {
+		for _, tool := range status.Recipe.Tools {
+			if user, ok := tool.Checker.(inspection.FileUser); ok {
+				files = append(files, user.Files()...)
+			}
+		}
 	}
-	return nil
-}
-
-// Restore copies a backup into the data directory, which must be new or empty. The interlock then holds all earlier
-// parts.
-func Restore(ctx context.Context, cfg config.Config, from string) error {
-	if err := datadir.Copy(ctx, from, cfg.Node.DataDir); err != nil {
-		return fmt.Errorf("restore node.data_dir: %w", err)
-	}
-	return nil
+	return files
 }

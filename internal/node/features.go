@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/internal/plant/archive"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/release"
@@ -15,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/report/production"
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -23,7 +26,7 @@ import (
 )
 
 // openFeatures lists the features. The server mounts them, Run runs them, and Status shows their warnings.
-func (n *Node) openFeatures(images testset.Images) {
+func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory) {
 	sets := testset.New(n.testSetStore(), images)
 	replays := replay.New(replay.Deps{
 		Node:     n.cfg.Name(),
@@ -88,6 +91,10 @@ func (n *Node) openFeatures(images testset.Images) {
 		n.calibrations.Feature(n.store, images),
 		study.Feature(n.store, sets, images),
 		spc.Feature(n.store, n.catalog),
+		n.plcPorts.Feature(),
+		production.Feature(n.store, n.plant, stations, new(n.stationRouter())),
+		archive.Feature(n.store, n.catalog, n.versions, n.models.Repository(), sets),
+		backup.Feature(n.cfg, n.pinnedFiles, n.log),
 	}
 }
 

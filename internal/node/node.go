@@ -28,6 +28,7 @@ import (
 	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -88,7 +89,9 @@ type Node struct {
 	memoryLimit   int64 // bytes
 
 	stations *arming.Stations
+	armed    arming.Config // as stations last got it
 	plc      *plc.Server
+	plcPorts *plcports.Ports
 
 	followers []*settingsFollower
 	addresses inspection.NodeAddresses // this node's, in a cluster
@@ -333,7 +336,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
 	deps.Exporter = export.New(n.store, deps.Images)
-	n.openFeatures(deps.Images)
+	n.openFeatures(deps.Images, deps.Directory)
 	srv, err := server.New(sc, deps, n.features...) //nolint:contextcheck // its goroutines end with Close
 	if err != nil {
 		return err

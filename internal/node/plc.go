@@ -2,32 +2,39 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/server/api"
 )
 
-// armingConfig lists the plant's armed stations, and those that have a PLC at this node.
+// armingConfig lists the plant's armed stations, and those that have a PLC.
 func (n *Node) armingConfig(v *settings.Values) arming.Config {
 	return arming.Config{
-		Stations: append(v.Arming.Names(), n.cfg.PLC.Stations()...),
+		Stations: append(v.Arming.Names(), n.plcPorts.Stations()...),
 		Timeout:  v.Arming.Timeout,
 		Settle:   v.Arming.Settle,
 		Recipes:  n.recipeRevision,
 	}
 }
 
+// configureArming arms a station before its port opens.
 func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
-	n.stations.Configure(n.armingConfig(v))
-	return nil
+	c := n.armingConfig(v)
+	if !slices.Equal(c.Stations, n.armed.Stations) || c.Timeout != n.armed.Timeout || c.Settle != n.armed.Settle {
+		n.stations.Configure(c)
+		n.armed = c
+	}
+	return n.plcPorts.Open(n.plc)
 }
 
 func (n *Node) openArming(context.Context) error {
 	c := n.armingConfig(n.settings.Current())
+	n.armed = c
 	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil
@@ -80,31 +87,24 @@ func (p plcPlant) Submit(ctx context.Context, o inspection.JobOrder) (inspection
 	return jobs.Submit(ctx, o)
 }
 
-func (n *Node) openPLC(context.Context) (err error) {
-	c := n.cfg.PLC
-	cfg := plc.Config{
-		Router:    new(n.stationRouter()),
-		Modbus:    c.Modbus.Listen,
-		Units:     map[uint8]plc.Unit{},
-		Plant:     plcPlant{n.jobs, n},
-		Text:      map[string]*arming.Station{},
-		Templates: c.Text.Templates(),
-	}
-	if cfg.Allow, err = plc.ParseAllow(c.Allow); err != nil {
-		return err
-	}
-	for _, s := range c.Modbus.Stations {
-		cfg.Units[uint8(s.Unit)] = plc.Unit{
-			Station: n.stations.Station(s.Line, s.Station),
-			Format:  plc.StringFormat{LowByteFirst: s.ByteOrder == config.LowByteFirst, S7Header: s.S7Header},
-		}
-	}
-	for _, s := range c.Text.Stations {
-		cfg.Text[s.Listen] = n.stations.Station(s.Line, s.Station)
-	}
-	if n.plc, err = plc.Listen(cfg, n.log); err != nil { //nolint:contextcheck // it runs until its Close
-		return err
-	}
-	n.onClose(func(context.Context) error { return n.plc.Close() })
-	return nil
+func (n *Node) newPLCPorts() *plcports.Ports {
+	return plcports.New(plcports.Deps{
+		Node:       n.cfg.Name(),
+		Standalone: n.cfg.Record.URL == "",
+		Plant:      n.plant,
+		FromFile:   n.cfg.PLC.Endpoints(),
+		Nodes:      func() []string { return append([]string{n.cfg.Name()}, modelPeers{n}.Nodes()...) },
+		InSetup:    n.store.InSetup,
+		Apply:      plantSettings{n.settings, n}.updateFollowers,
+	})
+}
+
+func (n *Node) openPLC(context.Context) error {
+	cfg := plc.Config{Router: new(n.stationRouter()), Plant: plcPlant{n.jobs, n}, Templates: n.cfg.PLC.Text.Templates()}
+	n.plc = plc.New(cfg, n.log) //nolint:contextcheck // it runs until its Close
+	n.onClose(func(context.Context) error {
+		n.plc.Close()
+		return nil
+	})
+	return n.plcPorts.Open(n.plc)
 }

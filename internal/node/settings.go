@@ -24,9 +24,9 @@ const reconfigureEvery = 2 * time.Second
 
 // settingsFollower tells one component of changes in one section.
 type settingsFollower struct {
-	section    string
-	readsFiles bool // configure is called even if the section has not changed
-	configure  func(context.Context, *settings.Values) error
+	section   string
+	always    bool // configure depends on more than the section, such as files or ports
+	configure func(context.Context, *settings.Values) error
 
 	mu       sync.Mutex // held during configure, so that older values never overtake newer ones
 	revision int        // that the component has
@@ -36,7 +36,7 @@ func (f *settingsFollower) update(ctx context.Context, s *settings.Service) erro
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v := s.Current()
-	if v.Revisions[f.section] == f.revision && !f.readsFiles {
+	if v.Revisions[f.section] == f.revision && !f.always {
 		return nil
 	}
 	if err := f.configure(ctx, v); err != nil {
@@ -53,14 +53,11 @@ func (n *Node) openSettings(ctx context.Context) (err error) {
 	}
 	n.followers = []*settingsFollower{
 		{section: config.SectionParts, configure: n.configureStore},
-		{section: config.SectionArming, configure: n.configureArming},
+		{section: config.SectionArming, configure: n.configureArming, always: true},
 		{section: config.SectionAlarms, configure: n.configureAlarms},
-		{
-			section:    config.SectionDelivery,
-			configure:  n.configureDelivery,
-			readsFiles: true,
-		},
+		{section: config.SectionDelivery, configure: n.configureDelivery, always: true},
 	}
+	n.plcPorts = n.newPLCPorts()
 	v := n.settings.Current()
 	for _, f := range n.followers { // the components are opened with these values, or with later ones
 		f.revision = v.Revisions[f.section]

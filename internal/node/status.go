@@ -124,12 +124,13 @@ func (n *Node) recordingStatus() inspection.RecordingStatus {
 func (n *Node) storageStatus(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
-		empty := inspection.StorageStatus{Directory: n.cfg.Node.DataDir}
+		empty := inspection.StorageStatus{Directory: n.cfg.Node.DataDir, Shared: n.journal != nil}
 		return empty, "", fmt.Errorf("read the data directory: %w", err)
 	}
 	kept := st.Images[inspection.ImageKept]
 	s := inspection.StorageStatus{
 		Directory:   n.cfg.Node.DataDir,
+		Shared:      n.journal != nil,
 		Free:        uint64(max(st.FreeBytes, 0)),
 		Used:        uint64(max(kept.Bytes+st.DatabaseBytes, 0)),
 		ImageBudget: uint64(n.cfg.Images.Budget),

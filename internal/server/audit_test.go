@@ -156,6 +156,7 @@ var auditedRoutes = map[string][]string{
 	"recipe.rollback": {"RollbackRecipe"},
 	"recipe.retire":   {"RetireRecipe"},
 	"model.add": {
+		"ImportProduct", "POST /v1/recipes/import", "POST /v1/models/golden",
 		"PushModel",
 		"Learn",
 		"LearnFromFiles",
@@ -197,6 +198,8 @@ var auditedRoutes = map[string][]string{
 	"containment.apply":      {"ApplyContainment"},
 	"containment.undo":       {"UndoContainment"},
 	"calibration.change":     {"CalibrateCamera", "RemoveCalibration"},
+	"plc.change":             {"SetPlcPorts"},
+	"recipe.export":          {"ExportProduct"},
 	"study.create":           {"CreateStudy"},
 	"study.withdraw":         {"WithdrawStudySample"},
 	"station.create":         {"CreateStation"},

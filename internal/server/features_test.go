@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -10,7 +11,11 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/internal/plant/archive"
 	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/draft"
@@ -19,6 +24,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/quality/trial"
+	"github.com/assay-vision/assay/internal/report/production"
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -53,7 +59,17 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		calibration.NewRevisions(plant).Feature(st, fakeImages{}),
 		study.Feature(st, sets, fakeImages{}),
 		spc.Feature(st, noRecipes{}),
+		plcports.New(plcports.Deps{Plant: plant, Nodes: func() []string { return nil }}).Feature(),
+		production.Feature(st, plant, noStations{}, nil),
+		archive.Feature(st, nil, nil, noModels, sets),
+		backup.Feature(config.Config{Node: config.Node{DataDir: t.TempDir()}}, func() []string { return nil }, log),
 	}
+}
+
+type noStations struct{ api.StationDirectory }
+
+func (noStations) Station(context.Context, string, string) (none inspection.StationInfo, _ error) {
+	return none, inspection.ErrNotFound
 }
 
 type noRecipes struct{ replay.Catalog }

@@ -74,7 +74,11 @@ var listedRules = map[rule][]string{
 		"GET /v1/sample/{kind}/{number}",
 		"PUT /v1/models/{name}/versions/{version}",
 		"POST /v1/models/{name}/import",
+		"POST /v1/models/golden",
+		"GET /v1/recipes/{name}/archive",
+		"POST /v1/recipes/import",
 	},
+	{right: access.Administer, scope: scopeNode}: {"GET /v1/backup"},
 	{right: access.Audit, scope: scopeNode}: {
 		"GET /v1/audit/export",
 	},

@@ -23,7 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -270,7 +270,7 @@ func TestARestoreIsNoTamperingAndLosesNoAuditEntry(t *testing.T) {
 	data, backup, dir := t.TempDir(), t.TempDir(), t.TempDir()
 	l := openAuditLog(t, openAuditStore(t, data, postgres.Config{}), "a", dir, time.Now)
 	recordNotes(t, l, "kept")
-	noError(t, datadir.Copy(t.Context(), data, backup))
+	noError(t, datadirtest.Copy(t.Context(), data, backup))
 	recordNotes(t, l, "lost")
 	restored := openAuditStore(t, backup, postgres.Config{})
 	wantRewind(t, restored, openAuditLog(t, restored, "a", dir, time.Now))

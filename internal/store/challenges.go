@@ -357,21 +357,7 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 	}
 	sel.restrictToLines("line", q.Lines)
 	from := "challenge_events WHERE " + rowByRow(sel.terms...) + " ORDER BY n DESC LIMIT " + sel.addArg(limit)
-	events, err := ReadAll(ctx, s.queryPool, SelectRows(func(e *inspection.ChallengeEvent) []Column {
-		return []Column{
-			{"n", &e.Number},
-			{"line", &e.Line},
-			{"station", &e.Station},
-			{"recipe", &e.Recipe},
-			{"kind", &e.Kind},
-			{"serial", &e.Serial},
-			{"part", &e.Part},
-			{"detail", &e.Detail},
-			{"at", TimeColumn{&e.At}},
-			{"suspect_from", TimeColumn{&e.Suspect.From}},
-			{"suspect_to", TimeColumn{&e.Suspect.To}},
-		}
-	}, from, sel.args...))
+	events, err := ReadAll(ctx, s.queryPool, SelectChallengeEvents(from, sel.args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the history of challenges: %w", err)
 	}
@@ -437,4 +423,23 @@ func (t *Tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
 		Reason:  w.Reason,
 		Actor:   inspection.Actor{Name: w.By},
 	})
+}
+
+// SelectChallengeEvents is SelectRows for the table challenge_events.
+func SelectChallengeEvents(from string, args ...any) Query[inspection.ChallengeEvent] {
+	return SelectRows(func(e *inspection.ChallengeEvent) []Column {
+		return []Column{
+			{"n", &e.Number},
+			{"line", &e.Line},
+			{"station", &e.Station},
+			{"recipe", &e.Recipe},
+			{"kind", &e.Kind},
+			{"serial", &e.Serial},
+			{"part", &e.Part},
+			{"detail", &e.Detail},
+			{"at", TimeColumn{&e.At}},
+			{"suspect_from", TimeColumn{&e.Suspect.From}},
+			{"suspect_to", TimeColumn{&e.Suspect.To}},
+		}
+	}, from, args...)
 }

@@ -16,7 +16,7 @@ func (s *Store) ConfirmedModels(ctx context.Context) (digests []string, err erro
 	query := `WITH latest AS MATERIALIZED (
 			SELECT result, id, kind, judgement, bulk FROM dispositions ORDER BY result DESC LIMIT $1)
 		SELECT DISTINCT j.model_digest FROM latest d CROSS JOIN judgements j
-		WHERE j.n ` + judgementsOf("d.result") + `
+		WHERE j.n ` + JudgementsOf("d.result") + `
 			AND d.bulk = '' AND (d.kind = 'judged_bad' OR d.kind = 'real' AND j.n = ` + first + ` + d.judgement)
 			AND j.source = 'model' AND j.verdict IN ('FAIL', 'REVIEW')
 			AND NOT EXISTS (SELECT 1 FROM dispositions w WHERE w.result = d.result AND w.withdraws = d.id)`

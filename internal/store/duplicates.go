@@ -16,7 +16,7 @@ func sameImage(d Dialect) string {
 }
 
 // defectFound limits sameImage to frames in which a model found a defect.
-var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + JudgementsOf("r.n") +
 	" AND j.role <> 'rejudge' AND j.source IN ('model', 'rule') AND j.verdict IN ('FAIL', 'REVIEW'))"
 
 // original is the last frame that had an image before.
@@ -35,7 +35,7 @@ func originalQuery(d Dialect, m frameInfo, p *partRow) (_ Query[original], ok bo
 	}
 
 	columns := func(o *original) []Column {
-		count := "(SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+		count := "(SELECT count(*) FROM judgements j WHERE j.n " + JudgementsOf("r.n") +
 			" AND j.role <> 'rejudge' AND j.source = 'model')"
 		return []Column{{"r.part", &o.part}, {count, &o.modelJudgements}}
 	}

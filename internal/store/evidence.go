@@ -92,7 +92,7 @@ func judgementsQuery(d Dialect, results string, detail heatmapDetail) Query[stor
 	if detail == withHeatmapPNG {
 		png = "j.heatmap_png"
 	}
-	from := d.IntegerTable("$1", "l") + d.LookupJoin("judgements", "j", "j.n "+judgementsOf("l.value"))
+	from := d.IntegerTable("$1", "l") + d.LookupJoin("judgements", "j", "j.n "+JudgementsOf("l.value"))
 
 	return SelectRows(func(j *storedJudgement) []Column {
 		return []Column{

@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -47,7 +48,7 @@ func fillEveryTable(t *testing.T) string {
 	s := storetest.Open(t, lost)
 	record(t, s, storetest.RunEntry(1, "BEFORE", "1", good))
 	dir := t.TempDir()
-	noError(t, datadir.Copy(ctx, lost, dir))
+	noError(t, datadirtest.Copy(ctx, lost, dir))
 	s = storetest.Open(t, dir)
 	noError(t, s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "checked"}))
 
@@ -253,7 +254,7 @@ func TestIntegrationImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 	old := storetest.Open(t, dir)
 	record(t, old, storetest.RunEntry(1, "A", "1", good))
 	backup := t.TempDir()
-	noError(t, errors.Join(old.Close(), datadir.Copy(t.Context(), dir, backup)))
+	noError(t, errors.Join(old.Close(), datadirtest.Copy(t.Context(), dir, backup)))
 	noError(t, importInto(t, pgtest.Database(t), dir, dir).Close()) // dir goes on with another database
 
 	for _, source := range []string{backup, dir} {

@@ -173,3 +173,10 @@ func (s *Store) readRun(
 	p.InDoubt = cmp.Or(contained, p.InDoubt)
 	return p, done(ctx)
 }
+
+// NumberedRun is NamedRun for a run that was listed, which may have neither serial nor run id.
+func (s *Store) NumberedRun(ctx context.Context, p inspection.Part) (inspection.Part, error) {
+	return s.interlockRun(ctx, p.Line, p.Station, p.Serial, func(ctx context.Context, q Querier) (*partRow, error) {
+		return s.readRun(ctx, q, stationSerial{p.Line, p.Station, p.Serial}, partByNumber(p.Number), false)
+	})
+}

@@ -317,7 +317,7 @@ func (s *filterSQL) restrictToModel(name, version string) {
 		alone = append(alone, "j.model_version = "+s.addArg(version))
 		inRegion += `"version":"` + version + `",`
 	}
-	s.terms = append(s.terms, "EXISTS (SELECT 1 FROM judgements j WHERE j.n "+judgementsOf("r.n")+
+	s.terms = append(s.terms, "EXISTS (SELECT 1 FROM judgements j WHERE j.n "+JudgementsOf("r.n")+
 		" AND NOT (j.role = 'rejudge' AND j.spot_check = 1)"+ // a learned candidate has only asked for a review
 		" AND ("+strings.Join(alone, " AND ")+" OR replace(j.regions, "+s.addArg(inRegion)+", '') <> j.regions))")
 }

@@ -84,7 +84,7 @@ func readOutdated(d Dialect, p *partRow) batchedRead {
 		inspection.RevisionCalibration, instant)
 	const ofFrame = "r.n, r.calibration, r.line || '/' || r.station || '/' || r.camera AS camera"
 	from := fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) f", ofFrame, frames, maxPartResults) +
-		d.LookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
+		d.LookupJoin("judgements", "j", "j.n "+JudgementsOf("f.n")) +
 		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" +
 		recalibrated + " OR " + recipeReplaced + " OR " + modelsReplaced + " <> '')"
 

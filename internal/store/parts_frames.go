@@ -93,7 +93,7 @@ func (s *Store) WithToolsOrDispositions(
 		}
 		// Subqueries with LIMIT stay lookups by index. PostgreSQL may turn an EXISTS into a scan of the whole table.
 		text := "SELECT r.id FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + `) AND COALESCE(
-			(SELECT 1 FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND COALESCE(j.regions, j.codes) IS NOT NULL LIMIT 1),
+			(SELECT 1 FROM judgements j WHERE j.n ` + JudgementsOf("r.n") + ` AND COALESCE(j.regions, j.codes) IS NOT NULL LIMIT 1),
 			(SELECT 1 FROM dispositions d WHERE d.result = r.n LIMIT 1), 0) = 1`
 		matches, err := ReadAll(ctx, s.queryPool, SelectValues[inspection.ResultID](text, sel.args...))
 		if err != nil {

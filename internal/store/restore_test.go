@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -129,7 +130,7 @@ func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	measureRun(t, s, 1, "A", inspection.Pass)
 	measureRun(t, s, 2, "B", inspection.Pass)
 	measureRun(t, s, 3, "BAD", inspection.Fail)
-	noError(t, datadir.Copy(t.Context(), first, second))
+	noError(t, datadirtest.Copy(t.Context(), first, second))
 	s = storetest.Open(t, second)
 	for _, r := range []inspection.RestoreWaiver{
 		{All: true, By: "root", Reason: " "},
@@ -152,7 +153,7 @@ func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {
 		t.Errorf("warnings are %q, then %q; want one, then none", before, after)
 	}
-	noError(t, datadir.Copy(t.Context(), second, third))
+	noError(t, datadirtest.Copy(t.Context(), second, third))
 	wantRefusal(t, storetest.Open(t, third), "A", inspection.RefusalRestored)
 }
 
@@ -174,7 +175,7 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	}
 	measureRun(t, s, 1, "A", inspection.Pass)
 	fork := poll("0", "A")
-	noError(t, datadir.Copy(t.Context(), dir, backup))
+	noError(t, datadirtest.Copy(t.Context(), dir, backup))
 	measureRun(t, s, 2, "B", inspection.Pass)
 	lost := poll(fork, "B")
 	noError(t, s.Close())
@@ -207,18 +208,19 @@ func TestABackupHasTheImagesAndOverwritesNothing(t *testing.T) {
 		images.Config{SyncEvery: time.Millisecond}).Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, 100, nil))
 	storetest.WaitUntil(t, "the image is kept",
 		func() bool { return storetest.ImageState(t, s, 1) == inspection.ImageKept })
-	noError(t, datadir.Copy(t.Context(), dir, backup))
+	noError(t, datadirtest.Copy(t.Context(), dir, backup))
 	info, err := os.Stat(filepath.Join(backup, "assay.db"))
 	if err != nil || info.Mode().Perm() != 0o600 || len(storetest.ImageFiles(t, backup)) != 1 {
 		t.Errorf("got database %v, %v and images %v; want mode 0600 and one image",
 			info, err, storetest.ImageFiles(t, backup))
 	}
 	noError(t, os.Truncate(filepath.Join(backup, "assay.db"), 0))
-	inside := filepath.Join(dir, "inside")
 	for _, c := range [][3]string{
-		{backup, dir, "not empty"}, {dir, inside, "is inside"}, {inside, t.TempDir(), "complete backup"}, {backup, t.TempDir(), "copy database"},
+		{dir, backup, "not empty"},
+		{t.TempDir(), t.TempDir(), "no complete data directory"},
+		{backup, t.TempDir(), "copy database"},
 	} {
-		if err := datadir.Copy(t.Context(), c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
+		if err := datadirtest.Copy(t.Context(), c[0], c[1]); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("got %v, want %q", err, c[2])
 		}
 	}

@@ -24,8 +24,8 @@ const judgementBits = 20
 // FirstJudgement is SQL for the n of the first judgement of the result with this n.
 func FirstJudgement(result string) string { return fmt.Sprintf("(%s << %d)", result, judgementBits) }
 
-// judgementsOf is the range of n of a result's judgements.
-func judgementsOf(result string) string {
+// JudgementsOf is the range of n of a result's judgements.
+func JudgementsOf(result string) string {
 	first := FirstJudgement(result)
 	return fmt.Sprintf("BETWEEN %[1]s AND %[1]s + %d", first, 1<<judgementBits-1)
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"image"
 	"iter"
 	"log/slog"
 	"maps"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -163,6 +165,43 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 		return cmp.Or(count[b]-count[a], a.Width-b.Width, a.Height-b.Height)
 	})
 	return m, nil
+}
+
+// WithReference gives a product that is not located its most ordinary good image as the template, on which regions are
+// drawn. It is a JPEG, because nothing is measured in it, and each node keeps it in memory.
+func (a Alignment) WithReference(cfg Config, m *Model, good iter.Seq2[GoodImage, error]) (Alignment, error) {
+	if a.Rigid() {
+		return a, nil
+	}
+	ordinary := slices.MinFunc(m.Images, func(a, b ScoredImage) int { return cmp.Compare(a.Score, b.Score) })
+	for im, err := range good {
+		if err == nil && im.Name == ordinary.Name {
+			t := inspection.Template{
+				Key:    locate.TemplateKey,
+				Path:   locate.TemplateKey + ".jpg",
+				Format: inspection.FormatJPEG,
+			}
+			t.Data, err = toJPEG(cfg, im.Image)
+			a.Reference.Templates = map[string]inspection.Template{t.Key: t}
+			return a, err
+		}
+	}
+	return a, nil
+}
+
+func toJPEG(cfg Config, im inspection.Image) ([]byte, error) {
+	w, err := imaging.NewWorker(cfg.Limits)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close()
+	pixels := imaging.NewImage()
+	defer pixels.Close()
+	if err := w.DecodeForDisplay(im, pixels); err != nil {
+		return nil, err
+	}
+	size := image.Pt(pixels.Width(), pixels.Height())
+	return w.EncodeJPEG(pixels, image.Rectangle{Max: size}, size)
 }
 
 // turnsFor returns the largest divisor of turns that so many images can afford.

@@ -1,11 +1,11 @@
 // The Stations page: from a new station to production, the PLC's handshake, and a stop by a master part.
-import { once } from 'node:events'
 import { appendFileSync } from 'node:fs'
-import { connect, createServer, type AddressInfo } from 'node:net'
+import { connect } from 'node:net'
 import type { Page } from '@playwright/test'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
+import { privateAddress } from './support/network.ts'
 import { AssayNode } from './support/node.ts'
 
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true })
@@ -58,16 +58,6 @@ test.describe('on a node with a product', () => {
     )
   })
 })
-
-/** A port on an address that no other test uses, so that it stays free. */
-async function privateAddress(): Promise<{ host: string; port: number }> {
-  const host = `127.77.${(process.pid >> 8) & 255}.${process.pid & 255}`
-  const server = createServer().listen(0, host)
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return { host, port }
-}
 
 test.describe('at a station that a master part has stopped', () => {
   test.use({ operator: '' })

@@ -1210,6 +1210,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/stations/plc": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get plc ports
+         * @description Returns a station's ports.
+         */
+        get: operations["getPlcPorts"];
+        put?: never;
+        /**
+         * Set plc ports
+         * @description Replaces a station's ports, without a restart. A station with a port is armed on all nodes, so its first port is added, and its last one removed, only in setup mode. Other stations keep their connections.
+         */
+        post: operations["setPlcPorts"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/challenges": {
         parameters: {
             query?: never;
@@ -1322,6 +1346,86 @@ export interface paths {
          * @description Streams a table or training data as a file. If the export fails midway, the connection is reset. For parts, only the filters of a list of parts apply.
          */
         get: operations["export"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/last-part": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get last part
+         * @description Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+         */
+        get: operations["getLastPart"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/line-events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List line events
+         * @description Lists the changes that may explain a line's yield.
+         */
+        get: operations["listLineEvents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/defect-change": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get defect change
+         * @description Counts the defects in the 500 frames before a time, and in the 500 after it. Master parts do not count.
+         */
+        get: operations["getDefectChange"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/lot": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get lot
+         * @description Says what has judged a lot on a line, and how those stations were checked. Its counts are in the statistics.
+         */
+        get: operations["getLot"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1934,6 +2038,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/{name}/archive": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Export product
+         * @description Returns a recipe's active revision with its templates and models, as one ZIP file for another plant.
+         */
+        get: operations["exportProduct"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/import": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Import product
+         * @description Adds an archive's product as a draft, under names that are free. An archive that is refused changes nothing.
+         */
+        post: operations["importProduct"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/models": {
         parameters: {
             query?: never;
@@ -2072,6 +2216,26 @@ export interface paths {
         get: operations["listActivations"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/golden": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Record golden
+         * @description Adds a copy of a version whose golden set is its answers on these images. It does not activate it.
+         */
+        post: operations["recordGolden"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2954,6 +3118,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/backup": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get backup
+         * @description Streams the backup of a node that has no shared database, for `assayd restore`. It holds the node's secrets, and is audited. If it fails midway, the connection is reset.
+         */
+        get: operations["getBackup"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
@@ -3128,7 +3312,7 @@ export interface components {
             serial: string;
             /** @description It holds no user name or password. */
             address: string;
-            /** @description connecting, streaming, away, failed or ended. */
+            /** @description connecting, streaming, backlog, away, failed or ended. */
             state: string;
             /** @description Why it does not stream. */
             problem: string;
@@ -4178,6 +4362,10 @@ export interface components {
             /** @description Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's. */
             count: components["schemas"]["WrongCount"] | null;
         };
+        DefectChange: {
+            before: components["schemas"]["DefectSample"] | null;
+            after: components["schemas"]["DefectSample"] | null;
+        };
         /** @description Defects, by what operators decided. */
         DefectCounts: {
             /** Format: int64 */
@@ -4191,6 +4379,19 @@ export interface components {
              * @description Marked by an operator, and not called by the model.
              */
             missed: number;
+        };
+        DefectSample: {
+            /** Format: int64 */
+            frames: number;
+            /** @description The frames in which each class was called, whatever an operator has decided since. */
+            classes: {
+                [key: string]: number;
+            };
+            /**
+             * Format: int64
+             * @description The frames that did not pass, and have no called defect: late or dark ones, for example.
+             */
+            notInspected: number;
         };
         /** @description A consumer of the node's configuration. */
         Delivery: {
@@ -4918,6 +5119,27 @@ export interface components {
             /** @description Of a proposal: what the model will not see, or may be misunderstood in. */
             warnings: string[];
         };
+        /** @description A multipart form. */
+        ImportProductForm: {
+            /**
+             * Format: byte
+             * @description The archive.
+             */
+            file?: string;
+            /** @description Of the new recipe. Empty: that in the archive. A number is added to a name that is taken. */
+            name?: string;
+            /** @description The requester's name. A credential's name replaces it. */
+            by?: string;
+            reason?: string;
+        };
+        ImportProductResponse: {
+            /** @description The name that the recipe has got. */
+            recipe: string;
+            /** @description The id of its draft. */
+            draft: string;
+            /** @description What was changed, and what to do before the release. */
+            notes: string[];
+        };
         InviteRequest: Record<string, never>;
         InviteResponse: {
             key: string;
@@ -5028,6 +5250,18 @@ export interface components {
             /** Format: date-time */
             at: string | null;
         };
+        LastPart: {
+            /** @description The interlock lets the part pass, its PLC was not told NG, and the station is ready. */
+            ok: boolean;
+            /** @description Why not: a refusal of the interlock, a station's problem, or HANDSHAKE. Absent with ok. */
+            problem: components["schemas"]["Problem"] | null;
+            /** @description The same in English, with the remedy. */
+            detail: string;
+            /** @description Empty if it has none. */
+            serial: string;
+            /** @description The part's frame with the strictest verdict. Absent without a part, and in setup mode. */
+            frame: components["schemas"]["Result"] | null;
+        };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
@@ -5131,6 +5365,17 @@ export interface components {
              * @description Frames that had passed, that the candidate calls, and that now wait in the review queue.
              */
             inReview: number;
+        };
+        LineEvent: {
+            /** @description release, job_order, camera or failed_check. */
+            kind: string;
+            /** Format: date-time */
+            time: string | null;
+            /** @description Empty for a release, which concerns each station that runs its recipe. */
+            station: string;
+            recipe: string;
+            /** @description By kind: the recipe's revision or MODEL@VERSION, the lot, the camera's name, or the master part's serial. */
+            subject: string;
         };
         /** @description How the active revision of a recipe and its model have done on their latest frames. */
         LineRates: {
@@ -5242,6 +5487,10 @@ export interface components {
         };
         ListKeysResponse: {
             keys: components["schemas"]["Key"][];
+        };
+        ListLineEventsResponse: {
+            /** @description The oldest first. Of each kind there are the latest 1000. */
+            events: components["schemas"]["LineEvent"][];
         };
         ListMembersResponse: {
             members: components["schemas"]["Member"][];
@@ -5366,6 +5615,28 @@ export interface components {
         LoginRequest: {
             name: string;
             password: string;
+        };
+        Lot: {
+            /** @description By their first frame. */
+            revisions: components["schemas"]["LotRevision"][];
+            /** @description Of each station and recipe: the checks with master parts during the lot, the last one before it, and the first one after it. */
+            checks: components["schemas"]["ChallengeEvent"][];
+        };
+        /** @description The frames of a lot that one revision has judged at one station. */
+        LotRevision: {
+            station: string;
+            recipe: components["schemas"]["RecipeRef"] | null;
+            /** @description Absent for frames that no model has judged. */
+            model: components["schemas"]["ModelRef"] | null;
+            /** Format: int64 */
+            frames: number;
+            /**
+             * Format: date-time
+             * @description When the first and the last one were received.
+             */
+            first: string | null;
+            /** Format: date-time */
+            last: string | null;
         };
         /** @description Which pixels of the frame belong to a defect: COCO's compressed run lengths, as pycocotools reads them. */
         Mask: {
@@ -5499,15 +5770,17 @@ export interface components {
         ModelState: "MODEL_STATE_UNSPECIFIED" | "MODEL_STATE_UNLOADED" | "MODEL_STATE_LOADING" | "MODEL_STATE_READY" | "MODEL_STATE_FAILED";
         /** @description The source of a new camera. */
         NewCamera: {
-            /** @description genicam, uvc or rtsp. */
+            /** @description genicam, uvc, rtsp or watch. */
             kind?: string;
-            /** @description FoundDevice.device, the IPv4 address of a GigE Vision camera, or an RTSP URL. */
+            /** @description FoundDevice.device, the IPv4 address of a GigE Vision camera, an RTSP URL, or a folder on the agent's computer. The folder must be new, empty, or one that was watched before. */
             device?: string;
             /** @description The login of an RTSP camera. Only the agent's configuration file keeps it. */
             user?: string;
             password?: string;
             /** @description The side of the part that it shows. Empty: the camera's name. */
             view?: string;
+            /** @description The folder holds samples: its files are sent as fast as they can be judged. */
+            paced?: boolean;
         };
         /** @description A disposition to be recorded. */
         NewDisposition: {
@@ -5855,6 +6128,40 @@ export interface components {
             /** Format: int32 */
             height: number;
         };
+        /** @description One port of one node, as one station uses it. */
+        PlcPort: {
+            /** @description The node that listens. A node without a cluster opens every port, so it may be renamed. */
+            node: string;
+            /** @description modbus or text. */
+            protocol: string;
+            /** @description IP address and port, such as 10.0.0.5:502. Stations may share a Modbus port, but no text port. */
+            listen: string;
+            /** @description The addresses or networks of the PLCs that may reach this station. Required: these protocols have no login. */
+            allow: string[];
+            /**
+             * Format: int64
+             * @description The Modbus unit id, 0 to 255.
+             */
+            unit: number;
+            /** @description The low byte of a register holds the first character of a string. */
+            lowByteFirst: boolean;
+            /** @description Strings begin with the two length bytes of a Siemens STRING. */
+            s7Header: boolean;
+        };
+        PlcPorts: {
+            ports: components["schemas"]["PlcPort"][];
+            /**
+             * Format: int32
+             * @description 0: the station has never had one.
+             */
+            revision: number;
+            /** @description Those in the configuration file of the node that answers. They can be changed only there. */
+            fromFile: components["schemas"]["PlcPort"][];
+            /** @description The running nodes. The first is the one that answers. */
+            nodes: string[];
+            /** @description The ports that this node cannot open, and the nodes that lack a change. Other nodes name theirs in their status. */
+            warnings: string[];
+        };
         Point: {
             /** Format: double */
             x: number;
@@ -5889,6 +6196,13 @@ export interface components {
              * @description Those of them that the replay cannot judge.
              */
             unjudged: number;
+        };
+        /** @description A message that a client words in its own language. */
+        Problem: {
+            /** @description Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER. */
+            code: string;
+            /** @description The camera, view or recipe that it is about. May be empty. */
+            subject: string;
         };
         Product: {
             /** @description The active version. */
@@ -6153,6 +6467,24 @@ export interface components {
         RecordDispositionsResponse: {
             /** @description The updated result, without heatmap PNGs. */
             result: components["schemas"]["Result"];
+        };
+        /** @description A multipart form. */
+        RecordGoldenForm: {
+            request?: components["schemas"]["RecordGoldenRequest"];
+            /** @description 1 to 16 JPEG or PNG files of at most 8 MiB. */
+            image?: string[];
+            /**
+             * Format: byte
+             * @description The reference image, for a model that compares with one.
+             */
+            template?: string;
+        };
+        RecordGoldenRequest: {
+            /** @description The model version that judges the images. */
+            name?: string;
+            version?: string;
+            /** @description The requester's name. A credential's name replaces it. */
+            by?: string;
         };
         /**
          * @example {
@@ -7011,6 +7343,21 @@ export interface components {
         SetJobResponse: {
             job: components["schemas"]["JobOrder"];
         };
+        SetPlcPortsRequest: {
+            line?: string;
+            station?: string;
+            /** @description At most 16. Empty: none. */
+            ports?: components["schemas"]["PlcPort"][];
+            /**
+             * Format: int32
+             * @description The revision that the caller has seen.
+             */
+            base?: number;
+            /** @description The requester's name. A credential's name replaces it. */
+            by?: string;
+            /** @description For the audit log. Required. */
+            reason?: string;
+        };
         SetSerialRequest: {
             serial: string;
         };
@@ -7126,6 +7473,8 @@ export interface components {
             handshake: components["schemas"]["Handshake"] | null;
             /** @description Only for a station in setup mode that the request names: a node that has its cameras may not know the mode. */
             warning: string;
+            /** @description The reason as a code. Absent without one. */
+            problem: components["schemas"]["Problem"] | null;
         };
         /** @description A camera's connection to a node. */
         StationCamera: {
@@ -7172,6 +7521,8 @@ export interface components {
             cause: string;
             /** @description The same for a person, with the remedy. */
             reason: string;
+            /** @description The reason as a code. Absent while it is ready. */
+            problem: components["schemas"]["Problem"] | null;
         };
         /** @description A share is from 0 to 1, or null where it has no denominator. */
         StatsFigures: {
@@ -7272,6 +7623,8 @@ export interface components {
             cause: string;
             /** @description The cause for a person, with the remedy. */
             reason: string;
+            /** @description The reason as a code. */
+            problem: components["schemas"]["Problem"] | null;
         };
         /** @description The data directory. */
         Storage: {
@@ -7300,6 +7653,8 @@ export interface components {
             daysLeft?: number;
             /** @description Nothing can be recorded now. */
             full: boolean;
+            /** @description The results are in PostgreSQL, and not in this directory. */
+            sharedDatabase: boolean;
         };
         Study: {
             id: string;
@@ -8161,7 +8516,9 @@ export type CreateStationRequest = components['schemas']['CreateStationRequest']
 export type CreateStationResponse = components['schemas']['CreateStationResponse'];
 export type CreateStudyRequest = components['schemas']['CreateStudyRequest'];
 export type Defect = components['schemas']['Defect'];
+export type DefectChange = components['schemas']['DefectChange'];
 export type DefectCounts = components['schemas']['DefectCounts'];
+export type DefectSample = components['schemas']['DefectSample'];
 export type Delivery = components['schemas']['Delivery'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
@@ -8220,6 +8577,8 @@ export type ImageStats = components['schemas']['ImageStats'];
 export type ImageWarning = components['schemas']['ImageWarning'];
 export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
+export type ImportProductForm = components['schemas']['ImportProductForm'];
+export type ImportProductResponse = components['schemas']['ImportProductResponse'];
 export type InviteRequest = components['schemas']['InviteRequest'];
 export type InviteResponse = components['schemas']['InviteResponse'];
 export type IssueCertificateRequest = components['schemas']['IssueCertificateRequest'];
@@ -8227,10 +8586,12 @@ export type IssueCertificateResponse = components['schemas']['IssueCertificateRe
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type Key = components['schemas']['Key'];
+export type LastPart = components['schemas']['LastPart'];
 export type LearnRequest = components['schemas']['LearnRequest'];
 export type LearnResponse = components['schemas']['LearnResponse'];
 export type LearningOutcome = components['schemas']['LearningOutcome'];
 export type LearningReport = components['schemas']['LearningReport'];
+export type LineEvent = components['schemas']['LineEvent'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
@@ -8251,6 +8612,7 @@ export type ListDevicesResponse = components['schemas']['ListDevicesResponse'];
 export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
 export type ListHoldersResponse = components['schemas']['ListHoldersResponse'];
 export type ListKeysResponse = components['schemas']['ListKeysResponse'];
+export type ListLineEventsResponse = components['schemas']['ListLineEventsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
 export type ListNodesResponse = components['schemas']['ListNodesResponse'];
@@ -8270,6 +8632,8 @@ export type ListUnprovenRecipesResponse = components['schemas']['ListUnprovenRec
 export type LiveReplay = components['schemas']['LiveReplay'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
+export type Lot = components['schemas']['Lot'];
+export type LotRevision = components['schemas']['LotRevision'];
 export type Mask = components['schemas']['Mask'];
 export type Member = components['schemas']['Member'];
 export type Memory = components['schemas']['Memory'];
@@ -8297,9 +8661,12 @@ export type PartRequest = components['schemas']['PartRequest'];
 export type PartValue = components['schemas']['PartValue'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
+export type PlcPort = components['schemas']['PlcPort'];
+export type PlcPorts = components['schemas']['PlcPorts'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type PreviewReplayResponse = components['schemas']['PreviewReplayResponse'];
+export type Problem = components['schemas']['Problem'];
 export type Product = components['schemas']['Product'];
 export type ProductSelection = components['schemas']['ProductSelection'];
 export type ProfileModelRequest = components['schemas']['ProfileModelRequest'];
@@ -8314,6 +8681,8 @@ export type RecipeProblem = components['schemas']['RecipeProblem'];
 export type RecipeRef = components['schemas']['RecipeRef'];
 export type RecordDispositionsRequest = components['schemas']['RecordDispositionsRequest'];
 export type RecordDispositionsResponse = components['schemas']['RecordDispositionsResponse'];
+export type RecordGoldenForm = components['schemas']['RecordGoldenForm'];
+export type RecordGoldenRequest = components['schemas']['RecordGoldenRequest'];
 export type RecordPartDispositionsRequest = components['schemas']['RecordPartDispositionsRequest'];
 export type RecordPartDispositionsResponse = components['schemas']['RecordPartDispositionsResponse'];
 export type RecordRepairRequest = components['schemas']['RecordRepairRequest'];
@@ -8392,6 +8761,7 @@ export type SetAlarmRulesRequest = components['schemas']['SetAlarmRulesRequest']
 export type SetAlarmRulesResponse = components['schemas']['SetAlarmRulesResponse'];
 export type SetJobRequest = components['schemas']['SetJobRequest'];
 export type SetJobResponse = components['schemas']['SetJobResponse'];
+export type SetPlcPortsRequest = components['schemas']['SetPlcPortsRequest'];
 export type SetSerialRequest = components['schemas']['SetSerialRequest'];
 export type SetSerialResponse = components['schemas']['SetSerialResponse'];
 export type SetStationModeRequest = components['schemas']['SetStationModeRequest'];
@@ -11115,6 +11485,70 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    getPlcPorts: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PlcPorts"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    setPlcPorts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetPlcPortsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PlcPorts"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            412: components["responses"]["Stale"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listChallenges: {
         parameters: {
             query?: {
@@ -11348,6 +11782,135 @@ export interface operations {
                     "application/vnd.apache.parquet": string;
                     "text/plain": string;
                     "application/zip": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getLastPart: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["LastPart"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listLineEvents: {
+        parameters: {
+            query?: {
+                /** @description Required. */
+                line?: string;
+                /** @description Empty: all. */
+                station?: string;
+                /** @description Both are required. from is inclusive, to exclusive. */
+                from?: string;
+                to?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListLineEventsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getDefectChange: {
+        parameters: {
+            query?: {
+                /** @description These three limit the frames, unless they are empty. */
+                line?: string;
+                station?: string;
+                recipe?: string;
+                /** @description Required. */
+                at?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DefectChange"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getLot: {
+        parameters: {
+            query?: {
+                line?: string;
+                lot?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Lot"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -12582,6 +13145,81 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    exportProduct: {
+        parameters: {
+            query?: {
+                /** @description Adds the recipe's own test set. Its images show serials and defects of this plant. */
+                test_set?: boolean;
+            };
+            header?: never;
+            path: {
+                /** @description The recipe's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The archive. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/zip": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The archive would be too large. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    importProduct: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["ImportProductForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ImportProductResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     listModels: {
         parameters: {
             query?: never;
@@ -12886,6 +13524,39 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    recordGolden: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["RecordGoldenForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     importModel: {
@@ -14686,6 +15357,45 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getBackup: {
+        parameters: {
+            query?: {
+                /** @description Leaves the images of results out. Those of models, templates and test sets stay. */
+                without_images?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A tar archive that is compressed with Zstandard. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/zstd": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The node is in a cluster or lacks disk space. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

@@ -17,6 +17,7 @@ test("the newest alarm that nobody has seen comes first, in the operator's langu
     station: cause,
     cause,
     reason: '',
+    problem: null,
   }))
   const notices = noticesOf(alarms, stations, textsFor('zh'), () => '短路')
   expect(notices.map(({ key }) => key)).toEqual(['new', 'old', 'L2/CAMERA', 'seen', 'L2/SETUP'])

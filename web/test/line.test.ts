@@ -3,7 +3,9 @@ import {
   failsTooOften,
   formatDateAndClock,
   formatPercent,
+  inZoneOf,
   partsPerMinute,
+  placeEvents,
 } from '../src/line/format.ts'
 
 test('a share is never rounded to none or to all', () => {
@@ -35,4 +37,23 @@ test('only a sample with too many failures is marked', () => {
     false,
     true,
   ])
+})
+
+test('an event stands at its time, or before the next sample', () => {
+  const at = (clock: string) => `2026-12-30T${clock}:00Z`
+  const samples = [
+    { from: at('08:00'), to: at('09:00') },
+    { from: at('12:00'), to: at('13:00') },
+  ]
+  const events = ['08:30', '08:31', '10:00', '14:00'].map((clock) => ({
+    kind: 'camera',
+    time: at(clock),
+    subject: '',
+  }))
+  expect(placeEvents(events, samples, 0.1).map((mark) => [mark.x, mark.events.length])).toEqual([
+    [0.25, 2],
+    [0.5, 1],
+    [1, 1],
+  ])
+  expect(inZoneOf('2026-12-30T22:00:00+08:00', at('17:30'))).toBe('2026-12-31 01:30')
 })

@@ -12,8 +12,11 @@ test.each(cases)(
   ({ width, height, counts, rows }) => {
     const mask: Mask = { width, height, counts }
     const drawn = Array.from({ length: height }, () => Array.from({ length: width }, () => '.'))
-    for (const [, x, y, h] of maskToPath(mask).matchAll(/M(\d+) (\d+)h1v(\d+)h-1z/g)) {
-      for (let i = 0; i < Number(h); i++) drawn[Number(y) + i][Number(x)] = '#'
+    // Each stroke that a row crosses turns the rest of it on or off.
+    for (const [, x, from, to] of maskToPath(mask).matchAll(/M(\d+) (\d+)V(\d+)/g)) {
+      for (const row of drawn.slice(Number(from), Number(to))) {
+        for (let i = Number(x); i < width; i++) row[i] = row[i] === '#' ? '.' : '#'
+      }
     }
     expect(drawn.map((r) => r.join(''))).toEqual(rows)
   },

@@ -21,6 +21,7 @@ const (
 	Connecting State = "connecting" // the first attempt has not ended
 	Streaming  State = "streaming"  // acquisition is on; a triggered camera may still be silent
 	Away       State = "away"       // unreachable or unusable; the source keeps trying
+	Backlog    State = "backlog"    // it sends images that have waited, so a new part would be judged late
 )
 
 // LiveStats counts since a live source was opened. Each frame of the camera is one of Whole, Incomplete and Missing.

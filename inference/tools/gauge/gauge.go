@@ -25,6 +25,7 @@ type checker struct {
 	minContrast        float64
 	features           []feature
 	masters            []master
+	needsSetup         bool
 }
 
 // measurement is in px, or in degrees for the reading of an angle.

@@ -31,6 +31,9 @@ func (c *checker) opticsOf(crop inspection.Crop) inspection.Optics {
 
 // mastersFor returns the masters that were measured with these optics. It fails if all are void.
 func (c *checker) mastersFor(o inspection.Optics) ([]master, error) {
+	if c.needsSetup && len(c.masters) == 0 {
+		return nil, errors.New("the gauge was set with another camera: add a master part, or remove needs_setup")
+	}
 	valid := slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool {
 		if m.Camera == "" && m.Calibration == 0 {
 			m.Camera = o.Camera

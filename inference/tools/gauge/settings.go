@@ -10,7 +10,12 @@ import (
 )
 
 func init() {
-	recipe.RegisterTool(recipe.ToolKind{Name: "gauge", Keys: toolKeys{}, Parse: parse})
+	recipe.RegisterTool(recipe.ToolKind{
+		Name:      "gauge",
+		Keys:      toolKeys{},
+		Parse:     parse,
+		Elsewhere: map[string]any{"masters": nil, "needs_setup": true},
+	})
 }
 
 type toolKeys struct {
@@ -54,6 +59,9 @@ type gaugeKeys struct {
 	// after any change of light, exposure or focus. Only those with the frame's camera, sensor and calibration count, and
 	// without one the frame is UNDETERMINED. A file has those of the last master. Default: none, and a width can be over 1 px off.
 	Masters []master `yaml:"masters"`
+	// The gauge is UNDETERMINED until it has a master. An import from another plant sets this. Remove it to measure
+	// without a master.
+	NeedsSetup bool `yaml:"needs_setup"`
 }
 
 type featureKeys struct {
@@ -108,6 +116,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	c := &checker{
 		measure:      s.Choice("measure", width, diameter, centreX, centreY, distance, angle),
 		unit:         s.Choice("unit", "mm", "px"),
+		needsSetup:   s.Flag("needs_setup"),
 		nominal:      s.Number("nominal", -longest, longest),
 		tolerance:    s.Number("tolerance", shortest, longest),
 		maxDeviation: s.Number("max_deviation", shortest, longest),

@@ -177,3 +177,8 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	r.Defects = []inspection.RegionDefect{d}
 	return r
 }
+
+// Files implements inspection.FileUser.
+func (c *checker) Files() []string {
+	return []string{path.Join(c.modelDir, "inference.onnx"), path.Join(c.modelDir, "inference.yml")}
+}

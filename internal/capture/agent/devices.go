@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/url"
+	"os"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -79,6 +82,14 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 			return nil, errors.New("the agent finds no free USB camera there: take one from its list of devices")
 		}
 		set(source, "device", text(c.GetDevice()))
+	case "watch":
+		if err := a.prepareFolder(c.GetDevice()); err != nil {
+			return nil, err
+		}
+		set(source, "dir", text(c.GetDevice()))
+		if c.GetPaced() {
+			set(source, "paced", plain("true"))
+		}
 	case "rtsp":
 		u, err := url.Parse(c.GetDevice())
 		switch {
@@ -91,9 +102,29 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 		}
 		set(source, "url", text(u.String()))
 	default:
-		return nil, fmt.Errorf("kind %q: use genicam, uvc or rtsp, or edit the agent's file", c.GetKind())
+		return nil, fmt.Errorf("kind %q: use genicam, uvc, rtsp or watch, or edit the agent's file", c.GetKind())
 	}
 	return source, nil
+}
+
+// prepareFolder makes a folder to watch. The console must not get at the images that lie elsewhere on this computer, nor
+// have them moved.
+func (a *Agent) prepareFolder(dir string) error {
+	a.mu.Lock()
+	dir = a.cfg.resolvePath(dir)
+	a.mu.Unlock()
+	entries, err := os.ReadDir(dir)
+	has := func(name string) bool {
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
+	}
+	switch watchedBefore := has(files.ProcessedDir) && has(files.FailedDir); {
+	case errors.Is(err, fs.ErrNotExist):
+		return os.Mkdir(dir, 0o755) //nolint:gosec // people look into it
+	case len(entries) > 0 && !watchedBefore:
+		return errors.New("the folder is not empty, and its images would be moved: " +
+			"name a new or empty one, and copy the images into it afterwards")
+	}
+	return err
 }
 
 func (a *Agent) removeCamera(r *runner, reply *assayv1.AgentReply) error {

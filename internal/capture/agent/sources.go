@@ -262,6 +262,9 @@ type Watch struct {
 	GiveUp time.Duration `yaml:"give_up"`
 	// The largest file. Values: bytes. Default: 64 MiB.
 	MaxBytes int64 `yaml:"max_bytes"`
+	// For a folder of samples: send each file when the one before it is judged, so that none is late. They are recorded
+	// as parts. While files wait, the station is not ready.
+	Paced bool `yaml:"paced"`
 
 	levels formats.Levels
 	claim  claim
@@ -288,7 +291,7 @@ func (w *Watch) traits() traits {
 	return traits{address: w.Dir, claim: w.claim, ownViews: w.CSV != ""}
 }
 
-func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
+func (w *Watch) open(c Camera, log *slog.Logger) (*input, error) {
 	src, err := files.NewWatch(files.WatchConfig{
 		Dir:        w.Dir,
 		Recursive:  w.Recursive,
@@ -300,16 +303,23 @@ func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
 		MaxBytes:   w.MaxBytes,
 		RowTimeout: w.RowTimeout,
 		RowOrder:   w.RowOrder,
+		Paced:      w.Paced,
 	}, log)
 	if err != nil {
 		return nil, err
 	}
-	return &input{Source: src, stats: src.LiveStats}, nil
+	in := &input{Source: src, stats: src.LiveStats}
+	if w.Paced && c.Budget == 0 {
+		err = in.label(camera.Labels{Budget: time.Hour}) // no part waits for the verdict
+	}
+	return in, err
 }
 
 // sample reads a file and leaves it in place: it belongs to a part.
 func (w *Watch) sample(_ context.Context, c *checker) (camera.Acquisition, error) {
-	in, err := w.open(c.cam, c.log)
+	unlabelled := *w
+	unlabelled.Paced = false
+	in, err := unlabelled.open(c.cam, c.log)
 	if err != nil {
 		return camera.Acquisition{}, err
 	}

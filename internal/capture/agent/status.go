@@ -149,7 +149,7 @@ func (r *runner) status() CameraStatus {
 		s.State = live.State
 		s.Problem = live.Detail
 	}
-	if s.Whole, s.Rate = r.tap.rate(); s.State != camera.Streaming {
+	if s.Whole, s.Rate = r.tap.rate(); s.State != camera.Streaming && s.State != camera.Backlog {
 		s.Rate = 0
 	}
 	if r.traits.live {

@@ -52,6 +52,8 @@ type WatchConfig struct {
 	MaxBytes int64
 	// Levels maps samples of more than 8 bits to 8; a table may give each image its own.
 	Levels formats.Levels
+	// Paced offers an image only when the one before it is settled. LiveStats then reports a backlog.
+	Paced bool
 }
 
 // Watch is a Source that polls a folder into which another program writes images. It ignores hidden names, so a program
@@ -84,6 +86,8 @@ type Watch struct {
 
 	listErr      atomic.Pointer[error]     // of the last poll
 	readingSince atomic.Pointer[time.Time] // nil while Next does not wait for the folder
+	waitingSince atomic.Pointer[time.Time] // of the file that waits for its turn; nil: none does
+	settled      syncutil.Broadcast
 
 	files map[string]*watchedFile // by name: what the last scan saw; only Next touches it
 	ready []string                // names to take, in order; only Next touches it
@@ -214,11 +218,15 @@ func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 		}
 		for len(w.ready) > 0 {
 			name := w.ready[0]
+			if err := w.awaitTurn(ctx, w.files[name]); err != nil {
+				return camera.Acquisition{}, err
+			}
 			w.ready = w.ready[1:]
 			if acq, taken, err := w.acquire(name, w.beginReading()); taken || err != nil {
 				return acq, err
 			}
 		}
+		w.waitingSince.Store(nil)
 		w.readingSince.Store(nil)
 		if !w.lastScan.IsZero() {
 			if !syncutil.Sleep(ctx, time.Until(w.lastScan.Add(w.cfg.Poll))) {
@@ -227,6 +235,27 @@ func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 		}
 		w.scan(w.beginReading())
 	}
+}
+
+// awaitTurn lets a paced watch wait until no image is unsettled.
+func (w *Watch) awaitTurn(ctx context.Context, next *watchedFile) error {
+	for w.cfg.Paced {
+		settled := w.settled.Next()
+		w.mu.Lock()
+		idle := len(w.inFlight) == 0
+		w.mu.Unlock()
+		if idle {
+			break
+		}
+		w.readingSince.Store(nil)
+		w.waitingSince.Store(new(next.since))
+		select {
+		case <-settled:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // beginReading starts the timeout after which the folder counts as hung, and returns the current time.

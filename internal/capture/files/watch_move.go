@@ -32,6 +32,7 @@ func (w *Watch) reject(name string, f *watchedFile, why error) error {
 // Settle moves the file of a recorded acquisition to processed/. A failed move is logged and retried by later scans. An
 // unrecorded file stays in place for the next start.
 func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
+	defer w.settled.Notify()
 	w.mu.Lock()
 	f, ok := w.inFlight[acq.Token]
 	delete(w.inFlight, acq.Token)

@@ -16,7 +16,8 @@ import (
 // its reader, and gives no error.
 const readTimeout = 3 * time.Second
 
-// LiveStats has the state Away while the folder cannot be read, and no counts. It may be called from any goroutine.
+// LiveStats has the state Away while the folder cannot be read, and Backlog while files wait for their turn. It has
+// no counts, and may be called from any goroutine.
 func (w *Watch) LiveStats() camera.LiveStats {
 	if since := w.readingSince.Load(); since != nil && time.Since(*since) > readTimeout {
 		return camera.LiveStats{
@@ -28,6 +29,13 @@ func (w *Watch) LiveStats() camera.LiveStats {
 		return camera.LiveStats{
 			State:  camera.Away,
 			Detail: fmt.Sprintf("folder %s cannot be read: %v", w.cfg.Dir, *err),
+		}
+	}
+	if since := w.waitingSince.Load(); since != nil && time.Since(*since) >= time.Second {
+		age := time.Since(*since).Truncate(time.Second)
+		return camera.LiveStats{
+			State:  camera.Backlog,
+			Detail: fmt.Sprintf("the oldest file has waited for %v: no new part is judged before it", age),
 		}
 	}
 	return camera.LiveStats{State: camera.Streaming}

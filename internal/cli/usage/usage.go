@@ -46,3 +46,16 @@ func Mistyped(cmd *cobra.Command, args []string) error {
 func Explain(cmd *cobra.Command, err error) string {
 	return fmt.Sprintf("%s: %v\nSee '%s --help'.", cmd.Root().Name(), err, cmd.CommandPath())
 }
+
+// OpenThePage begins the help of each program.
+const OpenThePage = "Start 'assayd', and open http://127.0.0.1:7071/ in a browser. Most jobs can be done on that page.\n" +
+	"A node that requires a login, as a package's does, has it at https://HOST:7071/.\n\n"
+
+// Group adds commands under a heading of root's help.
+func Group(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, c := range commands {
+		c.GroupID = title
+		root.AddCommand(c)
+	}
+}

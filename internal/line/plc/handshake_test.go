@@ -41,7 +41,7 @@ func (f *fixture) orderByHand(recipe string) {
 }
 
 func (f *fixture) restart() *fixture {
-	must(f.t, f.server.Close())
+	f.server.Close()
 	f.Restart(time.Hour)
 	return serve(f.t, f.Line, "127.0.0.1", DefaultTemplates())
 }

@@ -11,16 +11,21 @@ import (
 
 // respond returns the response PDU to a request at this node's port. The registers are in the station's holder.
 func (s *Server) respond(ctx context.Context, conn *connection, unitID uint8, pdu []byte) []byte {
-	cfg, ok := s.cfg.Units[unitID]
-	if !ok {
+	cfg := conn.port.endpoint(unitID)
+	name := cfg.Station
+	station := s.cfg.Router.Stations.Station(name.Line, name.Station)
+	if station == nil {
 		return responsePDU(pdu, nil, errTargetFailed)
 	}
-	name := cfg.Station.Name()
+	if !cfg.allows(conn.host) { // it is the PLC of another station on this port
+		s.warnOfRefusal(conn.host)
+		return responsePDU(pdu, nil, errTargetFailed)
+	}
 	holder := s.cfg.Router.Remote(name.Line, name.Station)
 	if holder == "" {
 		from := origin{host: conn.host, format: cfg.Format, via: route{connection: conn.number}}
 		//nolint:contextcheck // a request outlives its connection
-		values, err := s.unitOf(cfg.Station).execute(from, pdu)
+		values, err := s.unitOf(station).execute(from, pdu)
 		return responsePDU(pdu, values, err)
 	}
 	response, err := s.cfg.Router.ForwardModbus(ctx, holder, &assayv1.ForwardModbusRequest{

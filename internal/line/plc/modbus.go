@@ -2,7 +2,6 @@ package plc
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -11,18 +10,6 @@ import (
 )
 
 const idleTimeout = 2 * time.Minute
-
-func (s *Server) listenModbus() error {
-	if s.cfg.Modbus == "" {
-		return nil
-	}
-	bound, err := s.listen("Modbus", s.cfg.Modbus, s.serveModbus)
-	if err != nil {
-		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
-	}
-	s.modbusAddr = bound
-	return nil
-}
 
 // serveModbus answers the requests of one connection in their order.
 func (s *Server) serveModbus(ctx context.Context, conn *connection) {

@@ -17,7 +17,10 @@ const maxConnections = 256
 
 // port has the connections of one listener.
 type port struct {
+	listener net.Listener
+
 	mu          sync.Mutex
+	endpoints   []Endpoint
 	accepted    uint64
 	open        []*connection
 	controllers map[uint8]*connection // by unit id, which is 0 for text
@@ -36,17 +39,49 @@ type connection struct {
 	lastUsed time.Time
 }
 
-// add admits a connection. At the limit it closes another, and returns that one's caller and how many it held.
-func (p *port) add(c *connection) (evicted string, held int) {
+// setEndpoints also closes the connections that none of them allows.
+func (p *port) setEndpoints(endpoints []Endpoint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.endpoints = endpoints
+	for _, c := range p.open {
+		if !p.allows(c.host) {
+			c.cancel()
+		}
+	}
+}
+
+// allows is called under mu.
+func (p *port) allows(host netip.Addr) bool {
+	return slices.ContainsFunc(p.endpoints, func(e Endpoint) bool { return e.allows(host) })
+}
+
+// endpoint returns that of a unit id, or the zero value.
+func (p *port) endpoint(unitID uint8) Endpoint {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, e := range p.endpoints {
+		if e.Unit == unitID {
+			return e
+		}
+	}
+	return Endpoint{}
+}
+
+// add admits an allowed connection. At the limit it closes another, and returns that one's caller and how many it held.
+func (p *port) add(c *connection) (allowed bool, evicted string, held int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.allows(c.host) {
+		return false, "", 0
+	}
 	if len(p.open) == maxConnections {
 		evicted, held = p.evict()
 	}
 	p.accepted++
 	c.number = p.accepted
 	p.open = append(p.open, c)
-	return evicted, held
+	return true, evicted, held
 }
 
 // evict is called under mu.

@@ -27,7 +27,7 @@ func fromHex(t testing.TB, text string) []byte {
 
 // dialModbus returns a function that sends a PDU to unit 1 and checks the whole response. Both are hexadecimal.
 func (f *fixture) dialModbus() func(request, want string) {
-	conn, err := net.Dial("tcp", f.server.ModbusAddr().String())
+	conn, err := net.Dial("tcp", f.modbusAddr)
 	must(f.t, err)
 	f.t.Cleanup(func() { _ = conn.Close() })
 	must(f.t, conn.SetDeadline(time.Now().Add(waitTimeout)))

@@ -2,18 +2,15 @@ package plc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/line/eviction"
@@ -35,23 +32,11 @@ type Plant interface {
 	Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
 }
 
-// Config says where PLCs connect. All fields of an interface in use are required.
+// Config has what all ports of a Server share. Templates are needed only for text.
 type Config struct {
-	Router *control.Router // always required
-	Plant  Plant           // always required
-	Allow  []netip.Prefix  // the clients' addresses; empty: nobody
-
-	Modbus string         // host:port; empty: off
-	Units  map[uint8]Unit // by unit id
-
-	Text      map[string]*arming.Station // by host:port
+	Router    *control.Router
+	Plant     Plant
 	Templates Templates
-}
-
-// Unit is a station as a Modbus client sees it.
-type Unit struct {
-	Station *arming.Station
-	Format  StringFormat // of the serial
 }
 
 // ParseAllow reads IP addresses, and networks in CIDR notation.
@@ -77,10 +62,9 @@ type Server struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
-	closers []func() error
 
-	modbusAddr net.Addr
-	textAddrs  map[*arming.Station]net.Addr
+	configuring sync.Mutex // guards ports
+	ports       map[portKey]*port
 
 	mu       sync.Mutex
 	units    map[*arming.Station]*unit
@@ -92,85 +76,27 @@ type warning struct {
 	at, logged time.Time
 }
 
-// Listen opens the configured ports and serves them until Close.
-func Listen(cfg Config, log *slog.Logger) (*Server, error) {
+// New returns a server without ports: see Configure. The caller must call Close.
+func New(cfg Config, log *slog.Logger) *Server {
 	s := &Server{
-		cfg:       cfg,
-		log:       log,
-		started:   time.Now(),
-		units:     map[*arming.Station]*unit{},
-		warnings:  map[string]warning{},
-		textAddrs: map[*arming.Station]net.Addr{},
+		cfg:      cfg,
+		log:      log,
+		started:  time.Now(),
+		ports:    map[portKey]*port{},
+		units:    map[*arming.Station]*unit{},
+		warnings: map[string]warning{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	err := s.listenModbus()
-	for address, station := range cfg.Text {
-		err = errors.Join(err, s.listenText(address, station))
-	}
-	if err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
-
-// ModbusAddr returns the bound address of the Modbus interface, or nil if there is none.
-func (s *Server) ModbusAddr() net.Addr { return s.modbusAddr }
-
-// TextAddr returns a bound address of the station's text interface, or nil if it has none.
-func (s *Server) TextAddr(station *arming.Station) net.Addr {
-	return s.textAddrs[station]
+	return s
 }
 
 // Close ends all connections and waits for their work. It may be called again.
-func (s *Server) Close() (err error) {
+func (s *Server) Close() {
 	s.mu.Lock()
 	s.cancel()
-	closers := s.closers
-	s.closers = nil
 	s.mu.Unlock()
-	for _, stop := range closers {
-		err = errors.Join(err, stop())
-	}
+	s.Configure(nil)
 	s.work.Wait()
-	return err
-}
-
-// listen calls serve for each connection from an allowed host. The connection and its context end when serve returns,
-// when it is evicted, or with Close. It returns the bound address.
-func (s *Server) listen(protocol, address string, serve func(context.Context, *connection)) (net.Addr, error) {
-	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
-	if err != nil {
-		return nil, err
-	}
-	s.closers = append(s.closers, listener.Close)
-	p := &port{controllers: map[uint8]*connection{}}
-	start := func(conn net.Conn) bool {
-		host, allowed := s.admit(conn.RemoteAddr().String())
-		if !allowed {
-			return false
-		}
-		ctx, cancel := context.WithCancel(s.ctx)
-		c := &connection{Conn: conn, port: p, host: host, cancel: cancel, lastUsed: time.Now()}
-		if evicted, held := p.add(c); held > 0 {
-			s.WarnOfEviction(fmt.Sprintf("%s port %s", protocol, listener.Addr()), evicted, held)
-		}
-		return s.spawn(func() {
-			defer p.remove(c)
-			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			serve(ctx, c)
-		})
-	}
-	s.spawn(func() {
-		for s.ctx.Err() == nil {
-			conn, err := listener.Accept()
-			if err != nil { // closed, or out of file descriptors
-				syncutil.Sleep(s.ctx, 100*time.Millisecond)
-			} else if !start(conn) {
-				_ = conn.Close()
-			}
-		}
-	})
-	return listener.Addr(), nil
 }
 
 // spawn runs f in a goroutine that Close waits for. It returns false after Close.
@@ -196,19 +122,6 @@ func (s *Server) catchPanic(f func() error) error {
 		s.log.Error("a PLC request caused a panic; please report it", "err", err, "stack", stack)
 	}
 	return err
-}
-
-// admit returns the host of a client's host:port, and whether it is allowed.
-func (s *Server) admit(client string) (netip.Addr, bool) {
-	from, _ := netip.ParseAddrPort(client) // no prefix contains the zero address
-	host := from.Addr().Unmap().WithZone("")
-	allowed := slices.ContainsFunc(s.cfg.Allow, func(p netip.Prefix) bool {
-		return p.Contains(host)
-	})
-	if !allowed {
-		s.warn("PLC port", fmt.Sprintf("%s was refused: add it to plc.allow if it is a PLC", host))
-	}
-	return host, allowed
 }
 
 // WarnOfEviction implements control.Handshakes.

@@ -17,7 +17,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
 	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/testutil/poll"
@@ -35,6 +34,7 @@ func must(t *testing.T, err error) {
 }
 
 type fixture struct {
+	modbusAddr string
 	*armingtest.Line
 	t      *testing.T
 	server *Server
@@ -58,29 +58,29 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	}
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
-	f.server, err = Listen(Config{
+	f.server = New(Config{
 		Router: &control.Router{
 			Stations:   line.Stations,
 			Runs:       line.Stations,
 			Handshakes: func() control.Handshakes { return f.server },
 			Trigger:    f.fire,
 		},
-		Allow:     allowed,
-		Modbus:    "127.0.0.1:0",
-		Units:     map[uint8]Unit{1: {Station: f.Station}},
 		Plant:     f.plant,
-		Text:      map[string]*arming.Station{"127.0.0.1:0": f.Station},
 		Templates: templates,
 	}, slog.New(slog.DiscardHandler))
-	must(t, err)
-	f.text = f.server.TextAddr(f.Station).String()
+	e := Endpoint{Station: f.Station.Name(), Protocol: Modbus, Listen: "127.0.0.1:0", Allow: allowed, Unit: 1}
+	text := e
+	text.Protocol = Text
+	must(t, errors.Join(f.server.Configure([]Endpoint{e, text})...))
+	f.text = f.server.Addr(text).String()
+	f.modbusAddr = f.server.Addr(e).String()
 	f.modbus, err = modbus.NewClient(
-		&modbus.ClientConfiguration{URL: "tcp://" + f.server.ModbusAddr().String(), Timeout: waitTimeout},
+		&modbus.ClientConfiguration{URL: "tcp://" + f.modbusAddr, Timeout: waitTimeout},
 	)
 	must(t, err)
 	must(t, f.modbus.Open())
 	t.Cleanup(func() {
-		must(t, f.server.Close())
+		f.server.Close()
 		_ = f.modbus.Close()
 	})
 	return f
@@ -212,7 +212,7 @@ func TestFullModbusPortAdmitsANewcomerAndKeepsThePLC(t *testing.T) {
 	const readHeartbeat = "\x00\x01\x00\x00\x00\x06\x01\x04\x00\x00\x00\x01"
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	must(t, f.modbus.WriteRegister(HoldingRequest, 0))
-	f.leak(f.server.ModbusAddr().String(), readHeartbeat)
+	f.leak(f.modbusAddr, readHeartbeat)
 	must(t, f.modbus.WriteRegisters(0, block("A", 1)))
 	f.await(3, 1)
 }
@@ -326,7 +326,7 @@ func TestCyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
 	f.Trigger(inspection.Pass)
 	f.await(20, 1, 1, FlagOK)
 
-	must(t, f.server.Close())
+	f.server.Close()
 	f.Restart(time.Hour)
 	f = serve(t, f.Line, "127.0.0.1", DefaultTemplates())
 	for range 2 {

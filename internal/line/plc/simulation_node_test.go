@@ -64,8 +64,7 @@ func (n *simulatedNode) start() {
 	must(n.t, err)
 	stations := arming.New(n.cfg, nil, n.store, n, log, nil)
 	n.station = stations.Station(simulatedLine, simulatedStation)
-	server, err := Listen(Config{Plant: &armingtest.Plant{}}, log)
-	must(n.t, err)
+	server := New(Config{Plant: &armingtest.Plant{}}, log)
 	n.unit = server.unitOf(n.station)
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var running sync.WaitGroup
@@ -73,7 +72,8 @@ func (n *simulatedNode) start() {
 	n.stop = func() {
 		cancel()
 		running.Wait()
-		must(n.t, errors.Join(server.Close(), n.store.Close()))
+		server.Close()
+		must(n.t, n.store.Close())
 	}
 	n.generation++
 }

@@ -24,18 +24,6 @@ const (
 	selectTimeout = 5 * time.Minute // for the job order and the models
 )
 
-func (s *Server) listenText(address string, station *arming.Station) error {
-	bound, err := s.listen("Text", address, func(ctx context.Context, conn *connection) {
-		c := &session{server: s, station: station.Name(), conn: conn}
-		c.serve(ctx)
-	})
-	s.textAddrs[station] = bound
-	if err != nil {
-		return fmt.Errorf("serve text for %s: %w: change its listen in plc.text.stations", station.Name(), err)
-	}
-	return nil
-}
-
 // session is one connection of the text interface.
 type session struct {
 	server    *Server

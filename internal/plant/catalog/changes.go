@@ -48,7 +48,7 @@ func (c *Catalog) RollBackRecipe(
 	req inspection.RecipeRequest,
 	to int,
 ) (active inspection.Revision, changed bool, err error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return active, false, err
 	}
 	// Two people who react to one escape must not bring it back.

@@ -66,7 +66,7 @@ func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none insp
 
 // newDraft parses a request. The draft has the data of its templates.
 func (c *Catalog) newDraft(ctx context.Context, req inspection.DraftRequest) (none inspection.Draft, _ error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return none, err
 	}
 	var recipes []inspection.DraftRecipe
@@ -153,8 +153,8 @@ func (c *Catalog) withData(ctx context.Context, d inspection.Draft) (inspection.
 	return d, nil
 }
 
-// sync reads the changes that other nodes have made.
-func (c *Catalog) sync(ctx context.Context) error {
+// Sync reads the changes that other nodes have made.
+func (c *Catalog) Sync(ctx context.Context) error {
 	if c.versions == nil {
 		return c.plant.Sync(ctx)
 	}

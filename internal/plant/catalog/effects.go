@@ -15,7 +15,7 @@ import (
 // follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
 // or ErrRefused for a recipe's number that is taken.
 func (c *Catalog) Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
 	effects, err := c.plan(d)
@@ -44,7 +44,7 @@ func (c *Catalog) checkModels(d inspection.Draft, s inspection.ResolvedRecipe) e
 // ResolveActive returns what judges for a recipe in the plant. Errors wrap inspection.ErrUnknownRecipe or
 // ErrUnknownModel.
 func (c *Catalog) ResolveActive(ctx context.Context, name string) (s inspection.ResolvedRecipe, _ error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return s, err
 	}
 	rev, err := c.Revision(ctx, name, 0)
@@ -126,7 +126,7 @@ func (c *Catalog) Load(
 	r inspection.RecipeRef,
 	model inspection.ModelRef,
 ) (s inspection.ResolvedRecipe, unload func(), _ error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return s, nil, err
 	}
 	known := slices.Clone(c.plant.History(inspection.RevisionRecipe, r.Name))

@@ -254,7 +254,7 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 		c.plant.RefuseFile(f.change)
 		return fileRefused(id, d.WhyRefused)
 	}
-	return c.sync(ctx)
+	return c.Sync(ctx)
 }
 
 // refuseAgain stores the draft of a file whose refusal the database lacks, and returns its *inspection.GateError. The

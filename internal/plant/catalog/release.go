@@ -79,7 +79,7 @@ func (c *Catalog) Release(
 	if err := checkNotDiscarded(d); err != nil {
 		return nil, err
 	}
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
 	if err := c.checkThresholds(ctx, d); err != nil {
@@ -341,7 +341,7 @@ func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.
 
 // commit passes the gate, and adds the revisions unless something that the gate has seen has changed since.
 func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.ModelRef) ([]inspection.Revision, error) {
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
 	changes, err := c.changes(r)

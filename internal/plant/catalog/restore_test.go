@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -55,7 +55,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 
 			s.write("1s")
 			run(original, func() { s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 }) })
-			s.must(datadir.Copy(t.Context(), original, backup))
+			s.must(datadirtest.Copy(t.Context(), original, backup))
 			s.write("20s")
 			s.gate.defects = true
 			run(original, staysADraft)

@@ -180,7 +180,7 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		return nil, err
 	}
 	defer turn.end()
-	if err := c.sync(ctx); err != nil {
+	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
 	base := v.registry.Active(by.Model)

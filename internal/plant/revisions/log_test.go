@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -92,10 +92,10 @@ func TestStaleChangeIsRefused(t *testing.T) {
 func backUp(t *testing.T, dir string) (restore func() *store.Store) {
 	t.Helper()
 	backup := filepath.Join(t.TempDir(), "backup")
-	noError(t, datadir.Copy(t.Context(), dir, backup))
+	noError(t, datadirtest.Copy(t.Context(), dir, backup))
 	return func() *store.Store {
 		restored := filepath.Join(t.TempDir(), "restored")
-		noError(t, datadir.Copy(t.Context(), backup, restored))
+		noError(t, datadirtest.Copy(t.Context(), backup, restored))
 		return storetest.Open(t, restored)
 	}
 }

@@ -52,7 +52,7 @@ func readOnce(
 	switch {
 	case err == nil:
 		data, err := io.ReadAll(content)
-		return imageOf(info, data), inspection.ImageKept, errors.Join(err, content.Close())
+		return ImageOf(info, data), inspection.ImageKept, errors.Join(err, content.Close())
 	case !errors.Is(err, inspection.ErrNotFound):
 		return inspection.Image{}, inspection.ImageKept, err
 	case info.State == inspection.ImagePending && info.Size > 0:
@@ -65,7 +65,8 @@ func readOnce(
 	return inspection.Image{}, inspection.ImageLost, err
 }
 
-func imageOf(info inspection.ImageInfo, data []byte) inspection.Image {
+// ImageOf returns the image that a description and its bytes stand for.
+func ImageOf(info inspection.ImageInfo, data []byte) inspection.Image {
 	im := inspection.Image{Format: info.Format, Data: inspection.NewBuffer(nil, data)}
 	if im.Format == inspection.FormatRaw {
 		im.PixelFormat = info.PixelFormat
@@ -83,7 +84,7 @@ func (s *Service) Image(ctx context.Context, info inspection.ImageInfo) (inspect
 	if err != nil {
 		return inspection.Image{}, err
 	}
-	return imageOf(info, data), nil
+	return ImageOf(info, data), nil
 }
 
 // Keep stores an image that is in no set for a day, so that each node can read it with Image.

@@ -210,6 +210,28 @@ func (s *Service) AddFiles(
 	return s.finish(ctx, c.Set, sum, nil)
 }
 
+// AddItems adds the items of another plant's set, all or none. They keep their ids, so a result of that plant's line
+// does not come to count as an independent defect.
+func (s *Service) AddItems(
+	ctx context.Context,
+	c Change,
+	items []inspection.TestItem,
+	image func(i int) (inspection.Image, error),
+) error {
+	items = slices.Clone(items)
+	for i := range items {
+		im, err := image(i)
+		if err == nil {
+			items[i].Image, err = s.put(ctx, im, keepUntilAdded)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", items[i].Name(), err)
+		}
+	}
+	_, err := s.store.AddTestFiles(ctx, c, items)
+	return err
+}
+
 // finish copies the images of added results, and completes the summary.
 func (s *Service) finish(
 	ctx context.Context,

@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -180,7 +180,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	record(t, s, "freed", inspection.Pass)
 	commit(t, s, entry(inspection.Frame{Serial: "again", RunID: "1"}, inspection.Pass))
 	backup := t.TempDir()
-	must(t, datadir.Copy(t.Context(), dir, backup))
+	must(t, datadirtest.Copy(t.Context(), dir, backup))
 	s = open(t, backup)
 	o, stop = run(t, s, d)
 	record(t, s, "new", inspection.Undetermined)

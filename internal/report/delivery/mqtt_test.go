@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -148,7 +148,7 @@ func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	kept := expectChained(t, got, published{}, "kept")
 	waitForAcks(t, o)
 	stop()
-	must(t, datadir.Copy(t.Context(), dir, backup))
+	must(t, datadirtest.Copy(t.Context(), dir, backup))
 	_, stop = run(t, s, d)
 	record(t, s, "lost", inspection.Fail)
 	lost := expectChained(t, got, kept, "lost")

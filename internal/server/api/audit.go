@@ -126,27 +126,19 @@ func (s *AuditService) ExportAudit(
 
 func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
 	req := &assayv1.ExportAuditRequest{}
-	err := cmp.Or(checkChunked(r), httpjson.ParametersOf(req).Read(r.URL.RawQuery))
-	begun := false
-	if err == nil {
-		w.Header().Set("Content-Type", "application/x-ndjson") // also of an export without entries
-		err = s.export(r.Context(), req.GetAfter(), func(chunk []byte) error {
-			begun = true
-			w.Header().Set("Content-Disposition", `attachment; filename="assay-audit.jsonl"`)
-			_, err := w.Write(chunk)
+	begin := func(h http.Header) {
+		h.Set("Content-Type", "application/x-ndjson")
+		h.Set("Content-Disposition", `attachment; filename="assay-audit.jsonl"`)
+	}
+	s.Download(w, r, begin, func(send SendFunc) error {
+		if err := httpjson.ParametersOf(req).Read(r.URL.RawQuery); err != nil {
 			return err
-		})
-	}
-	switch {
-	case err == nil:
-	case begun:
-		panic(http.ErrAbortHandler) // the body is not terminated, so the client reports a failure
-	default:
-		s.Errors.WriteHTTP(w, r, err)
-	}
+		}
+		return s.export(r.Context(), req.GetAfter(), send)
+	})
 }
 
-func (s *AuditService) export(ctx context.Context, after uint64, w chunkWriter) error {
+func (s *AuditService) export(ctx context.Context, after uint64, w SendFunc) error {
 	_, err := AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, s.Log.Export(ctx, after, w)
 	})

@@ -43,10 +43,11 @@ func (s *ExportService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/export/{table}", s.handleExport)
 }
 
-// chunkWriter splits what is written into chunks of at most exportChunkBytes.
-type chunkWriter func(chunk []byte) error
+// SendFunc sends the next bytes of a download.
+type SendFunc func(chunk []byte) error
 
-func (send chunkWriter) Write(p []byte) (n int, _ error) {
+// Write sends p in chunks of at most exportChunkBytes.
+func (send SendFunc) Write(p []byte) (n int, _ error) {
 	for chunk := range slices.Chunk(p, exportChunkBytes) {
 		if err := send(chunk); err != nil {
 			return n, err
@@ -60,7 +61,7 @@ func (send chunkWriter) Write(p []byte) (n int, _ error) {
 func (s *ExportService) export(
 	ctx context.Context,
 	r *assayv1.ExportRequest,
-	w chunkWriter,
+	w SendFunc,
 ) (none inspection.ExportSummary, _ error) {
 	q, err := proto.ToFilter(r.GetFilter())
 	q.CleanNames()
@@ -120,13 +121,26 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
+	s.Download(w, r, func(h http.Header) { setDownloadHeaders(h, req) }, func(send SendFunc) error {
+		_, err := s.export(r.Context(), req, send)
+		return err
+	})
+}
+
+// Download streams a file of unknown length, however long that takes. begin sets its headers before the first byte.
+// An error of produce is the response until then, and later resets the connection.
+func (e *Env) Download(w http.ResponseWriter, r *http.Request, begin func(http.Header), produce func(SendFunc) error) {
+	if err := checkChunked(r); err != nil {
+		e.Errors.WriteHTTP(w, r, err)
+		return
+	}
 	c := http.NewResponseController(w)
 	headerSent := false
 	_ = c.SetReadDeadline(time.Time{})
 	_ = c.SetWriteDeadline(time.Time{})
 	send := func(chunk []byte) error {
 		if !headerSent {
-			setDownloadHeaders(w.Header(), req)
+			begin(w.Header())
 			headerSent = true
 		}
 		_ = c.SetWriteDeadline(time.Now().Add(exportWriteTimeout))
@@ -137,13 +151,13 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 		}
 		return nil
 	}
-	switch _, err = s.export(r.Context(), req, send); {
+	switch err := produce(send); {
 	case !headerSent && err != nil:
-		s.Errors.WriteHTTP(w, r, err)
+		e.Errors.WriteHTTP(w, r, err)
 	case !headerSent: // NDJSON without a row
-		setDownloadHeaders(w.Header(), req)
+		begin(w.Header())
 	case err != nil && r.Method != http.MethodHead:
-		s.Errors.Log(r.Context(), "GET "+r.URL.Path, err)
+		e.Errors.Log(r.Context(), "GET "+r.URL.Path, err)
 		panic(http.ErrAbortHandler) // the body is not terminated, so the client reports a failure
 	}
 }
@@ -160,9 +174,6 @@ func checkChunked(r *http.Request) error {
 }
 
 func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
-	if err := checkChunked(r); err != nil {
-		return nil, err
-	}
 	req := &assayv1.ExportRequest{
 		Table:  r.PathValue("table"),
 		Format: "csv",

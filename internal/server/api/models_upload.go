@@ -45,7 +45,7 @@ func readModelForm(r *http.Request, maxBytes int64, texts map[string]*string) (*
 	if err != nil || r.URL.RawQuery != "" {
 		return nil, fmt.Errorf("%w: send a multipart form, and no parameters in the URL", inspection.ErrInvalid)
 	}
-	spool, err := newSpool()
+	spool, err := NewSpool()
 	if err != nil {
 		return nil, err
 	}

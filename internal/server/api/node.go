@@ -61,6 +61,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Memory:         fromMemory(st.Memory),
 		Storage: &assayv1.Storage{
 			Directory:        st.Storage.Directory,
+			SharedDatabase:   st.Storage.Shared,
 			FreeBytes:        st.Storage.Free,
 			UsedBytes:        st.Storage.Used,
 			ImageBudgetBytes: st.Storage.ImageBudget,

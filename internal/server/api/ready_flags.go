@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -52,6 +53,7 @@ func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.Station
 				Ready:   st.Ready(),
 				Cause:   string(st.Cause),
 				Reason:  st.Reason,
+				Problem: proto.FromProblem(st.Problem),
 			})
 		}
 	}

@@ -47,8 +47,8 @@ type stationRequest interface {
 	GetStation() string
 }
 
-// namedStation returns the station that a request must name, if it is on one of the caller's lines.
-func namedStation(ctx context.Context, r stationRequest) (line, station string, _ error) {
+// NamedStation returns the station that a request must name, if it is on one of the caller's lines.
+func NamedStation(ctx context.Context, r stationRequest) (line, station string, _ error) {
 	line = inspection.CleanName(r.GetLine())
 	station = inspection.CleanName(r.GetStation())
 	if line == "" || station == "" {
@@ -82,7 +82,7 @@ func (s *SetupService) ListStations(
 }
 
 func (s *SetupService) describe(ctx context.Context, r stationRequest) (*assayv1.Station, error) {
-	line, station, err := namedStation(ctx, r)
+	line, station, err := NamedStation(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (s *SetupService) prepare(
 	r stationRequest,
 	c *inspection.ModeChange,
 ) (info inspection.StationInfo, err error) {
-	if c.Line, c.Station, err = namedStation(ctx, r); err != nil {
+	if c.Line, c.Station, err = NamedStation(ctx, r); err != nil {
 		return info, err
 	}
 	c.By = AuthorName(ctx, c.By)
@@ -180,7 +180,7 @@ func (s *SetupService) ListSetupFrames(
 	ctx context.Context,
 	r *assayv1.ListSetupFramesRequest,
 ) (*assayv1.ListSetupFramesResponse, error) {
-	line, station, err := namedStation(ctx, r)
+	line, station, err := NamedStation(ctx, r)
 	if err != nil {
 		return nil, err
 	}

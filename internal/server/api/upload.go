@@ -29,12 +29,12 @@ type FileUpload struct {
 
 // NewFileUpload returns an empty upload, which the caller must close.
 func NewFileUpload(maxImageBytes int64) (*FileUpload, error) {
-	spool, err := newSpool()
+	spool, err := NewSpool()
 	return &FileUpload{spool: spool, maxImageBytes: maxImageBytes}, err
 }
 
-// newSpool returns a temporary file that is gone once it is closed.
-func newSpool() (*os.File, error) {
+// NewSpool returns a temporary file that is gone once it is closed.
+func NewSpool() (*os.File, error) {
 	spool, err := os.CreateTemp("", "assay-files-")
 	if err != nil {
 		return nil, err

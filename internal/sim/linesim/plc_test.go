@@ -23,16 +23,15 @@ func must(t *testing.T, err error) {
 // serveModbus returns the address at which a line's station is unit 1.
 func serveModbus(t *testing.T, line *armingtest.Line) string {
 	t.Helper()
-	server, err := plc.Listen(plc.Config{
+	server := plc.New(plc.Config{
 		Router: &control.Router{Stations: line.Stations, Runs: line.Stations},
-		Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
-		Modbus: "127.0.0.1:0",
-		Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
 		Plant:  &armingtest.Plant{},
 	}, slog.New(slog.DiscardHandler))
-	must(t, err)
-	t.Cleanup(func() { must(t, server.Close()) })
-	return server.ModbusAddr().String()
+	t.Cleanup(server.Close)
+	e := plc.Endpoint{Station: line.Station.Name(), Protocol: plc.Modbus, Listen: "127.0.0.1:0", Unit: 1}
+	e.Allow = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	must(t, server.Configure([]plc.Endpoint{e})[0])
+	return server.Addr(e).String()
 }
 
 func TestPLCRepeatsExpiredRequest(t *testing.T) {

@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"archive/tar"
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -13,43 +15,111 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+
 	_ "modernc.org/sqlite" // the driver for CopyDatabase
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
 // lostAndFound is in the root of a file system that is otherwise empty.
 const lostAndFound = "lost+found"
 
-// Copy copies a data directory to a backup, or a backup to a data directory. A node may keep running on the source. The
-// target must be empty or missing. The copy is durable when Copy returns nil, and a node that starts on it knows that
-// it was restored. Both Copy and Open refuse an interrupted copy.
-func Copy(ctx context.Context, from, to string) error {
-	if IsShared(from) {
-		return fmt.Errorf(
-			"the results of %s are in a shared database: back that up with PostgreSQL's tools, "+
-				"and copy the directory as files",
-			from,
-		)
-	}
-	if err := CheckDatabase(from); err != nil {
+// BackupOptions says what a backup has.
+type BackupOptions struct {
+	WithoutImages bool
+	// Outside has the full paths of further files. Those that exist are restored below OutsideDir.
+	Outside []string
+	// Snapshot is the path of a temporary file for the database. A file of that name is replaced.
+	Snapshot string
+}
+
+// Backup writes a data directory as a tar archive, compressed with Zstandard. A node may keep running on it. Errors
+// that a user can mend wrap inspection.ErrRefused, and come before the first byte.
+func Backup(ctx context.Context, dir string, out io.Writer, o BackupOptions) error {
+	defer func() { _ = os.Remove(o.Snapshot) }()
+	if err := snapshot(ctx, dir, o.Snapshot); err != nil {
 		return err
 	}
-	target, err := makeEmptyDir(to)
+	compressed, err := zstd.NewWriter(out, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return err
 	}
-	// The database goes first: an image without a row is removed at the next start, but a row without its image is a
-	// loss. FORMAT goes last and says that the copy is complete.
+	w := tar.NewWriter(compressed)
+	// The database goes first: an image without a row is removed at the next start, but a row without its image is a loss.
+	if err := addFile(w, DatabaseFile, o.Snapshot); err != nil {
+		return err
+	}
+	_ = os.Remove(o.Snapshot)
+	for _, file := range o.Outside {
+		if err := addFile(w, filepath.Join(OutsideDir, file), file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	skip := func(name string) bool { return isExcluded(name) || o.WithoutImages && name == ImagesDir }
+	add := func(name string) error { return addFile(w, name, filepath.Join(dir, name)) }
+	if err := walk(ctx, dir, ".", skip, add); err != nil {
+		return err
+	}
+	return errors.Join(add(formatFile), w.Close(), compressed.Close())
+}
+
+func snapshot(ctx context.Context, dir, to string) error {
+	const reserve = 1 << 30 // retention deletes images when the disk is nearly full
+	if IsShared(dir) {
+		return fmt.Errorf("%w: this node's results are in a shared database: back that up with PostgreSQL's tools, "+
+			"and copy the data directory as files", inspection.ErrRefused)
+	}
+	if err := CheckDatabase(dir); err != nil {
+		return err
+	}
+	_ = os.Remove(to)
+	database, err := os.Stat(filepath.Join(dir, DatabaseFile))
+	if err != nil {
+		return err
+	}
+	need := database.Size() + min(database.Size(), reserve)
+	if free, err := FreeBytes(filepath.Dir(to)); err == nil && free < need {
+		return fmt.Errorf("%w: a copy of the database needs %d MB, and %d MB are free: "+
+			"run 'assayd backup' with a file on another disk", inspection.ErrRefused, need/1e6, free/1e6)
+	}
+	return CopyDatabase(ctx, filepath.Join(dir, DatabaseFile), to)
+}
+
+func addFile(w *tar.Writer, name, path string) error {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a socket, or a pipe that would block
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	header := &tar.Header{Name: name, Size: info.Size(), Mode: int64(info.Mode().Perm()), ModTime: info.ModTime()}
+	if err := w.WriteHeader(header); err != nil {
+		return err
+	}
+	_, err = io.CopyN(w, file, info.Size())
+	return err
+}
+
+// Restore unpacks a backup into a directory that is empty or missing. finish may add files before the directory counts
+// as complete. It is durable when Restore returns nil, and a node that starts on it knows that it was restored. Lock
+// refuses one that is not complete.
+func Restore(ctx context.Context, in io.Reader, to string, finish func() error) error {
+	if err := makeEmptyDir(to); err != nil {
+		return err
+	}
 	for _, step := range [...]func() error{
-		func() error {
-			return CopyDatabase(ctx, filepath.Join(from, DatabaseFile), filepath.Join(to, DatabaseFile))
-		},
-		func() error { return treeCopy{from, to, target}.copy(ctx, ".") },
+		func() error { return unpack(ctx, in, to) },
+		finish,
 		func() error { return syncFileSystem(to) },
-		func() error {
-			return atomicfile.Write(filepath.Join(to, restoredFile), nil, 0o640)
-		},
+		func() error { return atomicfile.Write(filepath.Join(to, restoredFile), nil, 0o640) },
 		func() error {
 			return atomicfile.Write(filepath.Join(to, formatFile), []byte(currentFormat+"\n"), 0o640)
 		},
@@ -61,23 +131,51 @@ func Copy(ctx context.Context, from, to string) error {
 	return nil
 }
 
-func makeEmptyDir(dir string) (fs.FileInfo, error) {
+func unpack(ctx context.Context, in io.Reader, to string) error {
+	plain, err := zstd.NewReader(in)
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	var format []byte
+	for r := tar.NewReader(plain); err == nil; {
+		var h *tar.Header
+		switch h, err = r.Next(); {
+		case err != nil:
+		case h.Typeflag != tar.TypeReg || !filepath.IsLocal(h.Name):
+			err = fmt.Errorf("%.80q is no file of a data directory", h.Name)
+		case h.Name == formatFile:
+			format, err = io.ReadAll(io.LimitReader(r, 100))
+		default:
+			err = cmp.Or(
+				ctx.Err(),
+				writeFile(filepath.Join(to, h.Name), r, h.FileInfo().Mode().Perm()),
+			) //nolint:gosec // it is local
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		_, err = io.Copy(io.Discard, plain) // the checksum comes last
+	}
+	if got := strings.TrimSpace(string(format)); err == nil && got != currentFormat {
+		err = fmt.Errorf("its format is %q, and this program reads %q", got, currentFormat)
+	}
+	if _, ofDisk := errors.AsType[*fs.PathError](err); err != nil && !ofDisk && ctx.Err() == nil {
+		return fmt.Errorf("the file is damaged, or no complete backup (%w)", err)
+	}
+	return err
+}
+
+func makeEmptyDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+		return err
 	}
 	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
 	isContent := func(e fs.DirEntry) bool { return e.Name() != lostAndFound }
 	if slices.ContainsFunc(entries, isContent) {
-		return nil, fmt.Errorf(
-			"%s is not empty, and nothing is overwritten: name a new directory, "+
-				"or move this one away while no node runs on it",
-			dir,
-		)
+		return fmt.Errorf("%s is not empty, and nothing is overwritten: name a new directory, "+
+			"or move this one away while no node runs on it", dir)
 	}
-	return os.Stat(dir)
+	return err
 }
 
 // CopyDatabase copies a consistent snapshot. SQLite's backup API would restart at each commit of a running node.
@@ -104,75 +202,65 @@ func CopyDatabase(ctx context.Context, from, to string) error {
 	return nil
 }
 
-// treeCopy copies what a data directory holds besides its database.
-type treeCopy struct {
-	from, to string
-	target   fs.FileInfo // of to
-}
-
-// isExcluded reports whether an entry is left out of a tree copy: it is copied separately, or belongs to one run.
+// isExcluded reports whether an entry is left out of a copy: it is copied separately, or belongs to one run.
 func isExcluded(name string) bool {
-	excluded := []string{formatFile, lockFile, ReserveFile, lostAndFound, filepath.Join(ImagesDir, ImagesTempDir)}
+	excluded := []string{
+		formatFile,
+		lockFile,
+		ReserveFile,
+		RestoredDir,
+		lostAndFound,
+		filepath.Join(ImagesDir, ImagesTempDir),
+	}
 	return slices.Contains(excluded, name) || strings.HasPrefix(name, DatabaseFile) ||
 		strings.HasPrefix(name, startPrefix)
 }
 
-func (c treeCopy) copy(ctx context.Context, name string) error {
-	if err := ctx.Err(); err != nil || isExcluded(name) {
+// walk visits the regular files at and below a name within root. Unlike filepath.Walk it follows links, because images
+// may be on another disk.
+func walk(ctx context.Context, root, name string, skip func(string) bool, visit func(name string) error) error {
+	if err := ctx.Err(); err != nil || skip(name) {
 		return err
 	}
-	from := filepath.Join(c.from, name)
-	to := filepath.Join(c.to, name)
-	info, err := os.Stat(from) // follows links: images may be on another disk
-	switch {
+	path := filepath.Join(root, name)
+	switch info, err := os.Stat(path); {
 	case err != nil:
 		return err
-	case os.SameFile(info, c.target):
-		return fmt.Errorf("%s is inside %s: name a directory on another disk", c.to, c.from)
-	case isSame(to, info):
-		return nil // both directories link to one images folder
 	case info.Mode().IsRegular():
-		return copyFile(from, to, info.Mode().Perm())
+		return visit(name)
 	case !info.IsDir():
 		return nil // a socket
 	}
-	entries, err := os.ReadDir(from)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(to, info.Mode().Perm()|0o700); err != nil {
-		return err
-	}
+	entries, err := os.ReadDir(path)
 	for _, e := range entries {
-		if err := c.copy(ctx, filepath.Join(name, e.Name())); err != nil {
-			// Retention removes images meanwhile.
-			if _, gone := os.Lstat(filepath.Join(from, e.Name())); !errors.Is(gone, fs.ErrNotExist) {
+		if err := walk(ctx, root, filepath.Join(name, e.Name()), skip, visit); err != nil {
+			// Retention removes images meanwhile. A link to a disk that is not mounted is still there.
+			_, gone := os.Lstat(filepath.Join(path, e.Name()))
+			if !errors.Is(err, fs.ErrNotExist) || !errors.Is(gone, fs.ErrNotExist) {
 				return err
 			}
 		}
 	}
-	return nil
+	return err
 }
 
-func copyFile(from, to string, mode fs.FileMode) error {
-	src, err := os.Open(from)
+func writeFile(to string, from io.Reader, mode fs.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode|0o600)
 	if err != nil {
 		return err
 	}
-	defer src.Close()
-	dst, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode|0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(dst, src)
-	return errors.Join(err, dst.Close())
+	_, err = io.Copy(file, from)
+	return errors.Join(err, file.Close())
 }
 
-// CheckDatabase returns an error unless dir is a data directory, or a complete backup, with a SQLite database.
+// CheckDatabase returns an error unless dir is a complete data directory with a SQLite database.
 func CheckDatabase(dir string) error {
 	for _, name := range [...]string{formatFile, DatabaseFile} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			return fmt.Errorf("%s is neither a data directory nor a complete backup: %w: check the path", dir, err)
+			return fmt.Errorf("%s is no complete data directory: %w: check the path", dir, err)
 		}
 	}
 	return checkFormat(dir)
@@ -181,14 +269,22 @@ func CheckDatabase(dir string) error {
 // CopyImages copies the image files of one data directory to another, durably. It overwrites files of the same name, so
 // it can be repeated.
 func CopyImages(ctx context.Context, from, to string) error {
-	target, err := os.Stat(to)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(filepath.Join(from, ImagesDir)); errors.Is(err, fs.ErrNotExist) {
+	images, err := os.Stat(filepath.Join(from, ImagesDir))
+	if errors.Is(err, fs.ErrNotExist) || isSame(filepath.Join(to, ImagesDir), images) {
 		return nil
 	}
-	if err := (treeCopy{from, to, target}).copy(ctx, ImagesDir); err != nil {
+	err = walk(ctx, from, ImagesDir, isExcluded, func(name string) error {
+		file, err := os.Open(filepath.Join(from, name))
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if info, err := file.Stat(); err != nil || isSame(filepath.Join(to, name), info) { // both link to one folder
+			return err
+		}
+		return writeFile(filepath.Join(to, name), file, 0o640)
+	})
+	if err != nil {
 		return err
 	}
 	return syncFileSystem(to)

@@ -32,6 +32,10 @@ const (
 	ImagesTempDir = "tmp"
 	// ReserveFile occupies space that is given back when the disk is full.
 	ReserveFile = "RESERVE"
+	// RestoredDir holds what a restore has brought from outside the old data directory.
+	RestoredDir = "restored"
+	// OutsideDir holds those files, each under its old full path.
+	OutsideDir = RestoredDir + "/files"
 
 	formatFile = "FORMAT" // names the layout
 	lockFile   = "LOCK"   // locked while a node uses the directory

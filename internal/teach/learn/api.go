@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -25,6 +26,8 @@ func (s *Service) mount(host *api.Host) {
 	h := handlers{Host: host, learner: s, taught: &TaughtImages{Models: s.deps.Models}}
 	assayv1.RegisterProductServiceServer(h.GRPC, h)
 	h.Viewer.RegisterView(h.HTTP, "GET /v1/results/{id}/taught/{key}", h.taughtSource)
+	golden := api.WithForm(h.Errors, models.MaxGoldenFileBytes, h.recordGolden)
+	h.HTTP.Handle("POST /v1/models/golden", httpjson.LongRunning(h.Errors, golden))
 	h.HTTP.HandleFunc("GET /v1/sample/{kind}/{number}", h.handleSample)
 	h.HTTP.Handle("POST /v1/products", httpjson.LongRunning(h.Errors, http.HandlerFunc(h.handleCreateProduct)))
 }

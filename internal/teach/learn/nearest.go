@@ -18,6 +18,9 @@ import (
 const (
 	// maxCandidates bounds the good images that are decoded and compared, which competes with inspection.
 	maxCandidates = 128
+	// Unless parts are known to lie at any angle, so many are also tried turned, and must then fit so much better.
+	maxTurned     = 20
+	clearlyBetter = 0.8
 	// finalists is how many candidates are registered again, at the fine size.
 	finalists = 3
 	// maxCachedModels bounds the memory of candidates to about 20 MB.
@@ -133,7 +136,7 @@ func readPNG(file string, read func(file string) ([]byte, error)) image.Image {
 }
 
 // nearest registers each candidate with part, and returns the file of the one that then differs least, or "". turned
-// says that parts lie at any angle.
+// says that parts are known to lie at any angle. Others may too, if they could not be located.
 func nearest(
 	part image.Image,
 	candidates []thumbnail,
@@ -149,8 +152,15 @@ func nearest(
 
 	var coarse, fine []match
 	target := newPlane(part, coarseSide)
-	for _, c := range candidates {
-		coarse = append(coarse, match{c.file, registration{target, c.plane, size}.search(turned)})
+	for i, c := range candidates {
+		r := registration{target, c.plane, size}
+		best := r.descend(motion{}, 2, 0.25)
+		if turned || i < maxTurned {
+			if f := r.searchCircle(best); turned || f.cost < clearlyBetter*best.cost {
+				best = f
+			}
+		}
+		coarse = append(coarse, match{c.file, best})
 	}
 	slices.SortStableFunc(coarse, byCost)
 

@@ -57,7 +57,7 @@ func TestTheNearestTaughtImageIsFoundAndAligned(t *testing.T) {
 		for x := range 40 { // a scratch
 			part.SetGray(140+x, 95+x/4, color.Gray{Y: 255})
 		}
-		file, got := nearest(part, candidates, read, m.radians > 1)
+		file, got := nearest(part, candidates, read, false)
 		if file != fmt.Sprint(variant) {
 			t.Errorf("variant %d: got image %q", variant, file)
 		}

@@ -120,14 +120,10 @@ func (r registration) try(m motion) fit {
 	return fit{m, sum / float32(side*side)}
 }
 
-// search descends from no motion. If parts lie at any angle, it then tries the whole circle about the centre found.
-func (r registration) search(turned bool) fit {
+// searchCircle tries all angles, from the best fit that is not turned.
+func (r registration) searchCircle(start fit) fit {
 	const angles = 36
-	best := r.descend(motion{}, 2, 0.25)
-	if !turned {
-		return best
-	}
-	start := best
+	best := start
 	for i := 1; i < angles; i++ {
 		// The image turns about its own centre, so the part's shift says little at another angle: try both.
 		for _, m := range [...]motion{start.motion, {}} {

@@ -66,6 +66,7 @@ type Versions interface {
 // Worker trains versions. worker.Runner implements it.
 type Worker interface {
 	Train(ctx context.Context, t worker.TrainTask, images worker.Source, choose worker.Chooser) (worker.Trained, error)
+	RecordGolden(ctx context.Context, t worker.GoldenTask) (map[string][]byte, error)
 }
 
 // Deps holds the dependencies of a Service.

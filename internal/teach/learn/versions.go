@@ -2,7 +2,6 @@ package learn
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,16 +59,21 @@ func (s *Service) install(
 	if t.Files[models.ManifestFile], err = models.WithTraining(t.Files[models.ManifestFile], t.Training); err != nil {
 		return ref, err
 	}
+	return s.addVersion(ctx, by, t.Files)
+}
+
+func (s *Service) addVersion(
+	ctx context.Context,
+	by inspection.Activation,
+	files map[string][]byte,
+) (ref inspection.ModelRef, err error) {
 	up, err := s.deps.Versions.BeginUpload(by)
 	if err != nil {
 		return ref, err
 	}
 	defer func() { err = errors.Join(err, up.Close()) }()
-	for path, data := range t.Files {
-		if err := up.File(path, int64(len(data)), fmt.Sprintf("%x", sha256.Sum256(data))); err != nil {
-			return ref, err
-		}
-		if _, err := up.Write(data); err != nil {
+	for path, data := range files {
+		if err := models.WriteFile(up, path, data); err != nil {
 			return ref, err
 		}
 	}

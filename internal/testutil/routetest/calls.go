@@ -53,7 +53,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ChallengeService/ResumeStation",
 	"/assay.v1.ChallengeService/FreeSuspects",
 	"/assay.v1.DraftService/DiscardDraft",
-	"/assay.v1.JobService/SetJob",
+	"/assay.v1.JobService/SetJob", "/assay.v1.PlcPortService/SetPlcPorts",
 	"/assay.v1.CameraCalibrationService/CalibrateCamera", "/assay.v1.CameraCalibrationService/RemoveCalibration",
 	"/assay.v1.StudyService/CreateStudy", "/assay.v1.StudyService/WithdrawStudySample",
 	"/assay.v1.StudyService/AddStudySample", // and one image, written in pieces as for a test set
@@ -79,7 +79,9 @@ var fixedSizeRoutes = []string{
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn",
 	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
-	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try",
+	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try", "POST /v1/models/golden",
+	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",
+	"POST /v1/recipes/import",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay",
 	"/assay.v1.ReplayService/PreviewReplay",

@@ -29,7 +29,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -115,7 +115,7 @@ func restoreRecords(t testing.TB, dir string) {
 	s, err := store.Open(t.Context(), store.Config{Dir: backup}, slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry())
 	testutil.NoError(t, err)
-	err = errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), datadir.Copy(t.Context(), backup, dir))
+	err = errors.Join(s.Commit(t.Context(), seededRecords()), s.Close(), datadirtest.Copy(t.Context(), backup, dir))
 	testutil.NoError(t, err)
 }
 

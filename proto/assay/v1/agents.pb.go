@@ -1056,7 +1056,7 @@ type AgentCamera struct {
 	Serial string `protobuf:"bytes,8,opt,name=serial,proto3" json:"serial,omitempty"`
 	// It holds no user name or password.
 	Address string `protobuf:"bytes,9,opt,name=address,proto3" json:"address,omitempty"`
-	// connecting, streaming, away, failed or ended.
+	// connecting, streaming, backlog, away, failed or ended.
 	State string `protobuf:"bytes,10,opt,name=state,proto3" json:"state,omitempty"`
 	// Why it does not stream.
 	Problem string `protobuf:"bytes,11,opt,name=problem,proto3" json:"problem,omitempty"`
@@ -2228,15 +2228,18 @@ func (x *ListDevicesResponse) GetProblem() string {
 // The source of a new camera.
 type NewCamera struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// genicam, uvc or rtsp.
+	// genicam, uvc, rtsp or watch.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// FoundDevice.device, the IPv4 address of a GigE Vision camera, or an RTSP URL.
+	// FoundDevice.device, the IPv4 address of a GigE Vision camera, an RTSP URL, or a folder on the agent's computer. The
+	// folder must be new, empty, or one that was watched before.
 	Device string `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
 	// The login of an RTSP camera. Only the agent's configuration file keeps it.
 	User     string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	Password string `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
 	// The side of the part that it shows. Empty: the camera's name.
-	View          string `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
+	View string `protobuf:"bytes,5,opt,name=view,proto3" json:"view,omitempty"`
+	// The folder holds samples: its files are sent as fast as they can be judged.
+	Paced         bool `protobuf:"varint,6,opt,name=paced,proto3" json:"paced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2304,6 +2307,13 @@ func (x *NewCamera) GetView() string {
 		return x.View
 	}
 	return ""
+}
+
+func (x *NewCamera) GetPaced() bool {
+	if x != nil {
+		return x.Paced
+	}
+	return false
 }
 
 type AddCameraRequest struct {
@@ -2583,13 +2593,14 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x04busy\x18\x06 \x01(\bR\x04busy\"`\n" +
 	"\x13ListDevicesResponse\x12/\n" +
 	"\adevices\x18\x01 \x03(\v2\x15.assay.v1.FoundDeviceR\adevices\x12\x18\n" +
-	"\aproblem\x18\x02 \x01(\tR\aproblem\"{\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\"\x91\x01\n" +
 	"\tNewCamera\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x1a\n" +
 	"\bpassword\x18\x04 \x01(\tR\bpassword\x12\x12\n" +
-	"\x04view\x18\x05 \x01(\tR\x04view\"\xde\x01\n" +
+	"\x04view\x18\x05 \x01(\tR\x04view\x12\x14\n" +
+	"\x05paced\x18\x06 \x01(\bR\x05paced\"\xde\x01\n" +
 	"\x10AddCameraRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +

@@ -564,7 +564,9 @@ type StationStatus struct {
 	// Why it is not ready: SETUP, CAMERA, RECIPE or NODE. Empty while it is ready.
 	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The same for a person, with the remedy.
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The reason as a code. Absent while it is ready.
+	Problem       *Problem `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -634,6 +636,13 @@ func (x *StationStatus) GetReason() string {
 	return ""
 }
 
+func (x *StationStatus) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
 // The data directory.
 type Storage struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -649,9 +658,11 @@ type Storage struct {
 	// Days until the budget is used at the rate of the last day; absent when that cannot be estimated yet.
 	DaysLeft *float64 `protobuf:"fixed64,8,opt,name=days_left,json=daysLeft,proto3,oneof" json:"days_left,omitempty"`
 	// Nothing can be recorded now.
-	Full          bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Full bool `protobuf:"varint,9,opt,name=full,proto3" json:"full,omitempty"`
+	// The results are in PostgreSQL, and not in this directory.
+	SharedDatabase bool `protobuf:"varint,10,opt,name=shared_database,json=sharedDatabase,proto3" json:"shared_database,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Storage) Reset() {
@@ -747,6 +758,13 @@ func (x *Storage) GetFull() bool {
 	return false
 }
 
+func (x *Storage) GetSharedDatabase() bool {
+	if x != nil {
+		return x.SharedDatabase
+	}
+	return false
+}
+
 var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
@@ -806,13 +824,14 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"MemoryCost\x12\x1b\n" +
 	"\town_bytes\x18\x01 \x01(\x04R\bownBytes\x12!\n" +
-	"\fshared_bytes\x18\x02 \x01(\x04R\vsharedBytes\"\x81\x01\n" +
+	"\fshared_bytes\x18\x02 \x01(\x04R\vsharedBytes\"\xae\x01\n" +
 	"\rStationStatus\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x14\n" +
 	"\x05ready\x18\x03 \x01(\bR\x05ready\x12\x14\n" +
 	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x84\x03\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12+\n" +
+	"\aproblem\x18\x06 \x01(\v2\x11.assay.v1.ProblemR\aproblem\"\xad\x03\n" +
 	"\aStorage\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1d\n" +
 	"\n" +
@@ -825,7 +844,9 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06images\x18\x06 \x03(\v2\x1d.assay.v1.Storage.ImagesEntryR\x06images\x12\x18\n" +
 	"\aresults\x18\a \x01(\x04R\aresults\x12 \n" +
 	"\tdays_left\x18\b \x01(\x01H\x00R\bdaysLeft\x88\x01\x01\x12\x12\n" +
-	"\x04full\x18\t \x01(\bR\x04full\x1a9\n" +
+	"\x04full\x18\t \x01(\bR\x04full\x12'\n" +
+	"\x0fshared_database\x18\n" +
+	" \x01(\bR\x0esharedDatabase\x1a9\n" +
 	"\vImagesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\f\n" +
@@ -870,6 +891,7 @@ var file_assay_v1_node_proto_goTypes = []any{
 	(*WaitingBoard)(nil),        // 17: assay.v1.WaitingBoard
 	(*StationHolder)(nil),       // 18: assay.v1.StationHolder
 	(*Device)(nil),              // 19: assay.v1.Device
+	(*Problem)(nil),             // 20: assay.v1.Problem
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	2,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
@@ -887,17 +909,18 @@ var file_assay_v1_node_proto_depIdxs = []int32{
 	19, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
 	5,  // 13: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
 	12, // 14: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
-	13, // 15: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	6,  // 16: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
-	3,  // 17: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	0,  // 18: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
-	4,  // 19: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	1,  // 20: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
-	19, // [19:21] is the sub-list for method output_type
-	17, // [17:19] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	20, // 15: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
+	13, // 16: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	6,  // 17: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
+	3,  // 18: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	0,  // 19: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	4,  // 20: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	1,  // 21: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	20, // [20:22] is the sub-list for method output_type
+	18, // [18:20] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }

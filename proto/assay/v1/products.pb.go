@@ -2392,6 +2392,68 @@ func (x *TaughtImageResponse) GetPose() *Pose {
 	return nil
 }
 
+type RecordGoldenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The model version that judges the images.
+	Name    string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// The requester's name. A credential's name replaces it.
+	By            string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordGoldenRequest) Reset() {
+	*x = RecordGoldenRequest{}
+	mi := &file_assay_v1_products_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordGoldenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordGoldenRequest) ProtoMessage() {}
+
+func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
+func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *RecordGoldenRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RecordGoldenRequest) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *RecordGoldenRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
 var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
@@ -2584,7 +2646,11 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
-	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose*\xd9\x02\n" +
+	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04pose\"S\n" +
+	"\x13RecordGoldenRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by*\xd9\x02\n" +
 	"\x0fLearningOutcome\x12 \n" +
 	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
@@ -2625,7 +2691,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
@@ -2656,23 +2722,24 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*ScreenedImage)(nil),               // 26: assay.v1.ScreenedImage
 	(*FindTaughtImageRequest)(nil),      // 27: assay.v1.FindTaughtImageRequest
 	(*TaughtImageResponse)(nil),         // 28: assay.v1.TaughtImageResponse
-	(*ModelRef)(nil),                    // 29: assay.v1.ModelRef
-	(*Rate)(nil),                        // 30: assay.v1.Rate
-	(*Thresholds)(nil),                  // 31: assay.v1.Thresholds
-	(*Box)(nil),                         // 32: assay.v1.Box
-	(ImageFormat)(0),                    // 33: assay.v1.ImageFormat
-	(*Activation)(nil),                  // 34: assay.v1.Activation
-	(*durationpb.Duration)(nil),         // 35: google.protobuf.Duration
-	(*Pose)(nil),                        // 36: assay.v1.Pose
+	(*RecordGoldenRequest)(nil),         // 29: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 30: assay.v1.ModelRef
+	(*Rate)(nil),                        // 31: assay.v1.Rate
+	(*Thresholds)(nil),                  // 32: assay.v1.Thresholds
+	(*Box)(nil),                         // 33: assay.v1.Box
+	(ImageFormat)(0),                    // 34: assay.v1.ImageFormat
+	(*Activation)(nil),                  // 35: assay.v1.Activation
+	(*durationpb.Duration)(nil),         // 36: google.protobuf.Duration
+	(*Pose)(nil),                        // 37: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	29, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	30, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	8,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
 	9,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
 	6,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
-	30, // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	30, // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	31, // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	31, // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
 	7,  // 7: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
 	7,  // 8: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
 	5,  // 9: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
@@ -2686,26 +2753,26 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	10, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
 	5,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
 	11, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	31, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	31, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	32, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	32, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
 	9,  // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
 	13, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
 	16, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	32, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	33, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	33, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	34, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
 	9,  // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	34, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	29, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	35, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	30, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
 	26, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
 	22, // 31: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
-	32, // 32: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
+	33, // 32: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
 	23, // 33: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	35, // 34: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	35, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	36, // 34: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	36, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
 	23, // 36: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
 	1,  // 37: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	32, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	36, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	33, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	37, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
 	2,  // 40: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
 	13, // 41: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
 	15, // 42: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
@@ -2745,7 +2812,7 @@ func file_assay_v1_products_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

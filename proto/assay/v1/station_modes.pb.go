@@ -98,7 +98,9 @@ type Station struct {
 	// Only for an armed station that the request names.
 	Handshake *Handshake `protobuf:"bytes,11,opt,name=handshake,proto3" json:"handshake,omitempty"`
 	// Only for a station in setup mode that the request names: a node that has its cameras may not know the mode.
-	Warning       string `protobuf:"bytes,12,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,12,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The reason as a code. Absent without one.
+	Problem       *Problem `protobuf:"bytes,13,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -215,6 +217,13 @@ func (x *Station) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *Station) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
 }
 
 // The last switch of a station's mode.
@@ -1218,7 +1227,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\x03\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1233,7 +1242,8 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\astopped\x18\n" +
 	" \x01(\bR\astopped\x121\n" +
 	"\thandshake\x18\v \x01(\v2\x13.assay.v1.HandshakeR\thandshake\x12\x18\n" +
-	"\awarning\x18\f \x01(\tR\awarning\"d\n" +
+	"\awarning\x18\f \x01(\tR\awarning\x12+\n" +
+	"\aproblem\x18\r \x01(\v2\x11.assay.v1.ProblemR\aproblem\"d\n" +
 	"\n" +
 	"ModeChange\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x0e\n" +
@@ -1352,12 +1362,13 @@ var file_assay_v1_station_modes_proto_goTypes = []any{
 	(*ListSetupFramesRequest)(nil),  // 15: assay.v1.ListSetupFramesRequest
 	(*ListSetupFramesResponse)(nil), // 16: assay.v1.ListSetupFramesResponse
 	(*JobOrder)(nil),                // 17: assay.v1.JobOrder
-	(*timestamppb.Timestamp)(nil),   // 18: google.protobuf.Timestamp
-	(*ProductSelection)(nil),        // 19: assay.v1.ProductSelection
-	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
-	(Verdict)(0),                    // 21: assay.v1.Verdict
-	(*PartFindings)(nil),            // 22: assay.v1.PartFindings
-	(*Result)(nil),                  // 23: assay.v1.Result
+	(*Problem)(nil),                 // 18: assay.v1.Problem
+	(*timestamppb.Timestamp)(nil),   // 19: google.protobuf.Timestamp
+	(*ProductSelection)(nil),        // 20: assay.v1.ProductSelection
+	(*durationpb.Duration)(nil),     // 21: google.protobuf.Duration
+	(Verdict)(0),                    // 22: assay.v1.Verdict
+	(*PartFindings)(nil),            // 23: assay.v1.PartFindings
+	(*Result)(nil),                  // 24: assay.v1.Result
 }
 var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	0,  // 0: assay.v1.Station.mode:type_name -> assay.v1.StationMode
@@ -1365,37 +1376,38 @@ var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	17, // 2: assay.v1.Station.job:type_name -> assay.v1.JobOrder
 	3,  // 3: assay.v1.Station.cameras:type_name -> assay.v1.StationCamera
 	4,  // 4: assay.v1.Station.handshake:type_name -> assay.v1.Handshake
-	18, // 5: assay.v1.ModeChange.time:type_name -> google.protobuf.Timestamp
-	5,  // 6: assay.v1.Handshake.modbus:type_name -> assay.v1.ModbusLink
-	6,  // 7: assay.v1.Handshake.requests:type_name -> assay.v1.HandshakeRequest
-	19, // 8: assay.v1.Handshake.selection:type_name -> assay.v1.ProductSelection
-	20, // 9: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
-	18, // 10: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
-	20, // 11: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
-	20, // 12: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
-	21, // 13: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
-	22, // 14: assay.v1.HandshakeRequest.findings:type_name -> assay.v1.PartFindings
-	1,  // 15: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
-	1,  // 16: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
-	0,  // 17: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
-	1,  // 18: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
-	23, // 19: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
-	20, // 20: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
-	7,  // 21: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
-	9,  // 22: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
-	11, // 23: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
-	13, // 24: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
-	15, // 25: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
-	8,  // 26: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
-	10, // 27: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
-	12, // 28: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
-	14, // 29: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
-	16, // 30: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
-	26, // [26:31] is the sub-list for method output_type
-	21, // [21:26] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	18, // 5: assay.v1.Station.problem:type_name -> assay.v1.Problem
+	19, // 6: assay.v1.ModeChange.time:type_name -> google.protobuf.Timestamp
+	5,  // 7: assay.v1.Handshake.modbus:type_name -> assay.v1.ModbusLink
+	6,  // 8: assay.v1.Handshake.requests:type_name -> assay.v1.HandshakeRequest
+	20, // 9: assay.v1.Handshake.selection:type_name -> assay.v1.ProductSelection
+	21, // 10: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
+	19, // 11: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
+	21, // 12: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
+	21, // 13: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
+	22, // 14: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
+	23, // 15: assay.v1.HandshakeRequest.findings:type_name -> assay.v1.PartFindings
+	1,  // 16: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
+	1,  // 17: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
+	0,  // 18: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
+	1,  // 19: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
+	24, // 20: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
+	21, // 21: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
+	7,  // 22: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
+	9,  // 23: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
+	11, // 24: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
+	13, // 25: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
+	15, // 26: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
+	8,  // 27: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
+	10, // 28: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
+	12, // 29: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
+	14, // 30: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
+	16, // 31: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
+	27, // [27:32] is the sub-list for method output_type
+	22, // [22:27] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_station_modes_proto_init() }

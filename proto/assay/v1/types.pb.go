@@ -2163,6 +2163,61 @@ func (x *Rate) GetOf() int32 {
 	return 0
 }
 
+// A message that a client words in its own language.
+type Problem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of a station: SETUP, NO_CAMERA, CAMERA_FAULT, NO_VIEW, WRONG_RECIPE, RECIPE_NOT_READY, DISK, DATABASE or HOLDER.
+	Code string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	// The camera, view or recipe that it is about. May be empty.
+	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_assay_v1_types_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *Problem) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Problem) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
 var File_assay_v1_types_proto protoreflect.FileDescriptor
 
 const file_assay_v1_types_proto_rawDesc = "" +
@@ -2329,7 +2384,10 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
 	"\x04high\x18\x03 \x01(\x01R\x04high\x12\x14\n" +
 	"\x05count\x18\x04 \x01(\x05R\x05count\x12\x0e\n" +
-	"\x02of\x18\x05 \x01(\x05R\x02of*[\n" +
+	"\x02of\x18\x05 \x01(\x05R\x02of\"7\n" +
+	"\aProblem\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
+	"\asubject\x18\x02 \x01(\tR\asubject*[\n" +
 	"\aVerdict\x12\x18\n" +
 	"\x14VERDICT_UNDETERMINED\x10\x00\x12\x10\n" +
 	"\fVERDICT_PASS\x10\x01\x12\x12\n" +
@@ -2372,7 +2430,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2400,9 +2458,10 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*EffectiveVerdict)(nil),      // 23: assay.v1.EffectiveVerdict
 	(*StationHolder)(nil),         // 24: assay.v1.StationHolder
 	(*Rate)(nil),                  // 25: assay.v1.Rate
-	nil,                           // 26: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 27: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
+	(*Problem)(nil),               // 26: assay.v1.Problem
+	nil,                           // 27: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 28: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 29: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -2420,17 +2479,17 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	11, // 12: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
 	12, // 13: assay.v1.Edge.from:type_name -> assay.v1.Point
 	12, // 14: assay.v1.Edge.to:type_name -> assay.v1.Point
-	26, // 15: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	27, // 15: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
 	6,  // 16: assay.v1.Heatmap.area:type_name -> assay.v1.Box
 	15, // 17: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	27, // 18: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	27, // 19: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	27, // 20: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	27, // 21: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	27, // 22: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	27, // 23: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	27, // 24: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	27, // 25: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	28, // 18: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	28, // 19: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	28, // 20: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	28, // 21: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	28, // 22: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	28, // 23: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	28, // 24: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	28, // 25: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
 	2,  // 26: assay.v1.Judgement.role:type_name -> assay.v1.Role
 	0,  // 27: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 28: assay.v1.Judgement.source:type_name -> assay.v1.Source
@@ -2439,7 +2498,7 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	20, // 31: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	21, // 32: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	19, // 33: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	28, // 34: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	29, // 34: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	17, // 35: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
 	10, // 36: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
 	14, // 37: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
@@ -2464,7 +2523,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -22,7 +22,10 @@ func TestBackupRestoreFree(t *testing.T) {
 	defer s.Close()
 	testutil.NoError(t, s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Pass)}))
 	for _, step := range [][2]string{{"backup", old}, {"restore", data}} {
-		testutil.MustRun(t, testutil.Command(t, "assayd", step[0], backup, "--set", "node.data_dir="+step[1]))
+		testutil.MustRun(
+			t,
+			testutil.Command(t, "assayd", step[0], backup+".tar.zst", "--set", "node.data_dir="+step[1]),
+		)
 	}
 	n := testutil.StartDemoNode(t, "node.data_dir="+data)
 	interlock := []string{"--addr", n.GRPCAddr(), "interlock", "SN0001", "--line", "L1", "--station", "S1"}

@@ -137,7 +137,10 @@ export class ReviewPage {
 
   /** Presses a button of the header. It also works behind a modal dialog. */
   private async pressInHeader(name: RegExp): Promise<void> {
-    await this.page.getByRole('banner').getByRole('button', { name }).dispatchEvent('click')
+    await this.page
+      .locator('header')
+      .getByRole('button', { name, includeHidden: true })
+      .dispatchEvent('click')
   }
 
   toggleTheme(): Promise<void> {

@@ -40,7 +40,7 @@ export function NoticeList({ notices, identity, extra }: Props) {
       )}
       {acknowledge.error && (
         <p role="alert">
-          <b>{t.alarms.notAcknowledged}</b> <span lang="en">{acknowledge.error}</span>
+          <b>{t.alarms.notAcknowledged}</b> {acknowledge.error}
         </p>
       )}
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a keyboard must be able to scroll it */}
@@ -74,15 +74,12 @@ export function NoticeText({ notice: { place, title, hint } }: { notice: Notice 
 }
 
 function AlarmTimes({ alarm }: { alarm: Alarm }) {
-  const { t, language } = useApp()
+  const { t } = useApp()
   const { raisedAt, acknowledgedAt, acknowledgedBy, event } = alarm
   const facts = [
-    raisedAt && t.alarms.since(formatDateTime(raisedAt, language)),
+    raisedAt && t.alarms.since(formatDateTime(raisedAt)),
     acknowledgedAt &&
-      t.alarms.acknowledgedBy(
-        displayName(acknowledgedBy),
-        formatDateTime(acknowledgedAt, language),
-      ),
+      t.alarms.acknowledgedBy(displayName(acknowledgedBy), formatDateTime(acknowledgedAt)),
     event === '0' && t.alarms.notRecorded,
   ]
   return <p className="muted">{facts.filter(Boolean).join(' · ')}</p>

@@ -1,5 +1,5 @@
 // What the alarm bar shows, and in which order.
-import type { Texts } from '../i18n/index.ts'
+import { formatProblem, type Texts } from '../i18n/index.ts'
 import type { Alarm, StoppedStation } from '../wire.gen.ts'
 
 /** The most urgent first. */
@@ -44,14 +44,13 @@ export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) =
 }
 
 function stationNotice(station: StoppedStation, t: Texts): Notice {
-  const hints: Record<string, string | undefined> = t.alarms.causes
   const inSetup = station.cause === 'SETUP'
   return {
     key: placeOf(station),
     level: inSetup ? 'setup' : 'stopped',
     place: placeOf(station),
     title: inSetup ? t.alarms.inSetup : t.alarms.stopped,
-    hint: hints[station.cause] ?? station.reason,
+    hint: formatProblem(station.problem, t),
     detail: inSetup ? '' : station.reason,
     link: `#stations/${encodeURIComponent(station.line)}/${encodeURIComponent(station.station)}`,
   }

@@ -1,4 +1,5 @@
 // JSON requests to the node, and their errors.
+import { languageTag, textsFor } from '../i18n/index.ts'
 import type { Error as WireError } from '../wire.gen.ts'
 
 /** A change that the gate has refused, and kept as a draft. */
@@ -36,19 +37,64 @@ export const identityChangedEvent = 'assay:user'
 /** A node that takes longer counts as unreachable. Milliseconds. */
 export const defaultTimeout = 30_000
 
+/** Gets the share of a request's body that is sent, from 0 to 1. */
+export type UploadListener = (share: number) => void
+
+/** fetch cannot tell how much of a body it has sent. */
+function upload(url: string, init: RequestInit, onUpload: UploadListener): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    init.signal?.throwIfAborted()
+    const request = new XMLHttpRequest()
+    request.open(init.method!, url)
+    request.upload.onprogress = ({ loaded, total }) => onUpload(loaded / total)
+    request.onload = () => resolve(new Response(request.responseText, { status: request.status }))
+    request.onerror = () => reject(new TypeError('Failed to fetch'))
+    request.onabort = () => reject(init.signal!.reason)
+    init.signal?.addEventListener('abort', () => request.abort())
+    request.send(init.body as FormData)
+  })
+}
+
+/** The node's words are English. In another language, the meaning of its code comes first. */
+function translate(code: number | 'unreachable' | undefined, message: string): string {
+  if (globalThis.document?.documentElement?.lang !== languageTag('zh')) return message
+  const { errors, otherError, withOriginal } = textsFor('zh')
+  return withOriginal(errors[codeNames[code ?? ''] ?? ''] ?? otherError, message)
+}
+
+/** Of google.rpc.Code. */
+const codeNames: Record<string, string | undefined> = {
+  3: 'INVALID_ARGUMENT',
+  4: 'DEADLINE_EXCEEDED',
+  5: 'NOT_FOUND',
+  6: 'ALREADY_EXISTS',
+  7: 'PERMISSION_DENIED',
+  8: 'RESOURCE_EXHAUSTED',
+  9: 'FAILED_PRECONDITION',
+  10: 'ABORTED',
+  14: 'UNAVAILABLE',
+  16: 'UNAUTHENTICATED',
+  unreachable: 'UNAVAILABLE',
+}
+
 export async function fetchJSON<T>(
   url: string,
-  init?: RequestInit,
+  init?: RequestInit & { onUpload?: UploadListener },
   timeout = defaultTimeout,
 ): Promise<T> {
   const deadline = AbortSignal.timeout(timeout)
   const signal = init?.signal ? AbortSignal.any([deadline, init.signal]) : deadline
-  const response = await fetch(url, { ...init, signal })
+  const sent = init?.onUpload
+    ? upload(url, { ...init, signal }, init.onUpload)
+    : fetch(url, { ...init, signal })
+  const response = await sent.catch((error: Error) => {
+    throw init?.signal?.aborted ? error : new Error(translate('unreachable', error.message))
+  })
   if (response.ok) return (await response.json()) as T
 
   const { status } = response
   const body = (await response.json().catch(() => ({}))) as Partial<WireError>
-  const message = body.message ?? `HTTP ${status}`
+  const message = translate(body.code, body.message ?? `HTTP ${status}`)
   if (status === unauthorizedStatus) {
     dispatchEvent(new Event(loginRequiredEvent))
     throw new UnauthenticatedError(message) // not a refusal, so the caller tries again after the login

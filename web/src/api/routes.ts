@@ -1,6 +1,6 @@
 // Calls and URLs by route template. The types come from the API description, so tsc checks both.
 import type { paths } from '../wire.gen.ts'
-import { defaultTimeout, fetchJSON } from './http.ts'
+import { defaultTimeout, fetchJSON, type UploadListener } from './http.ts'
 
 type Operations = {
   [
@@ -64,7 +64,10 @@ type URLOptions<R, Q extends PropertyKey> = Needed<
 type CallOptions<R, Q extends PropertyKey, B extends PropertyKey> = URLOptions<R, Q> &
   Needed<'body', Body<R>> & { body?: Known<B, Body<R>> } & Init
 /** The timeout is in milliseconds. */
-type Init = Pick<RequestInit, 'signal' | 'keepalive' | 'headers'> & { timeout?: number }
+type Init = Pick<RequestInit, 'signal' | 'keepalive' | 'headers'> & {
+  timeout?: number
+  onUpload?: UploadListener
+}
 
 /** The options may be left out if the route needs none. */
 type Args<R, Options> = [At<Operations, [R, 'parameters', 'path']> | Body<R>] extends [never]
@@ -90,11 +93,11 @@ function toURL(template: string, { path, query = {}, filter }: Unchecked = {}): 
 
 function toRequest(route: string, options: Unchecked = {}) {
   const [method, template] = route.split(' ')
-  const { signal, keepalive, headers, timeout } = options
+  const { signal, keepalive, headers, timeout, onUpload } = options
   const body = options.body instanceof FormData ? options.body : JSON.stringify(options.body)
   return {
     url: toURL(template, options),
-    init: { method, body, signal, keepalive, headers },
+    init: { method, body, signal, keepalive, headers, onUpload },
     timeout,
   }
 }

@@ -17,6 +17,7 @@ import { useIdentity } from '../auth/useIdentity.ts'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
+import { RunPage } from '../run/RunScreen.tsx'
 import { listNames, scopeOf } from '../state/lists.ts'
 import { rulesOf } from '../state/rules.ts'
 import type { ReviewStore } from '../state/store.ts'
@@ -58,7 +59,8 @@ export function App({ store }: { store: ReviewStore }) {
   const [consoleOpened, setConsoleOpened] = useState(false)
   if (showsConsole && !consoleOpened) setConsoleOpened(true)
   const showsList = listNames.some((name) => name === route.view)
-  const showsReview = showsList || (identity !== undefined && !showsConsole && !view)
+  const showsRun = route.view === 'run'
+  const showsReview = showsList || (identity !== undefined && !showsRun && !showsConsole && !view)
   const activeTab = showsConsole ? 'console' : (view?.name ?? 'queue')
 
   // A plant that has never had a product opens on the guide, unless a link names another view.
@@ -97,7 +99,8 @@ export function App({ store }: { store: ReviewStore }) {
   )
 
   const closeDialog = () => setDialog(undefined)
-  const asksForName = identity && !identity.name && (dialog === 'operator' || !operator)
+  const asksForName =
+    identity && !showsRun && !identity.name && (dialog === 'operator' || !operator)
   const closeOperatorDialog = (name: string) => {
     if (name) {
       saveOperator(name)
@@ -109,8 +112,9 @@ export function App({ store }: { store: ReviewStore }) {
 
   return (
     <AppContext value={context}>
+      {showsRun && identity !== null && <RunPage route={route} />}
       {/* oxlint-disable-next-line jsx-a11y/no-static-element-interactions -- it only keeps the focus where it is */}
-      <div className="page" onMouseDown={keepFocusOnPage}>
+      <div className="page" hidden={showsRun} onMouseDown={keepFocusOnPage}>
         <TopBar
           settings={settings}
           hasConsole={Boolean(identity)}

@@ -100,11 +100,7 @@ export function BarrierDialog({ barrier }: { barrier: Barrier }) {
       className="small"
     >
       <p>{refused ? t.noAccessHint : t.signOnEndedHint}</p>
-      {refused && (
-        <p className="muted" lang="en">
-          {barrier.message}
-        </p>
-      )}
+      {refused && <p className="muted">{barrier.message}</p>}
       {/* The proxy answers a reload with its own login. */}
       <button className="button-primary" onClick={() => location.reload()}>
         {refused ? t.tryAgain : t.login}

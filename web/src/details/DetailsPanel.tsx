@@ -138,7 +138,7 @@ function ThresholdTrack({ rule, score }: { rule: ClassRule; score: number }) {
 }
 
 function PartSection({ result: { id, frame, key, received } }: { result: Result }) {
-  const { t, language } = useApp()
+  const { t } = useApp()
   return (
     <section>
       <DefinitionList
@@ -148,7 +148,7 @@ function PartSection({ result: { id, frame, key, received } }: { result: Result 
           [t.workOrder, frame?.workOrder],
           [t.view, frame?.view],
           [t.station, [key?.line, key?.station].filter(Boolean).join(' / ')],
-          [t.time, received && formatDateTime(received, language)],
+          [t.time, received && formatDateTime(received)],
         ]}
       />
       <a className="tool-button" href={href('results', { serial: frame?.serial, id })}>

@@ -45,7 +45,7 @@ function usePartState({ result }: ReviewItem): {
 
 /** Needs the item's id as its key, so that neither the state nor an open form passes to another part. */
 export function Repairs({ item }: { item: ReviewItem }) {
-  const { t, snapshot, store, language, canDecide, operator } = useApp()
+  const { t, snapshot, store, canDecide, operator } = useApp()
   const { state, failed, reload } = usePartState(item)
   const [recording, setRecording] = useState(false)
   const { otherFinding, awaitsRun, repairs = [] } = state ?? {}
@@ -83,7 +83,7 @@ export function Repairs({ item }: { item: ReviewItem }) {
             {repairs.map((repair) => (
               <li key={repair.id}>
                 {repair.code && <b>{repair.code}</b>}
-                <span className="muted">{`${repair.by}, ${formatDateTime(repair.at, language)}`}</span>
+                <span className="muted">{`${repair.by}, ${formatDateTime(repair.at)}`}</span>
                 {repair.note && <q>{repair.note}</q>}
               </li>
             ))}

@@ -1,6 +1,6 @@
 // The English texts of the operator's views.
 import type { StandingFinding } from '../wire.gen.ts'
-import { count } from './helpers.ts'
+import { byValue, count } from './helpers.ts'
 
 /** part is the recipe's noun. Plurals say "parts", because a list may mix products. */
 export const en = (part: string) => ({
@@ -121,7 +121,7 @@ export const en = (part: string) => ({
   hours: (n: number) => `${n} h`,
   days: (n: number) => `${n} d`,
   nodes: 'Nodes',
-  live: 'Live',
+  live: 'Connected',
   unreachable: 'No answer',
   notReady: 'Not judging',
   notSetUp: 'Not set up',
@@ -610,12 +610,6 @@ export const en = (part: string) => ({
     stopped: 'The station is stopped.',
     inSetup: 'The station is in setup.',
     openStation: 'Open the station',
-    causes: {
-      CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
-      RECIPE: 'Its recipe cannot be used. Notify an engineer.',
-      NODE: 'Results cannot be recorded. Notify an engineer.',
-      SETUP: 'Its images are not counted, and nothing passes until it goes live.',
-    },
   },
 
   waitingBoard: {
@@ -631,6 +625,113 @@ export const en = (part: string) => ({
       FAILED_ONLY: 'It is good, and the next machine takes failed boards only. Check that machine.',
       TRANSPORT: 'Its transport broke off. Check the conveyor.',
     },
+  },
+  /** By the code of a Problem. */
+  problems: byValue<string | ((subject: string) => string)>({
+    SETUP: 'Its images are not counted, and nothing passes until it goes live.',
+    NO_CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
+    CAMERA_FAULT: (camera: string) =>
+      `Camera ${camera} gives no current images. Check its power and its cable, or notify an engineer.`,
+    NO_VIEW: (view: string) => `No camera takes the view ${view}. Notify an engineer.`,
+    WRONG_RECIPE: (camera: string) =>
+      `Camera ${camera} asks for another recipe than the job order. Notify an engineer.`,
+    RECIPE_NOT_READY: 'Its recipe cannot be used. Notify an engineer.',
+    DISK: 'Results cannot be recorded, because the disk is full or broken. Notify an engineer.',
+    DATABASE:
+      'Results cannot be recorded, because the database does not answer. Notify an engineer.',
+    HOLDER: 'The station is moving to another node. If this lasts, notify an engineer.',
+    HANDSHAKE: `The PLC’s request and the images do not match. Inspect the ${part} again.`,
+    NOT_INSPECTED: `No ${part} has been inspected yet.`,
+    MASTER: 'This is a master part. Take it off the line.',
+    STOPPED: 'A check with master parts has stopped the station.',
+    SUSPECT: 'A later check with master parts has failed.',
+    RESTORED: `A backup was restored since. Inspect the ${part} again.`,
+    SERIAL: `The serial belongs to more than one ${part}.`,
+    OLD: `The result no longer counts. Inspect the ${part} again.`,
+    VERDICT: `An earlier defect or a hold stands against this ${part}.`,
+    INCOMPLETE: 'Not all views are judged yet.',
+    IN_DOUBT: 'A newer result may be missing.',
+  }),
+  otherProblem: 'Notify an engineer.',
+  /** By the code of an error. */
+  errors: byValue({
+    INVALID_ARGUMENT: 'The input is not valid. Correct it.',
+    DEADLINE_EXCEEDED: 'The node took too long. Try again.',
+    NOT_FOUND: 'This does not exist, or no longer.',
+    ALREADY_EXISTS: 'This exists already.',
+    PERMISSION_DENIED: 'You may not do this. Ask an admin.',
+    RESOURCE_EXHAUSTED: 'The node is overloaded, or its disk is full. Try again later.',
+    FAILED_PRECONDITION: 'This is not possible in the present state.',
+    ABORTED: 'Somebody has changed this meanwhile. Look at it again.',
+    UNAVAILABLE: 'The node or its database does not answer. Try again later.',
+    UNAUTHENTICATED: 'Log in first.',
+  }),
+  otherError: 'The node has a fault. Notify an engineer.',
+  withOriginal: (text: string, original: string) => `${text} (${original})`,
+
+  run: {
+    title: 'Run screen',
+    leave: 'Leave the run screen',
+    fullScreen: 'Full screen',
+    ok: 'OK',
+    ng: 'NG',
+    noNode: 'The node does not answer.',
+    setup: 'The station is in setup mode.',
+    image: 'The last image',
+    noImage: 'No image is kept',
+    shift: 'This shift',
+    total: 'Total',
+    rejects: 'Last rejects',
+    noRejects: 'None in this shift',
+  },
+  changes: {
+    title: 'Changes',
+    release: (recipe: string, revision: string) => `Release: ${recipe}, ${revision}`,
+    revision: (number: string) => `revision ${number}`,
+    kinds: byValue({
+      job_order: 'Job order',
+      camera: 'Camera settings',
+      failed_check: 'Failed check',
+    }),
+    hint: 'Click a mark to see which defects rose.',
+    compared: (before: number, after: number) =>
+      `Shares of the ${before} frames before it, and of the ${after} after it.`,
+    nothingRose: 'No defect rose.',
+    noFrames: 'There are no frames on one side of it, so nothing can be compared.',
+    notInspected: 'Not inspected',
+    defect: 'Defect',
+    before: 'Before',
+    after: 'After',
+    change: 'Change',
+  },
+  lotReport: {
+    title: 'Lot report',
+    titleOf: (lot: string, line: string) => `Lot ${lot} on line ${line}`,
+    lot: 'Lot',
+    open: 'Open',
+    counts: 'Counts',
+    revisions: 'Recipes and models',
+    recipe: 'Recipe',
+    model: 'Model',
+    frames: 'Frames',
+    time: 'Time',
+    checks: 'Checks with master parts',
+    noChecks: 'No check with master parts covers this lot.',
+    outcome: 'Outcome',
+    outcomes: byValue({
+      good: 'Good',
+      wrong: 'Failed',
+      unproven: 'Not proven',
+      overdue: 'Overdue',
+      resumed: 'Resumed without a check',
+      moved: 'Station moved to another node',
+    }),
+    suspect: 'Suspect parts',
+    held: (n: number) => `Frames on hold: ${n}`,
+    waiting: (n: number) => `Frames that await a decision: ${n}`,
+    serial: 'Serial',
+    contained: 'Held by a containment',
+    shown: (n: number) => `The latest ${n} are listed.`,
   },
 })
 

@@ -1,4 +1,5 @@
 // Chooses the texts of a language, and formats values in it.
+import type { Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
 import { zh } from './zh.ts'
 
@@ -32,9 +33,12 @@ export const builtInLabel = (name: string, t: Texts) =>
   Object.entries({ ...t.builtInClasses, ...t.commonClasses }).find(([key]) => key === name)?.[1] ??
   name
 
-/** An RFC 3339 time, in the browser's time zone. */
-export const formatDateTime = (at: string, language: Language) =>
-  new Date(at).toLocaleString(localeOf(language), { dateStyle: 'medium', timeStyle: 'short' })
+/** An RFC 3339 time as 2026-12-30 14:05, in the browser's time zone. Every language reads that order alike. */
+export function formatDateTime(at: string): string {
+  const time = new Date(at)
+  const local = new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
+  return (local.toJSON() ?? '').slice(0, 16).replace('T', ' ')
+}
 
 export const formatTime = (
   at: string | number,
@@ -58,4 +62,10 @@ export function formatDuration(milliseconds: number, t: Texts): string {
   if (milliseconds < 59_500) return t.seconds(round(milliseconds / 1000))
   const minutes = milliseconds / 60_000
   return minutes < 59.5 ? t.minutes(round(minutes)) : t.hours(round(minutes / 60))
+}
+
+/** A message of the node in the page's language. */
+export function formatProblem(problem: Problem | null | undefined, t: Texts): string {
+  const text = t.problems[problem?.code ?? ''] ?? t.otherProblem
+  return typeof text === 'string' ? text : text(problem!.subject)
 }

@@ -1,7 +1,8 @@
-import type { CSSProperties, ReactNode } from 'react'
+import { useState, type CSSProperties, type ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Params } from '../app/route.ts'
 import type { LineData } from './api.ts'
+import { ChangesDialog, Marks } from './Changes.tsx'
 import {
   failsTooOften,
   formatClock,
@@ -11,7 +12,7 @@ import {
   partCount,
   undecided,
 } from './format.ts'
-import type { StatsGroup } from '../wire.gen.ts'
+import type { LineEvent, StatsGroup } from '../wire.gen.ts'
 
 /** A week's hours fit. */
 const maxSamples = 170
@@ -111,6 +112,7 @@ export function YieldChart({ data }: { data: LineData }) {
     `${formatPercent(firstPassYield)} (${t.statistics.outOf(parts.firstPass, parts.firstRuns)}), ` +
     `${t.statistics.afterReview} ${formatPercent(yieldAfterReview)}`
   const scale = shareAxis([0, 1])
+  const [opened, setOpened] = useState<LineEvent[]>()
   return (
     <section className="line-card">
       <div className="line-row">
@@ -134,7 +136,13 @@ export function YieldChart({ data }: { data: LineData }) {
             )}
           </i>
         )}
-      />
+      >
+        <Marks {...{ data, samples }} onOpen={setOpened} />
+      </Plot>
+      {samples.length > 0 && data.events.length > 0 && (
+        <p className="line-legend">{t.changes.hint}</p>
+      )}
+      {opened && <ChangesDialog data={data} events={opened} onClose={() => setOpened(undefined)} />}
     </section>
   )
 }

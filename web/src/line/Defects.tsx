@@ -16,7 +16,9 @@ const outcomes = [
 
 const defectCount = (group: StatsGroup) => group.called + group.defects.missed
 
-export function Pareto({ data }: { data: LineData }) {
+type ParetoData = Pick<LineData, 'classes' | 'recipes' | 'filter'>
+
+export function Pareto({ data }: { data: ParetoData }) {
   const { t } = useApp()
   const max = Math.max(...data.classes.map(defectCount))
   return (
@@ -50,7 +52,7 @@ export function Pareto({ data }: { data: LineData }) {
 }
 
 /** One class: a stacked bar of its outcomes, and their counts. max is the count of the longest bar. */
-function ParetoRow({ data, group, max }: { data: LineData; group: StatsGroup; max: number }) {
+function ParetoRow({ data, group, max }: { data: ParetoData; group: StatsGroup; max: number }) {
   const classLabel = useClassLabel(data.recipes)
   const linkTo = (decision: string) => imagesLink(data, { class: group.class, decision })
   const segments = outcomes.filter(([outcome]) => group.defects[outcome] > 0)

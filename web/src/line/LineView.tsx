@@ -1,7 +1,7 @@
-import { CalendarRange, ChevronLeft, ChevronRight, Printer } from 'lucide-react'
+import { CalendarRange, ChevronLeft, ChevronRight, FileText, Printer } from 'lucide-react'
 import { useState } from 'react'
 import { useApp } from '../app/context.ts'
-import { href, navigate, type Params } from '../app/route.ts'
+import { href, navigate, parseRoute, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { groupings, loadLine, moveRange, periods, type LineData } from './api.ts'
@@ -9,6 +9,7 @@ import { Characteristics } from './Characteristics.tsx'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
 import { formatDateAndClock, isOver } from './format.ts'
+import { LotDialog, LotReport } from './LotReport.tsx'
 import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
 import { Totals } from './Totals.tsx'
@@ -20,8 +21,17 @@ const pollInterval = ({ period, from }: Params) => {
   return period === 'day' ? 15_000 : 5000
 }
 
-/** The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. */
-export function LineView({ route: { params }, operator }: ViewProps) {
+/** The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. With lot, it is that lot's report. */
+export function LineView(props: ViewProps) {
+  const { line, lot } = props.route.params
+  return line && lot ? (
+    <LotReport key={href('', { line, lot })} {...{ line, lot }} />
+  ) : (
+    <Figures {...props} />
+  )
+}
+
+function Figures({ route: { params }, operator }: ViewProps) {
   const { t } = useApp()
   const { value: data, error } = usePolled(
     () => loadLine(params),
@@ -31,34 +41,38 @@ export function LineView({ route: { params }, operator }: ViewProps) {
   const placeholder = error ? t.statistics.title : t.loading
   return (
     <main className="line-view printable">
-      {data ? <Heading data={data} /> : <h1>{placeholder}</h1>}
+      {data ? <Heading data={data} params={params} /> : <h1>{placeholder}</h1>}
       {error && (
         <p className="line-note" role="alert">
           {t.statistics.stale(error)}
         </p>
       )}
       {data && (
-        <>
-          <Stations data={data} />
+        // Until the chosen figures have arrived, a link would lead to those before.
+        <div className="line-figures" inert={href('', data.params) !== href('', params)}>
           <Totals data={data} />
+          <Stations data={data} />
           <div className="line-cards">
             <YieldChart data={data} />
             <Pareto data={data} />
             <DefectMap data={data} />
             <ControlChart data={data} />
-            <Characteristics data={data} />
-          </div>
-        </>
+            <Characteristics data={data} />{' '}
+          </div>{' '}
+        </div>
       )}
     </main>
   )
 }
 
-function Heading({ data }: { data: LineData }) {
+function Heading({ data, params }: { data: LineData; params: Params }) {
   const { t } = useApp()
-  const { line, station } = data.filter
+  const { line = data.filter.line, station } = params
   const { from, to, now } = data.samples
-  const update = (change: Params) => navigate('line', { ...data.params, line, ...change })
+  // The URL has the last choice at once, and the data only later.
+  const update = (change: Params) =>
+    navigate('line', { line, ...parseRoute(location.hash).params, ...change })
+  const [isChoosingLot, setIsChoosingLot] = useState(false)
   // Noon of the next week's last day is that day with any daylight saving.
   const next = Date.parse(to) + (data.period === 'week' ? 6.5 * 86400_000 : 0)
   const step = (direction: 1 | -1) => {
@@ -158,10 +172,17 @@ function Heading({ data }: { data: LineData }) {
           <ChevronRight size={17} />
         </button>
       </span>
+      <button className="tool-button" disabled={!line} onClick={() => setIsChoosingLot(true)}>
+        <FileText size={17} />
+        <span>{t.lotReport.title}</span>
+      </button>
       <button className="tool-button" onClick={() => print()}>
         <Printer size={17} />
         <span>{t.statistics.print}</span>
       </button>
+      {isChoosingLot && (
+        <LotDialog filter={{ ...data.filter, line }} onClose={() => setIsChoosingLot(false)} />
+      )}
       {isChoosingRange && (
         <RangeDialog
           from={from}

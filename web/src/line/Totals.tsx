@@ -14,7 +14,7 @@ interface Total {
   better?: 1 | -1
 }
 
-/** This period beside the one before. */
+/** This period beside the one before. First-pass yield is the main figure. */
 export function Totals({ data }: { data: LineData }) {
   const { t } = useApp()
   const now = data.samples.total
@@ -22,16 +22,16 @@ export function Totals({ data }: { data: LineData }) {
   const retested = now.parts.retested ? t.statistics.retested(formatCount(now.parts.retested)) : ''
   const totals: Total[] = [
     {
-      title: t.statistics.parts,
-      value: partCount,
-      detail: t.statistics.failedParts(formatCount(now.parts.fail)) + retested,
-      filter: {},
-    },
-    {
       title: t.statistics.firstPass,
       value: (figures) => figures.firstPassYield,
       better: 1,
       detail: t.statistics.ofFirstRuns(formatCount(now.parts.firstRuns)),
+      filter: {},
+    },
+    {
+      title: t.statistics.parts,
+      value: partCount,
+      detail: t.statistics.failedParts(formatCount(now.parts.fail)) + retested,
       filter: {},
     },
     {

@@ -1,7 +1,14 @@
 // What the line view reads from the node. Names and meaning: docs/reference/statistics.md.
 import { call, nonEmpty, type Query } from '../api/routes.ts'
 import type { Params } from '../app/route.ts'
-import type { Recipe, Result, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
+import type {
+  LineEvent,
+  Recipe,
+  Result,
+  StatsFigures,
+  StatsGroup,
+  StatsReport,
+} from '../wire.gen.ts'
 
 export interface StationState {
   name: string
@@ -36,11 +43,13 @@ export interface LineData {
   locations: StatsGroup[]
   stations: StationState[]
   recipes: Recipe[]
+  /** The oldest first. */
+  events: LineEvent[]
 }
 
 type StatsQuery = Query<'GET /v1/stats'>
 
-const stats = (query: StatsQuery) => call('GET /v1/stats', { query: nonEmpty(query) })
+export const stats = (query: StatsQuery) => call('GET /v1/stats', { query: nonEmpty(query) })
 const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
     .filter((n) => n !== undefined)
@@ -83,6 +92,17 @@ async function loadSamples(
   return lots && lots.samples.groups.length > n ? lots : hours
 }
 
+/** Of the releases, only those of recipes that have run here. */
+async function loadEvents(filter: Query<'GET /v1/line-events'>): Promise<LineEvent[]> {
+  const [{ events }, { groups }] = await Promise.all([
+    call('GET /v1/line-events', { query: nonEmpty(filter) }),
+    stats({ ...filter, by: 'recipe' }),
+  ])
+  return events.filter(
+    ({ kind, recipe }) => kind !== 'release' || groups.some((it) => it.recipe === recipe),
+  )
+}
+
 /** The range of the same length just before or after another. It begins in 1970 at the earliest, as statistics do. */
 export function moveRange({ from, to }: { from: string; to: string }, direction: 1 | -1) {
   const by = direction * (Date.parse(to) - Date.parse(from))
@@ -106,13 +126,14 @@ export async function loadLine(params: Params): Promise<LineData> {
   const line = params.line || known[0]?.line
   const where = { line, station: params.station }
   const filter = { ...where, from, to }
-  const [samples, previous, classes, locations, { recipes }, stations, ...open] = await Promise.all(
-    [
+  const [samples, previous, classes, locations, { recipes }, events, stations, ...open] =
+    await Promise.all([
       loadSamples(filter, params.by),
       stats({ ...where, ...before }),
       stats({ ...filter, by: 'class' }),
       stats({ ...filter, by: 'location' }),
       call('GET /v1/recipes'),
+      line ? loadEvents(filter) : [],
       Promise.all(
         distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
           (name) => loadStation(line!, name, to, groups),
@@ -121,8 +142,7 @@ export async function loadLine(params: Params): Promise<LineData> {
       ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
         call('GET /v1/results', { query: nonEmpty({ ...figures, open: true, page_size: 1 }) }),
       ),
-    ],
-  )
+    ])
   const lines = distinct([line, ...known.map((group) => group.line)])
   const waiting = open.map((page) => page.totalSize)
   return {
@@ -137,5 +157,6 @@ export async function loadLine(params: Params): Promise<LineData> {
     locations: locations.groups,
     stations,
     recipes,
+    events,
   }
 }

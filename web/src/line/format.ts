@@ -1,7 +1,7 @@
 // Derives and formats the figures of the line view.
 import { href, type Params } from '../app/route.ts'
 import type { LineData } from './api.ts'
-import type { StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
+import type { LineEvent, StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
 
 /** A share with one decimal. It never rounds to none or to all. */
 export function formatPercent(share: number | null | undefined): string {
@@ -38,7 +38,7 @@ export function partsPerMinute(parts: string[], now: string): number {
 }
 
 /** The link to the images behind a figure. */
-export const imagesLink = (data: LineData, more: Params = {}) =>
+export const imagesLink = (data: Pick<LineData, 'filter'>, more: Params = {}) =>
   href('results', { ...data.filter, layout: 'grid', ...more })
 
 /** Sorts locations by the image that they are on; the image with most defects comes first. */
@@ -53,4 +53,39 @@ export function groupByImage(locations: StatsGroup[]): [name: string, spots: Sta
   const sum = (spots: StatsGroup[]) =>
     spots.reduce((n, group) => n + group.called + group.defects.missed, 0)
   return [...found].sort((a, b) => sum(b[1]) - sum(a[1]))
+}
+
+/** A time as the plant's clock shows it, given another that the node has written in the plant's zone. */
+export function inZoneOf(plantTime: string, time: string): string {
+  const offset =
+    Date.parse(`${plantTime.slice(0, 19)}Z`) - 1000 * Math.floor(Date.parse(plantTime) / 1000)
+  return formatDateAndClock(new Date(Date.parse(time) + offset).toISOString())
+}
+
+/**
+ * Places events on a chart of equally wide samples, from 0 to 1. One in a pause stands before the next sample, and a job
+ * order before its lot. Events that are closer than spacing share a mark.
+ */
+export function placeEvents<E extends Pick<LineEvent, 'kind' | 'time' | 'subject'>>(
+  events: E[],
+  samples: Pick<StatsGroup, 'from' | 'to' | 'lot'>[],
+  spacing: number,
+) {
+  const positionOf = ({ kind, time, subject }: E) => {
+    const ownLot = samples.findIndex(({ lot }) => kind === 'job_order' && lot === subject)
+    if (ownLot >= 0) return ownLot
+    const at = Date.parse(time!)
+    const index = samples.findIndex(({ to }) => at < Date.parse(to))
+    if (index < 0) return samples.length
+    const from = Date.parse(samples[index].from)
+    return index + Math.max(0, (at - from) / (Date.parse(samples[index].to) - from))
+  }
+  const marks: { x: number; events: E[] }[] = []
+  for (const event of events.toSorted((a, b) => positionOf(a) - positionOf(b))) {
+    const x = positionOf(event) / samples.length
+    const last = marks.at(-1)
+    if (last && x - last.x < spacing) last.events.push(event)
+    else marks.push({ x, events: [event] })
+  }
+  return marks
 }

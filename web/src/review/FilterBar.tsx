@@ -141,9 +141,9 @@ function FilterChips() {
 function formatFilterValue(
   name: keyof Filter,
   value: string,
-  { t, language }: AppContextValue,
+  { t }: AppContextValue,
 ): string {
-  if (name === 'from' || name === 'to') return formatDateTime(value, language)
+  if (name === 'from' || name === 'to') return formatDateTime(value)
   if (name === 'decision') return t.decisions[value as DecisionFilter]
   if (name !== 'verdict') return value
   const verdicts = filterVerdicts.filter((verdict) => value.toUpperCase().includes(verdict))

@@ -18,7 +18,7 @@ interface Props {
  * It shows no verdict, because that of a serial's newest image is not the part's.
  */
 export function SerialDialog({ text, results, onChoose, onClose }: Props) {
-  const { t, language } = useApp()
+  const { t } = useApp()
   return (
     <Dialog title={t.similarSerials(text)} onClose={onClose} className="small">
       <p className="muted">{results.length > maxSerials ? t.moreSerials : t.chooseSerial}</p>
@@ -29,7 +29,7 @@ export function SerialDialog({ text, results, onChoose, onClose }: Props) {
               <span className="grow">
                 <b translate="no">{frame.serial}</b>
                 <small className="muted">
-                  {`${key?.line} / ${key?.station} · ${formatDateTime(received ?? '', language)}`}
+                  {`${key?.line} / ${key?.station} · ${formatDateTime(received ?? '')}`}
                 </small>
               </span>
             </button>

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState, type RefObject } from 'react'
-import { gateErrorOf, type GateError } from '../api/http.ts'
+import { gateErrorOf, type GateError, type UploadListener } from '../api/http.ts'
 
 /** A ref to the value of the latest render, for listeners that are registered once. */
 export function useLatest<T>(value: T): RefObject<T> {
@@ -36,21 +36,43 @@ export function usePolled<T>(
   return state
 }
 
-/** One request at a time, with its error. */
+/** Options of a call that make it report its upload, and end when the user cancels. */
+export interface Work {
+  signal: AbortSignal
+  onUpload: UploadListener
+}
+
+/** One request at a time, with its error. A request that passes its Work on can be cancelled. */
 export function useRequest() {
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState('')
   const [gateError, setGateError] = useState<GateError>()
-  const run = (request: () => Promise<void>) => {
+  const [uploaded, setUploaded] = useState<number>()
+  const abort = useRef<AbortController>(null)
+  const run = (request: (work: Work) => Promise<void>) => {
+    abort.current = new AbortController()
+    const { signal } = abort.current
     setBusy(true)
     setError('')
     setGateError(undefined)
-    void request()
+    setUploaded(undefined)
+    void request({ signal, onUpload: setUploaded })
       .catch((error: Error) => {
+        if (signal.aborted) return
         setError(error.message)
         setGateError(gateErrorOf(error))
       })
       .finally(() => setBusy(false))
   }
-  return { busy, error, gateError, run }
+  return { busy, error, gateError, uploaded, run, cancel: () => abort.current?.abort() }
+}
+
+/** Milliseconds since a time of performance.now(), renewed twice a second. */
+export function useElapsed(since: number): number {
+  const [, setTicks] = useState(0)
+  useEffect(() => {
+    const timer = setInterval(() => setTicks((n) => n + 1), 500)
+    return () => clearInterval(timer)
+  }, [])
+  return performance.now() - since
 }

@@ -8,9 +8,8 @@ import type { Box } from '../wire.gen.ts'
 import { Heatmap } from './Heatmap.tsx'
 import { ImageLayer } from './ImageLayer.tsx'
 import { toCSSFilter, type Layers } from './layers.ts'
-import { Minimap } from './Minimap.tsx'
+import { isZoomed, Minimap } from './Minimap.tsx'
 import { DefectOverlay, MissedDefectOverlay, ScaleBar } from './overlays.tsx'
-import { locatedPose } from './pose.ts'
 import { RegionOverlay } from './RegionOverlay.tsx'
 import { useGestures } from './useGestures.ts'
 import { useImageFailure, usePendingImage } from './useImage.ts'
@@ -35,19 +34,21 @@ interface Props extends PaneProps {
 export function ImageViewer({ isDrawing, onBoxDrawn, ...pane }: Props) {
   const { item, reference, defectIndex, viewport } = pane
   const { draftBox, handlers } = useGestures(viewport, isDrawing, onBoxDrawn)
-  const resemblesImage = reference?.kind === 'reference' && !locatedPose(item.result)
-  const template = resemblesImage ? reference.source : undefined
-  const minimap = (
-    <Minimap item={item} template={template} defectIndex={defectIndex} viewport={viewport} />
-  )
   return (
     <div className={isDrawing ? 'image-viewer drawing' : 'image-viewer'} {...handlers}>
       <PartPane {...pane} draftBox={draftBox}>
-        {!reference && minimap}
+        <Minimap item={item} defectIndex={defectIndex} viewport={viewport} />
       </PartPane>
       {reference && (
         <ReferencePane {...pane} reference={reference}>
-          {minimap}
+          {reference.source && isZoomed(viewport) && (
+            <img
+              key={reference.source.url}
+              className="minimap whole"
+              alt=""
+              src={reference.source.thumbnailURL}
+            />
+          )}
         </ReferencePane>
       )}
     </div>

@@ -1,5 +1,5 @@
 import type { MouseEvent } from 'react'
-import { imageOf, type ImageSource } from '../api/images.ts'
+import { imageOf } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { centerOf, fitImage } from './geometry.ts'
@@ -11,27 +11,27 @@ const maxSide = 150
 
 interface Props {
   item: ReviewItem
-  /** Preferred as the background: it is the same for all parts, so the browser has it already. */
-  template?: ImageSource
   defectIndex: number
   viewport: Viewport
 }
 
+export const isZoomed = ({ transform, imageSize, paneSize }: Viewport) =>
+  transform.zoom >= 1.1 * fitImage(imageSize, paneSize).zoom
+
 /** The whole image, with all its defects and the visible area. A click pans there. */
-export function Minimap({ item, template, defectIndex, viewport }: Props) {
+export function Minimap({ item, defectIndex, viewport }: Props) {
   const { transform, paneSize, imageSize } = viewport
   const { t } = useApp()
   const [failed, setFailed] = useImageFailure()
   const hasImage = imageSize.width > 1 && item.result.image?.state === 'IMAGE_STATE_KEPT'
-  const showsWholeImage = transform.zoom < 1.1 * fitImage(imageSize, paneSize).zoom
-  if (!hasImage || showsWholeImage) return null
+  if (!hasImage || !isZoomed(viewport)) return null
 
   const scale = Math.min(maxSide, paneSize.width / 3) / Math.max(imageSize.width, imageSize.height)
   const panTo = (event: MouseEvent<HTMLButtonElement>) => {
     const { left, top } = event.currentTarget.getBoundingClientRect()
     viewport.centerOn({ x: (event.clientX - left) / scale, y: (event.clientY - top) / scale })
   }
-  const background = template ?? imageOf(item.result)
+
   const width = paneSize.width / transform.zoom
   const height = paneSize.height / transform.zoom
   return (
@@ -43,9 +43,10 @@ export function Minimap({ item, template, defectIndex, viewport }: Props) {
     >
       {!failed && (
         <img
+          key={item.id}
           alt=""
           draggable={false}
-          src={background.thumbnailURL}
+          src={imageOf(item.result).thumbnailURL}
           onError={() => setFailed(true)}
         />
       )}

@@ -46,11 +46,12 @@ export const fitImage = (image: Size, pane: Size): Transform => ({
   zoom: Math.min(pane.width / image.width, pane.height / image.height) || 1,
 })
 
-/** Centres a defect, with enough context to tell where it is. */
-export function fitDefect(box: Box, image: Size, pane: Size): Transform {
+/** Centres a defect, with enough context to tell where it is. It shows at least minShare of the image's side. */
+export function fitDefect(box: Box, image: Size, pane: Size, minShare = 0): Transform {
   const side = Math.max(longerSide(box), 8)
   const closest = Math.min(
     maxAutomaticZoom,
+    fitImage(image, pane).zoom / minShare,
     Math.min(pane.width, pane.height) / (side * paneContext),
   )
   const zoom = Math.max(fitImage(image, pane).zoom, closest)

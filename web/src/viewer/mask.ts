@@ -31,12 +31,13 @@ function decodeRuns(counts: string): number[] {
 
 const cache = new WeakMap<Mask, string>()
 
-/** A path in image pixels, with one rectangle for each run within a column. */
+/** The outline in image pixels, as separate horizontal and vertical strokes. A fill would hide what must be judged. */
 export function maskToPath(mask: Mask): string {
   const cached = cache.get(mask)
   if (cached !== undefined) return cached
-
   let path = ''
+  // For each border between two columns, the rows at which either of them turns on or off.
+  const turns: number[][] = []
   let offset = 0
   for (const [index, length] of decodeRuns(mask.counts).entries()) {
     const end = offset + length
@@ -44,10 +45,18 @@ export function maskToPath(mask: Mask): string {
       const x = Math.floor(offset / mask.height)
       const y = offset % mask.height
       const height = Math.min(end - offset, mask.height - y)
-      if (index % 2 === 1) path += `M${x} ${y}h1v${height}h-1z`
       offset += height
+      if (index % 2 === 0) continue
+      path += `M${x} ${y}h1M${x} ${y + height}h1`
+      for (const border of [x, x + 1]) (turns[border] ??= []).push(y, y + height)
     }
   }
+  turns.forEach((rows, x) => {
+    rows.sort((a, b) => a - b)
+    for (let i = 0; i < rows.length; i += 2) {
+      if (rows[i] < rows[i + 1]) path += `M${x} ${rows[i]}V${rows[i + 1]}`
+    }
+  })
   cache.set(mask, path)
   return path
 }

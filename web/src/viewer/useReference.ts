@@ -22,10 +22,13 @@ export function useReference(item: ReviewItem | undefined): Reference | undefine
   const recipe = useApp().store.recipeOf(item)
   const [loaded, setLoaded] = useState<{ itemID: string; taught?: TaughtImageResponse }>()
   const [failed, setFailed] = useImageFailure()
-  // A template that does not locate the part is what the model compares it with, or what regions were drawn on.
+  // A template that a frame names, and that does not locate the part, is what the model compares it with.
+  const named = item?.result.frame?.reference || item?.result.frame?.view || ''
   const hasHeatmap = item?.result.judgements.some((j) => j.heatmap) // as every taught model gives
   const mayBeTaught =
-    !!item && !!recipe && (!recipe.references.length || !!locatedPose(item.result) || !!hasHeatmap)
+    !!item &&
+    !!recipe &&
+    (!recipe.references.includes(named) || !!locatedPose(item.result) || !!hasHeatmap)
 
   useEffect(() => {
     if (!item || !mayBeTaught || failed) return

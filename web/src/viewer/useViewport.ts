@@ -32,6 +32,8 @@ export interface Viewport {
 /** How the zoom is chosen for the next defect. manual keeps the operator's zoom. */
 type ZoomMode = 'defect' | 'image' | 'manual'
 
+/** An anomaly has no class that says what to look for, so the part around it must show. Share of the image's side. */
+const anomalyContext = 0.5
 const unknownSize: Size = { width: 1, height: 1 }
 
 export function useViewport(item: ReviewItem | undefined, defectIndex: number): Viewport {
@@ -44,6 +46,7 @@ export function useViewport(item: ReviewItem | undefined, defectIndex: number): 
   const { width, height } = item?.result.image ?? {}
   const measuredSize = measured.itemID === item?.id ? measured.size : unknownSize
   const imageSize = width && height ? { width, height } : measuredSize
+  const isAnomaly = item?.result.judgements.some((j) => j.heatmap && j.regions.length === 0)
   const box = item?.defects[defectIndex]?.box
   const update = (change: (old: Transform) => Partial<Transform>) =>
     setTransform((old) => constrain({ ...old, ...change(old) }, imageSize, paneSize))
@@ -67,7 +70,7 @@ export function useViewport(item: ReviewItem | undefined, defectIndex: number): 
     if (mode === 'manual') {
       if (subjectChanged) update(() => (box ? centerOf(box) : {}))
     } else if (mode === 'defect' && box) {
-      setTransform(fitDefect(box, imageSize, paneSize))
+      setTransform(fitDefect(box, imageSize, paneSize, isAnomaly ? anomalyContext : 0))
     } else {
       setTransform(fitImage(imageSize, paneSize))
     }

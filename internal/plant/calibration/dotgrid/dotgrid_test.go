@@ -39,7 +39,7 @@ func TestPoorGridsAreRefused(t *testing.T) {
 		want    string
 	}{
 		"wavy paper": {func(x, y float64) float64 { return tooltest.DotGrid(x+0.12*math.Sin(y/2), y) }, "flat plate"},
-		"a bump":     {func(x, y float64) float64 { return tooltest.DotGrid(x+0.3*math.Exp(-(x*x+y*y)/12), y) }, "one dot"},
+		"a bump":     {func(x, y float64) float64 { return tooltest.DotGrid(x+0.3*math.Exp(-(x*x+y*y)/12), y) }, "dots are"},
 		"few dots":   {func(x, y float64) float64 { return tooltest.DotGrid(x/3, y/3) }, "at least 100"},
 		"white":      {func(_, _ float64) float64 { return 9 }, "only 0 dots"},
 		"noise":      {func(_, _ float64) float64 { return noise.Float64() - 0.4 }, "at least 100"},

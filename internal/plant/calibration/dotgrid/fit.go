@@ -16,8 +16,8 @@ const (
 	minDots = 100
 	// MaxErrorPx is the largest Fit.ErrorPx of a calibration that is accepted.
 	MaxErrorPx = 0.5
-	// maxWorstPx catches a curled corner, which hardly moves the mean.
-	maxWorstPx = 3 * MaxErrorPx
+	// outlierPx catches a curled corner, which hardly moves the mean. One outlier is a speck on a dot, and does no harm.
+	outlierPx = 3 * MaxErrorPx
 )
 
 // Fit is a calibration with its evidence.
@@ -62,21 +62,22 @@ func Calibrate(im *image.Gray, pitchMM float64) (*Fit, error) {
 	f.Dots = convexHull(grid)
 	f.Calibration = minimise(f.Calibration, halves[0])
 	errs := residuals(f.Calibration, halves[1])
+	outliers := 0
 	for e := range slices.Chunk(errs, 2) {
-		f.WorstPx = max(f.WorstPx, math.Hypot(e[0], e[1]))
+		off := math.Hypot(e[0], e[1])
+		f.WorstPx = max(f.WorstPx, off)
+		if off > outlierPx {
+			outliers++
+		}
 	}
 	if f.ErrorPx = math.Sqrt(product(errs, errs) / float64(len(halves[1]))); !(f.ErrorPx <= MaxErrorPx) {
 		return nil, fmt.Errorf("%w: the error on dots left out of the fit is %.2f px, and at most %g px is accepted: "+
 			"glue the grid to a flat plate and focus on it, or use a lens with less distortion",
 			inspection.ErrInvalid, f.ErrorPx, MaxErrorPx)
 	}
-	if f.WorstPx > maxWorstPx {
-		return nil, fmt.Errorf(
-			"%w: one dot is %.1f px off, and at most %g px is accepted: clean the grid, and flatten it",
-			inspection.ErrInvalid,
-			f.WorstPx,
-			maxWorstPx,
-		)
+	if outliers > 1 {
+		return nil, fmt.Errorf("%w: %d dots are more than %g px off: clean the grid, and flatten it",
+			inspection.ErrInvalid, outliers, outlierPx)
 	}
 	f.Calibration = minimise(f.Calibration, all)
 	return f, nil

@@ -104,6 +104,19 @@ func (t *TrainTask) markedDefects(all []teach.DefectImage, set trainingSet) (mar
 	return marked
 }
 
+// describeFirst adds what a person must see of a first version, and what its recipe needs.
+func (t *TrainTask) describeFirst(
+	cfg teach.Config, m *teach.Model, req teach.Request, set trainingSet, out *Trained,
+) (err error) {
+	out.Screened, out.Report = t.report(m, set)
+	out.Limits = m.Limits()
+	out.Hidden = m.Hidden
+	if t.For == nil && !t.ScreenOnly {
+		out.Alignment, err = out.Alignment.WithReference(cfg, m, req.Good)
+	}
+	return err
+}
+
 // report describes each new image of a first version, in the order of t.New, and counts the parts.
 func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedImage, r Report) {
 	byName := screen(m, set)

@@ -32,6 +32,7 @@ type Runner struct{ Config teach.Config }
 type request struct {
 	Config teach.Config
 	Train  *TrainTask
+	Golden *GoldenTask // in place of Train
 }
 
 // reply is a message from the child: a request for an image or a threshold, its progress, or the task's result.
@@ -176,18 +177,23 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		}
 		return threshold
 	}
-	req.Train.OnProgress = func(p Progress) {
+	progress := func(p Progress) {
 		if enc.Encode(reply{Progress: &p}) != nil || dec.Decode(new(bool)) != nil {
 			cancel()
 		}
 	}
 	out := reply{Done: true}
-	out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
+	if req.Golden != nil {
+		out.Trained.Files, err = req.Golden.run(ctx, req.Config)
+	} else {
+		req.Train.OnProgress = progress
+		out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
+	}
 	if err != nil {
 		out = reply{
 			Done:    true,
 			Error:   err.Error(),
-			Invalid: errors.Is(err, inspection.ErrInvalid),
+			Invalid: errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage),
 		}
 	}
 	return enc.Encode(out)

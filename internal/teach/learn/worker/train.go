@@ -209,9 +209,9 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	set.noteSkipped(m)
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize, FoundHeldOut: t.Base.FoundHeldOut}
 	if t.BaseFiles == nil {
-		out.Screened, out.Report = t.report(m, set)
-		out.Limits = m.Limits()
-		out.Hidden = m.Hidden
+		if err := t.describeFirst(cfg, m, req, set, &out); err != nil {
+			return out, err
+		}
 		if len(m.Frames) == 1 {
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}

@@ -164,12 +164,13 @@ tags:
       The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that
       changes something needs `inProduction` and a reason.
   - name: Stations
-    services: [SetupService, StationService, HandshakeService, ConveyorService]
+    services: [SetupService, StationService, HandshakeService, PlcPortService, ConveyorService]
     description: The plant's stations, their setup mode, and their handshake with a PLC.
   - name: Challenges
     services: [ChallengeService]
     description: The stations' checks with master parts.
   - name: Reports
+    services: [ProductionService]
     description: Statistics and downloads.
   - name: Alarms
     services: [AlarmService]
@@ -203,7 +204,7 @@ tags:
       Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with
       the operators' decisions. Any other set is named RECIPE:LABEL.
   - name: Products
-    services: [ProductService]
+    services: [ProductService, ProductArchiveService]
     description: Models that are taught from good images, and improved with operator decisions.
   - name: Sessions
     description: Logins of the review page. A program uses an API key instead.
@@ -213,6 +214,8 @@ tags:
   - name: Node
     services: [NodeService, ClusterService]
     description: The node and its cluster.
+  - name: Backup
+    description: The backup of a single node. It is for admins.
 
 # Merged into every parameter of that name.
 parameters:
@@ -360,6 +363,30 @@ operations:
           application/vnd.apache.parquet: *binary
           text/plain: *binary
           application/zip: *binary
+  getBackup:
+    responses:
+      "200":
+        description: A tar archive that is compressed with Zstandard.
+        content:
+          application/zstd: *binary
+      "409": { description: The node is in a cluster or lacks disk space., content: *error }
+  exportProduct:
+    responses:
+      "200":
+        description: The archive.
+        content:
+          application/zip: *binary
+      "409": { description: The archive would be too large., content: *error }
+  importProduct:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/ImportProductForm" } }
+  recordGolden:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/RecordGoldenForm" } }
   exportAudit:
     responses:
       "200":

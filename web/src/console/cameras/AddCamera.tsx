@@ -24,6 +24,7 @@ const namePattern = String.raw`[\p{L}\p{N}][\p{L}\p{N}._\-]{0,63}`
 /** The choices beside the devices that were found. */
 const byAddress = 'address'
 const rtsp = 'rtsp'
+const folder = 'folder'
 
 /** Adds a camera to a station. Without an agent, it tells how to start one. */
 export function AddCamera(props: Props) {
@@ -98,6 +99,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const found = useResource(apiURL('/v1/agents/{id}/devices', { path }), searchInterval)
   const change = useChange(props.setup)
   const [picked, setPicked] = useState<string>()
+  const [paced, setPaced] = useState(true)
   const [typed, setTyped] = useState({
     name: props.freeName,
     view: '',
@@ -105,6 +107,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
     url: '',
     user: '',
     password: '',
+    dir: 'samples',
   })
   const input = (key: keyof typeof typed) => ({
     value: typed[key],
@@ -117,6 +120,7 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
   const device = devices.find((candidate) => candidate.device === choice)
   let source: NewCamera | undefined = device && { kind: device.kind, device: device.device }
   if (choice === byAddress) source = { kind: 'genicam', device: typed.address.trim() }
+  if (choice === folder) source = { kind: 'watch', device: typed.dir.trim(), paced }
   if (choice === rtsp) {
     source = { kind: 'rtsp', device: typed.url.trim(), user: typed.user, password: typed.password }
   }
@@ -169,12 +173,26 @@ function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: str
           })}
           {option(byAddress, text.byAddress, text.byAddressHint)}
           {option(rtsp, text.ipCamera, text.ipCameraHint)}
+          {option(folder, text.folder, text.folderHint)}
         </div>
         <div className="fields">
           {choice === byAddress && (
             <Field label={text.ipAddress}>
               <input required placeholder="192.168.1.20" {...input('address')} />
             </Field>
+          )}
+          {choice === folder && (
+            <>
+              <Field label={text.path} hint={text.pathHint}>
+                <input required {...input('dir')} />
+              </Field>
+              <Field label={text.purpose} hint={paced ? text.samplesHint : text.productionHint}>
+                <select value={String(paced)} onChange={(e) => setPaced(e.target.value === 'true')}>
+                  <option value="true">{text.samples}</option>
+                  <option value="false">{text.production}</option>
+                </select>
+              </Field>
+            </>
           )}
           {choice === rtsp && (
             <>

@@ -14,7 +14,12 @@ import { LiveView } from './LiveView.tsx'
 import { Settings } from './Settings.tsx'
 import { useChange } from './useChange.tsx'
 
-const tones: Record<string, Tone> = { streaming: 'good', connecting: 'warning', ended: 'neutral' }
+const tones: Record<string, Tone> = {
+  streaming: 'good',
+  connecting: 'warning',
+  backlog: 'warning',
+  ended: 'neutral',
+}
 const shownVerdicts = 3
 
 /** A station's cameras: state, live image, focus, histogram and settings. */

@@ -21,7 +21,7 @@ const previewWidth = 900
 
 /** The revisions of a station's cameras. In production, a station without any shows nothing. */
 export function Calibrations({ station }: { station: Station }) {
-  const { isEngineer, language, operator } = useApp()
+  const { isEngineer, operator } = useApp()
   const { calibration: text, camera } = useTexts(texts)
   const list = useResource(apiURL('/v1/calibrations', { query: nameOf(station) }), 15_000)
   const [calibrating, setCalibrating] = useState(false)
@@ -69,7 +69,7 @@ export function Calibrations({ station }: { station: Station }) {
           },
           { title: text.scale, cell: (c) => !c.removed && `${c.pxPerMm.toPrecision(5)} px/mm` },
           { title: text.error, cell: (c) => !c.removed && `${c.errorPx.toFixed(2)} px` },
-          { title: text.made, cell: (c) => `${formatDateTime(c.at!, language)}, ${c.by}` },
+          { title: text.made, cell: (c) => `${formatDateTime(c.at!)}, ${c.by}` },
           {
             title: text.remove,
             kind: 'actions',

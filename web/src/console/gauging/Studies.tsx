@@ -18,7 +18,7 @@ const linkToStudy = (study: Study) => `${linkTo(study)}?study=${study.id}`
 
 /** A station's studies. In production, a station without any shows nothing. */
 export function Studies({ station }: { station: Station }) {
-  const { isEngineer, language } = useApp()
+  const { isEngineer } = useApp()
   const text = useTexts(texts).study
   const { page, pager } = usePages(
     apiURL('/v1/studies', { query: { ...nameOf(station), page_size: 10 } }),
@@ -52,7 +52,7 @@ export function Studies({ station }: { station: Station }) {
             title: text.subject,
             cell: (study) => `${study.recipe!.name}: ${subjectOf(study.plan!) || text.wholeImage}`,
           },
-          { title: text.begun, cell: ({ at, by }) => `${formatDateTime(at!, language)}, ${by}` },
+          { title: text.begun, cell: ({ at, by }) => `${formatDateTime(at!)}, ${by}` },
           { title: text.result, cell: (study) => <Progress study={study} /> },
         ]}
       />

@@ -10,4 +10,8 @@ export const en = {
   },
   reason: 'Reason',
   reasonHint: 'It is kept in the audit log.',
+  uploading: 'Upload',
+  checking: 'Check the files',
+  onlyAdmin:
+    'Only an admin can do this. A node without logins has none: start it with access.require set to always.',
 }

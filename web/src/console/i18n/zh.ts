@@ -11,4 +11,8 @@ export const zh: typeof en = {
   },
   reason: '原因',
   reasonHint: '将记入审计日志。',
+  uploading: '上传',
+  checking: '检查文件',
+  onlyAdmin:
+    '只有管理员可以执行此操作。无需登录的节点没有管理员：请将 access.require 设为 always 后启动。',
 }

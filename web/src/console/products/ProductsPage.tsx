@@ -10,8 +10,10 @@ import { ErrorText, Loaded, Note, Page, SideList, Status, Tabs } from '../ui/lay
 import { Unproven } from '../ui/Unproven.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { ExportProduct, ImportProduct } from './Archive.tsx'
 import { Editor, editorTabs } from './editor/Editor.tsx'
 import { editKey, useHistories } from './editor/edits.ts'
+import { FromModel } from './FromModel.tsx'
 import { texts } from './i18n/index.ts'
 import { LearningTab } from './learning/LearningTab.tsx'
 import './style.css'
@@ -25,7 +27,7 @@ const tabs = [...editorTabs, 'thresholds', 'learning'] as const
 /** The node reads many decisions for the list of taught models. Milliseconds. */
 const slowly = 30_000
 
-/** The page at "#products[/NAME[/TAB]][?draft=ID]", and at "#products?new[&line=L&station=S]". */
+/** The page at "#products[/NAME[/TAB]][?draft=ID]", and at "#products?new[&line=L&station=S][&model=NAME@VERSION]". */
 export default function ProductsPage({ route, identity }: ViewProps) {
   const text = useTexts(texts)
   const canChange = canChangeRecipes(identity)
@@ -35,7 +37,7 @@ export default function ProductsPage({ route, identity }: ViewProps) {
   const recipes = list.value?.recipes ?? []
 
   const [named, tab] = route.path.split('/')
-  const { line, station, draft } = route.params
+  const { line, station, draft, model } = route.params
   const isNew = canChange && route.params.new !== undefined
   const startsFirst = canChange && !isNew && !named && list.value?.recipes.length === 0
   useEffect(() => {
@@ -47,6 +49,11 @@ export default function ProductsPage({ route, identity }: ViewProps) {
   const [form, setForm] = useState({ opened: false, created: 0 })
   if (isNew && !form.opened) setForm({ ...form, opened: true })
 
+  const show = (created: string) => {
+    list.reload()
+    taught.reload()
+    navigate(path`products/${created}`)
+  }
   const stateOf = ({ ref, ready, loading }: Recipe) => {
     const edited = histories[editKey(identity.name, ref.name)]?.present
     if (edited) return <Status tone="warning">{text.unsaved}</Status>
@@ -74,18 +81,28 @@ export default function ProductsPage({ route, identity }: ViewProps) {
         .join(' ')
         .trim()}
       actions={
-        name && (
+        isNew ? (
           <>
-            {draft && recipe && (
-              <a className="button-secondary" href={href(path`products/${name}`)}>
-                {text.toActive}
-              </a>
-            )}
-            <a className="button-secondary" href={href(path`versions/${name}`, { draft })}>
-              <GitCompareArrows size={16} />
-              {text.versions}
+            <a className="button-secondary" href="#versions?upload=1">
+              {text.fromModel.upload}
             </a>
+            <ImportProduct />
           </>
+        ) : (
+          name && (
+            <>
+              {recipe && canChange && !draft && <ExportProduct name={name} />}
+              {draft && recipe && (
+                <a className="button-secondary" href={href(path`products/${name}`)}>
+                  {text.toActive}
+                </a>
+              )}
+              <a className="button-secondary" href={href(path`versions/${name}`, { draft })}>
+                <GitCompareArrows size={16} />
+                {text.versions}
+              </a>
+            </>
+          )
         )
       }
       side={
@@ -100,20 +117,26 @@ export default function ProductsPage({ route, identity }: ViewProps) {
       }
     >
       {form.opened && canChange && (
-        <Activity mode={isNew ? 'visible' : 'hidden'}>
+        <Activity mode={isNew && !model ? 'visible' : 'hidden'}>
           <Suspense>
             <NewProduct
               key={form.created}
               station={line && station ? { line, station } : undefined}
               onCreated={(created) => {
                 setForm({ opened: false, created: form.created + 1 })
-                list.reload()
-                taught.reload()
-                navigate(path`products/${created}`)
+                show(created)
               }}
             />
           </Suspense>
         </Activity>
+      )}
+      {isNew && model && (
+        <FromModel
+          key={model}
+          label={model}
+          taken={recipes.map(({ ref }) => ref.name)}
+          onCreated={show}
+        />
       )}
       <Loaded from={list}>
         {({ problems }) => (

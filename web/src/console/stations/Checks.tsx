@@ -32,13 +32,10 @@ async function hold(station: Station, { from, to }: SuspectRange, by: string, re
 
 function Suspects(props: { station: Station; range: SuspectRange; onChanged(): void }) {
   const { station, range, onChanged } = props
-  const { isEngineer, language, operator: by } = useApp()
+  const { isEngineer, operator: by } = useApp()
   const text = useTexts(texts).checks
   const [action, setAction] = useState<'hold' | 'free'>()
-  const summary = text.suspect(
-    formatDateTime(range.from!, language),
-    formatDateTime(range.to!, language),
-  )
+  const summary = text.suspect(formatDateTime(range.from!), formatDateTime(range.to!))
   const submit = async (reason: string) => {
     const request: FreeSuspectsRequest = { ...nameOf(station), id: range.id, reason, by }
     if (action === 'hold') await hold(station, range, by, reason)
@@ -77,7 +74,7 @@ function Suspects(props: { station: Station; range: SuspectRange; onChanged(): v
 }
 
 export function Checks({ station, onChanged }: { station: Station; onChanged(): void }) {
-  const { isEngineer, language, operator } = useApp()
+  const { isEngineer, operator } = useApp()
   const { checks: text, job } = useTexts(texts)
   const list = useResource(apiURL('/v1/challenges', { query: stationQuery(station) }), 3000)
   // The checks when the dialog opened: one that fails behind it must not be waived too.
@@ -85,7 +82,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
   const checks = list.value?.challenges ?? []
   if (checks.length === 0) return null
 
-  const time = (at?: string | null) => (at ? formatDateTime(at, language) : '–')
+  const time = (at?: string | null) => (at ? formatDateTime(at) : '–')
   const failed = checks.filter(({ phase }) => phase === 'failed')
   const suspects = checks.flatMap((check) => check.suspects)
   const canResume = isEngineer && checks.some(({ phase }) => tones[phase] === 'bad')

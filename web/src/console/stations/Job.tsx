@@ -17,7 +17,7 @@ interface Props {
 }
 
 export function Job({ station, onChanged }: Props) {
-  const { isEngineer, language } = useApp()
+  const { isEngineer } = useApp()
   const text = useTexts(texts).job
   const [editing, setEditing] = useState(false)
   const { job } = station
@@ -26,7 +26,7 @@ export function Job({ station, onChanged }: Props) {
     [text.lot, job?.lot || '–'],
     [text.workOrder, job?.workOrder],
     [text.expected, job?.expected],
-    [text.setBy, job?.time && `${job.by}, ${formatDateTime(job.time, language)}`],
+    [text.setBy, job?.time && `${job.by}, ${formatDateTime(job.time)}`],
   ].filter(([, value]) => value)
   return (
     <Card title={text.title}>

@@ -1,8 +1,11 @@
-import { Play, Trash2, Wrench } from 'lucide-react'
+import { Monitor, Play, Trash2, Wrench } from 'lucide-react'
 import { useState, type ReactNode } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
-import { formatDateTime } from '../../i18n/index.ts'
+import { path } from '../../app/route.ts'
+import { formatDateTime, formatProblem } from '../../i18n/index.ts'
+import { RunScreen } from '../../run/RunScreen.tsx'
+import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
 import type { Station } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
 import { Calibrations } from '../gauging/Calibrations.tsx'
@@ -18,6 +21,7 @@ import { RemoveStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
 import { texts } from './i18n/index.ts'
 import { Job } from './Job.tsx'
+import { PlcPorts } from './PlcPorts.tsx'
 import { SetupFrames } from './SetupFrames.tsx'
 import { StationState } from './StationState.tsx'
 
@@ -25,12 +29,13 @@ interface Props {
   name: StationName
   side: ReactNode
   canTeach: boolean
+  isAdmin: boolean
   onChanged(): void
 }
 
 /** One station: its mode, recipe and lot, cameras, setup frames and PLC. */
-export function StationPage({ name, side, canTeach, onChanged }: Props) {
-  const { isEngineer } = useApp()
+export function StationPage({ name, side, canTeach, isAdmin, onChanged }: Props) {
+  const { t, isEngineer } = useApp()
   const text = useTexts(texts)
   const details = useResource(apiURL('/v1/stations', { query: stationQuery(name) }), 1500)
   // A dialog keeps the station as it was opened, so that another person's switch does not reverse its button.
@@ -42,7 +47,7 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
     onChanged()
   }
 
-  const actions = station && isEngineer && (
+  const changes = station && isEngineer && (
     <>
       {inSetup(station) && station.cameras.length === 0 && !station.armed && (
         <button className="tool-button" onClick={() => setRemoving(true)}>
@@ -60,6 +65,15 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
       )}
     </>
   )
+  const actions = (
+    <>
+      <a className="button-secondary" href={path`#run/${name.line}/${name.station}`}>
+        <Monitor size={16} aria-hidden />
+        {t.run.title}
+      </a>
+      {changes}
+    </>
+  )
   const summary = station && <Summary station={station} />
   return (
     <Page className="station-page" title={titleOf(name)} {...{ summary, actions, side }}>
@@ -67,6 +81,7 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
         {({ stations: [station] }) => (
           <>
             <Notes station={station} />
+            {!inSetup(station) && <RunScreen {...nameOf(station)} />}
             <Unproven recipes={recipesOf(station)} />
             <Checks station={station} onChanged={changed} />
             <Job station={station} onChanged={changed} />
@@ -75,7 +90,16 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
               <CameraPanel {...nameOf(station)} />
             </Card>
             {inSetup(station) && <SetupFrames {...{ station, canTeach }} />}
-            <Handshake station={station} />
+            <div className="columns">
+              {isEngineer && (
+                <div className="side">
+                  <PlcPorts {...{ station, isAdmin }} onChanged={changed} />
+                </div>
+              )}
+              <div className="main">
+                <Handshake station={station} />
+              </div>
+            </div>
             <Calibrations station={station} />
             <Studies station={station} />
           </>
@@ -96,30 +120,38 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
 }
 
 function Summary({ station }: { station: Station }) {
-  const { language } = useApp()
   const text = useTexts(texts)
   const change = station.modeChange
   const since = inSetup(station) ? text.setup.since : text.live.since
   return (
     <>
       <StationState station={station} />{' '}
-      {change?.time && since(formatDateTime(change.time, language), change.by, change.reason)}
+      {change?.time && since(formatDateTime(change.time), change.by, change.reason)}
     </>
   )
 }
 
 function Notes({ station }: { station: Station }) {
+  const { t } = useApp()
   const text = useTexts(texts)
-  const note = (message: string, heading?: string) => (
-    <Note tone="bad">
-      {heading && <b>{heading} </b>}
-      <span lang="en">{message}</span>
-    </Note>
-  )
   // The bar above each view explains setup mode. In it, a camera or recipe that is missing is no fault.
-  if (inSetup(station)) return station.warning && note(station.warning)
+  if (inSetup(station))
+    return (
+      station.warning && (
+        <Note tone="bad">
+          <span lang="en">{station.warning}</span>
+        </Note>
+      )
+    )
   if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
-  return station.reason && note(station.reason, text.causes[station.cause])
+  return (
+    station.reason && (
+      <Note tone="bad">
+        <b>{text.causes[station.cause]}</b> {formatProblem(station.problem, t)}
+        <EngineerDetails messages={[station.reason]} />
+      </Note>
+    )
+  )
 }
 
 /** The cameras of other programs than the camera agent. */

@@ -43,6 +43,7 @@ export default function StationsPage({ route, identity }: ViewProps) {
         key={route.path}
         name={shown}
         canTeach={canChangeRecipes(identity)}
+        isAdmin={identity.role === 'admin'}
         side={<SideList label={text.title} links={[all, ...links]} />}
         onChanged={list.reload}
       />

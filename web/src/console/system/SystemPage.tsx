@@ -5,6 +5,7 @@ import { useTexts } from '../ui/useTexts.ts'
 import { Access } from './Access.tsx'
 import { Alarms } from './Alarms.tsx'
 import { Audit } from './Audit.tsx'
+import { Backup } from './Backup.tsx'
 import { Deliveries } from './Deliveries.tsx'
 import { texts } from './i18n/index.ts'
 import { Nodes } from './Nodes.tsx'
@@ -16,6 +17,7 @@ const tabs = {
   deliveries: Deliveries,
   access: Access,
   audit: Audit,
+  backup: Backup,
 } satisfies Record<string, ComponentType<ViewProps>>
 const names = Object.keys(tabs) as (keyof typeof tabs)[]
 

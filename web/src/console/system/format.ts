@@ -21,7 +21,7 @@ export const fromLocalTime = (value = '') =>
 export function useFormats() {
   const { language } = useApp()
   return {
-    time: (at: string | null) => (at ? formatDateTime(at, language) : '–'),
+    time: (at: string | null) => (at ? formatDateTime(at) : '–'),
     count: (n: string | number = 0) => Number(n).toLocaleString(languageTag(language)),
   }
 }

@@ -16,10 +16,12 @@ interface Props {
   bad?: boolean
   onSample(sample: Sample): void
   onProblem(text: string): void
+  /** See useTeaching. */
+  expectImages(): () => void
 }
 
 /** Collects the frames that a camera sends from now on: a series from a running belt, or one for each part. */
-export function Capture({ camera, bad, onSample, onProblem }: Props) {
+export function Capture({ camera, bad, onSample, onProblem, expectImages }: Props) {
   const text = useTexts(texts)
   const [missing, setMissing] = useState(0)
   const [wanted, setWanted] = useState(0)
@@ -29,6 +31,7 @@ export function Capture({ camera, bad, onSample, onProblem }: Props) {
   useEffect(() => {
     if (!wanted) return
     let cancelled = false
+    const arrived = expectImages()
     const collect = async () => {
       // "Now" is the camera's latest frame: the browser's clock may differ from the node's.
       const [last] = await listFrames({ ...camera, page_size: 1 })
@@ -68,6 +71,7 @@ export function Capture({ camera, bad, onSample, onProblem }: Props) {
       })
     return () => {
       cancelled = true
+      arrived()
       setWaiting(false)
     }
   }, [wanted])

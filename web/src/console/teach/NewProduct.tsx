@@ -2,7 +2,9 @@ import { ImagePlus } from 'lucide-react'
 import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
 import type { Box } from '../../wire.gen.ts'
+import { droppedFiles } from '../products/try/files.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { createProduct, fetchRenderedPart, sampleProduct, type StationKey } from './api.ts'
 import { BoxEditor } from './BoxEditor.tsx'
@@ -46,8 +48,8 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
   const place = station ?? (camera && { line: camera.line, station: camera.station })
   const draft = { name, place, ignore, acceptHidden: false, by: operator }
   const teaching = useTeaching(
-    (lesson, dryRun, signal) =>
-      createProduct({ ...draft, ...lesson }, dryRun ? 'dry_run' : 'evaluate', signal),
+    (lesson, dryRun, work) =>
+      createProduct({ ...draft, ...lesson }, dryRun ? 'dry_run' : 'evaluate', work),
     ignore,
   )
   const { request, samples, selected, good, answer, isCurrent } = teaching
@@ -72,10 +74,11 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
   }, [rendered])
 
   const create = () =>
-    request.run(async () => {
+    request.run(async ({ onUpload }) => {
       const response = await createProduct(
         { ...draft, ...teaching.lesson, acceptHidden },
         'accept_warnings',
+        { onUpload },
       )
       if (response.notes.length > 0) setNotes(response.notes)
       else onCreated(name)
@@ -84,6 +87,7 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
   const intro = rendered ? text.rendered : text.intro
   const statusText = () => {
     if (request.busy) return text.working
+    if (teaching.isLoading) return text.arriving
     if (!complete) return text.incomplete
     if (!isCurrent) return ''
     if (mustAccept) return text.hidesMost
@@ -187,6 +191,7 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
                   bad={label === 'bad'}
                   onSample={(sample) => teaching.add(sample, label)}
                   onProblem={teaching.setProblem}
+                  expectImages={teaching.expectImages}
                 />
               )}
               {rendered && label === 'bad' && (
@@ -204,6 +209,9 @@ export function NewProduct({ station, rendered, onCreated }: Props) {
           <Tiles teaching={teaching} />
         </Card>
       </div>
+      {request.busy && !teaching.running && request.uploaded !== undefined && (
+        <UploadSteps uploaded={request.uploaded} steps={[text.steps.load]} />
+      )}
       <div className="actions">
         <ErrorText error={request.error} />
         <p className="grow" role="status">
@@ -240,7 +248,7 @@ function DropZone(props: {
   const picker = useRef<HTMLInputElement>(null)
   const onDrop = (event: DragEvent) => {
     event.preventDefault()
-    onFiles([...event.dataTransfer.files])
+    void droppedFiles(event.dataTransfer).then(onFiles)
   }
   return (
     <div className={`drop-zone for-${label}`} onDrop={onDrop}>

@@ -2,6 +2,7 @@ import { useEffect, useRef } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import type { TeachingCandidate, TeachingReport } from '../../wire.gen.ts'
 import { Card, Note, Status } from '../ui/layout.tsx'
+import { UploadSteps } from '../ui/Steps.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -25,7 +26,7 @@ export function Outcome({ model, teaching }: { model: string; teaching: Teaching
       {(running || answer?.report) && (
         <div ref={top} className="teach-outcome">
           {running ? (
-            <Progress model={model} onCancel={teaching.cancel} />
+            <Progress model={model} teaching={teaching} />
           ) : (
             <Report report={answer!.report!} teaching={teaching} />
           )}
@@ -36,19 +37,30 @@ export function Outcome({ model, teaching }: { model: string; teaching: Teaching
   )
 }
 
-function Progress({ model, onCancel }: { model: string; onCancel(): void }) {
+function Progress({ model, teaching }: { model: string; teaching: Teaching }) {
   const text = useTexts(texts)
   const url = apiURL('/v1/products/{name}/progress', { path: { name: model } })
   const { done = 0, total = 0, candidates = [] } = useResource(url, pollInterval).value ?? {}
   const isCounting = done < total - 1 // the last step is long, and a full bar would look stuck
+  const steps =
+    teaching.running === 'check'
+      ? [text.steps.screen]
+      : [text.steps.learn(candidates.length + Number(total > 0) || 1), text.steps.finish]
+  const hasBegun = total + candidates.length > 0
+  const at = hasBegun ? (total > 0 ? 1 : steps.length) : 0
   const stop = (
-    <button className="button-secondary" onClick={onCancel}>
+    <button className="button-secondary" onClick={teaching.cancel}>
       {text.abort}
     </button>
   )
   return (
     <Card title={text.progress} actions={stop}>
-      <progress aria-label={text.progress} {...(isCounting ? { value: done, max: total } : {})} />
+      <UploadSteps
+        uploaded={teaching.request.uploaded}
+        steps={[text.steps.locate, ...steps]}
+        at={at}
+        share={isCounting ? done / total : undefined}
+      />
       {candidates.length > 0 && <Candidates candidates={candidates} />}
     </Card>
   )

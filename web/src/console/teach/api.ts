@@ -1,5 +1,6 @@
 // The node's API for teaching a product. Names and meaning: proto/assay/v1/products.proto.
 import { apiURL, call, longCall, type Query } from '../../api/routes.ts'
+import type { Work } from '../../ui/hooks.ts'
 import type { Box, Result, SampleLabel } from '../../wire.gen.ts'
 
 export interface StationKey {
@@ -38,7 +39,7 @@ export interface Draft extends Lesson {
 export function createProduct(
   draft: Draft,
   mode: 'dry_run' | 'evaluate' | 'accept_warnings',
-  signal?: AbortSignal,
+  work?: Partial<Work>,
 ) {
   const form = new FormData()
   const { name, grade, size, by } = draft
@@ -59,7 +60,7 @@ export function createProduct(
   for (const image of draft.images) {
     form.append(typeof image === 'string' ? 'result' : 'image', image)
   }
-  return longCall('POST /v1/products', { body: form, signal })
+  return longCall('POST /v1/products', { body: form, ...work })
 }
 
 /** Lists results, setup frames among them. */

@@ -1,5 +1,5 @@
-import { useRef, useState } from 'react'
-import { useRequest } from '../../ui/hooks.ts'
+import { useState } from 'react'
+import { useRequest, type Work } from '../../ui/hooks.ts'
 import type { Box, ScreenedImage, TeachingReport } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Lesson } from './api.ts'
@@ -54,7 +54,7 @@ export type Teaching = ReturnType<typeof useTeaching>
  * `context` is whatever else a change of which makes that answer stale.
  */
 export function useTeaching(
-  send: (lesson: Lesson, dryRun: boolean, signal: AbortSignal) => Promise<Answer>,
+  send: (lesson: Lesson, dryRun: boolean, work: Work) => Promise<Answer>,
   context?: unknown,
 ) {
   const text = useTexts(texts)
@@ -64,27 +64,28 @@ export function useTeaching(
   const [answer, setAnswer] = useState<Answer & { key: string; ids: number[] }>()
   const [tour, setTour] = useState<Tour>()
   const [problem, setProblem] = useState('')
-  const [running, setRunning] = useState(false)
+  const [running, setRunning] = useState<'check' | 'teach'>()
   const [loading, setLoading] = useState(0)
-  const abort = useRef<AbortController>(null)
 
   const keyOf = (selected: Sample[]) =>
     JSON.stringify([selected.map(({ id, label, boxes }) => [id, label, boxes]), settings, context])
   const ask = (selected: Sample[], dryRun: boolean, next?: Tour) =>
-    request.run(async () => {
-      abort.current = new AbortController()
-      const { signal } = abort.current
-      setRunning(true)
+    request.run(async (work) => {
+      setRunning(dryRun ? 'check' : 'teach')
       try {
-        const got = await send(lessonOf(selected, settings), dryRun, signal)
+        const got = await send(lessonOf(selected, settings), dryRun, work)
         setAnswer({ ...got, key: keyOf(selected), ids: selected.map(({ id }) => id) })
         setTour(next)
-      } catch (error) {
-        if (!signal.aborted) throw error
       } finally {
-        setRunning(false)
+        setRunning(undefined)
       }
     })
+
+  /** Keeps the form from being sent until the returned function is called. */
+  const expectImages = () => {
+    setLoading((n) => n + 1)
+    return () => setLoading((n) => n - 1)
+  }
 
   const selected = select(samples)
   const good = selected.filter(({ label }) => label === 'good')
@@ -121,6 +122,8 @@ export function useTeaching(
     setSettings,
     setProblem,
     add,
+    expectImages,
+    isLoading: loading > 0,
     screened,
     lesson: lessonOf(selected, settings),
     hasEnough: good.length >= minGood && loading === 0,
@@ -132,14 +135,14 @@ export function useTeaching(
       label: Label,
     ) {
       const failed: string[] = []
-      setLoading((n) => n + 1)
+      const arrived = expectImages()
       for (const image of images) {
         await read(image).then(
           (sample) => add(sample, label),
           () => failed.push(image.name),
         )
       }
-      setLoading((n) => n - 1)
+      arrived()
       setProblem(failed.length ? text.unreadable(failed.join(', ')) : '')
     },
     change: (id: number, change: Partial<Sample>) => setSamples((all) => changed(all, id, change)),
@@ -150,7 +153,7 @@ export function useTeaching(
       if (unasked.length > 0) ask(selected, true, { ...tourOf(unasked), thenTeach: true })
       else ask(selected, false)
     },
-    cancel: () => abort.current?.abort(),
+    cancel: request.cancel,
     show: (shown: Sample[]) => setTour(shown.length > 0 ? tourOf(shown) : undefined),
     back: () => setTour({ ...tour!, at: tour!.at - 1 }),
     /** Gives the shown sample its boxes, and goes on. */

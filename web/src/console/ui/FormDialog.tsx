@@ -1,10 +1,11 @@
 import { useState, type FormEvent, type ReactNode } from 'react'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
-import { useRequest } from '../../ui/hooks.ts'
+import { useRequest, type Work } from '../../ui/hooks.ts'
 import { maxCommentLength } from '../../ui/TextPrompt.tsx'
 import { texts } from '../i18n/index.ts'
 import { ErrorText, Field } from './layout.tsx'
+import { UploadSteps } from './Steps.tsx'
 import { useTexts } from './useTexts.ts'
 
 interface Props {
@@ -15,7 +16,7 @@ interface Props {
   withReason?: boolean
   children?: ReactNode
   /** The dialog closes when this succeeds, and shows its error otherwise. */
-  onSubmit(reason: string): Promise<unknown>
+  onSubmit(reason: string, work: Work): Promise<unknown>
   onClose(): void
 }
 
@@ -24,13 +25,17 @@ export function FormDialog({ title, submit, withReason, children, onSubmit, onCl
   const { t } = useApp()
   const text = useTexts(texts)
   const [reason, setReason] = useState('')
-  const { busy, error, run } = useRequest()
+  const { busy, error, uploaded, run, cancel } = useRequest()
+  const close = () => {
+    cancel()
+    onClose()
+  }
   const send = (event: FormEvent) => {
     event.preventDefault()
-    run(() => onSubmit(reason.trim()).then(onClose))
+    run((work) => onSubmit(reason.trim(), work).then(onClose))
   }
   return (
-    <Dialog title={title} className="form-dialog" persistent onClose={onClose}>
+    <Dialog title={title} className="form-dialog" persistent onClose={close}>
       <form onSubmit={send}>
         {children}
         {withReason && (
@@ -43,9 +48,10 @@ export function FormDialog({ title, submit, withReason, children, onSubmit, onCl
             />
           </Field>
         )}
+        {busy && uploaded !== undefined && <UploadSteps uploaded={uploaded} />}
         <ErrorText error={error} />
         <div className="button-row end">
-          <button type="button" className="button-secondary" onClick={onClose}>
+          <button type="button" className="button-secondary" onClick={close}>
             {t.cancel}
           </button>
           <button className="button-primary" disabled={busy}>

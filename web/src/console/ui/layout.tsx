@@ -109,10 +109,10 @@ export const Note = ({ tone, children }: { tone: Tone; children: ReactNode }) =>
   <div className={`callout ${tone}`}>{children}</div>
 )
 
-/** An error of the node, whose texts are English. */
+/** An error of a request. */
 export const ErrorText = ({ error }: { error?: string }) =>
   error ? (
-    <p className="error" role="alert" lang="en">
+    <p className="error" role="alert">
       {error}
     </p>
   ) : null

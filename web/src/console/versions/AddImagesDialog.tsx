@@ -1,5 +1,6 @@
 import { useState } from 'react'
 import { longCall } from '../../api/routes.ts'
+import type { Work } from '../../ui/hooks.ts'
 import type { TestSetAddition } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Field } from '../ui/layout.tsx'
@@ -29,16 +30,20 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
   const [shows, setShows] = useState({ view: views[0] ?? '', reference: keys[0] ?? '' })
   const [frames, setFrames] = useState(lastShift)
 
-  const send = () => {
+  const send = (work: Work) => {
     const name = label.trim() ? `${recipe.name}:${label.trim()}` : recipe.name
     if (source === 'results') {
       const body = { filter: toFilter(frames), by: user.by }
-      return longCall('POST /v1/testsets/{name}/results', { path: { name }, body })
+      return longCall('POST /v1/testsets/{name}/results', {
+        path: { name },
+        body,
+        signal: work.signal,
+      })
     }
     const body = new FormData()
     for (const [field, value] of Object.entries({ ...shows, by: user.by })) body.set(field, value)
     for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
-    return longCall('POST /v1/testsets/{name}/files', { path: { name }, body })
+    return longCall('POST /v1/testsets/{name}/files', { path: { name }, body, ...work })
   }
   const picker = (truth: keyof typeof files) => (
     <FilePicker
@@ -66,7 +71,7 @@ export function AddImagesDialog({ recipe, user, set, onAdded, onClose }: Props) 
     <FormDialog
       title={text.add}
       submit={text.addAction}
-      onSubmit={async () => onAdded((await send()).addition!)}
+      onSubmit={async (_, work) => onAdded((await send(work)).addition!)}
       onClose={onClose}
     >
       <Choices

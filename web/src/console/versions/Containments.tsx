@@ -2,7 +2,6 @@
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
-import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { hasEngineerRole } from '../../auth/api.ts'
 import { formatDateTime } from '../../i18n/index.ts'
@@ -26,9 +25,8 @@ function ContainmentStatus({ of }: { of: Containment }) {
 }
 
 function Scope({ of: { scope } }: { of: Containment }) {
-  const { language } = useApp()
   const { frames } = useTexts(texts)
-  const range = [scope?.from, scope?.to].map((at) => (at ? formatDateTime(at, language) : '…'))
+  const range = [scope?.from, scope?.to].map((at) => (at ? formatDateTime(at) : '…'))
   const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
     scope?.[name] ? [`${frames[name]} ${scope[name]}`] : [],
   )

@@ -1,7 +1,6 @@
 // One draft on its way to the line: what it changes, how it does in a replay, and whether it may be released.
 import { useEffect, useState } from 'react'
 import { apiURL, longCall } from '../../api/routes.ts'
-import { useApp } from '../../app/context.ts'
 import { path } from '../../app/route.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
@@ -45,7 +44,6 @@ interface Props extends TabProps {
 function DraftDetails({ details, ...props }: Props) {
   const { recipe, user, params, reload } = props
   const { draft, problem } = details
-  const { language } = useApp()
   const text = useTexts(texts)
   const [dialog, setDialog] = useState<'discard' | 'replay'>()
   const [warnings, setWarnings] = useState<string[]>([])
@@ -60,7 +58,7 @@ function DraftDetails({ details, ...props }: Props) {
   const open = isOpen(draft)
   const proposed = draft.recipes.find((it) => it.name === recipe.name)
   const others = details.effects.map((it) => it.recipe).filter((it) => it !== recipe.name)
-  const when = (at: string | null) => (at ? formatDateTime(at, language) : '')
+  const when = (at: string | null) => (at ? formatDateTime(at) : '')
   const close = () => setDialog(undefined)
   const save = () => saving.run(() => saveAgain(draft, user.by).then(() => reload()))
   const discard = async (reason: string) => {

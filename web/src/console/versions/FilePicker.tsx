@@ -1,4 +1,5 @@
 import type { ChangeEvent, DragEvent, ReactNode } from 'react'
+import { droppedFiles } from '../products/try/files.ts'
 
 interface Props {
   label: string
@@ -18,7 +19,7 @@ export function FilePicker({ label, accept, folderLabel, children, onPick }: Pro
   }
   const drop = (event: DragEvent) => {
     event.preventDefault()
-    onPick([...event.dataTransfer.files])
+    void droppedFiles(event.dataTransfer).then(onPick)
   }
   return (
     <div className="drop-zone" onDragOver={(event) => event.preventDefault()} onDrop={drop}>

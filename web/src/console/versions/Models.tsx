@@ -3,6 +3,7 @@ import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { href } from '../../app/route.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Activation, ListModelsResponse, Model, ModelRef } from '../../wire.gen.ts'
@@ -141,6 +142,15 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const actions = (it: Model) =>
     user.canChange && (
       <>
+        {users.length === 0 && (
+          <a
+            className="button-primary"
+            aria-label={`${text.createProduct}: ${labelOf(it.ref)}`}
+            href={href('products', { new: 'true', model: labelOf(it.ref) })}
+          >
+            {text.createProduct}
+          </a>
+        )}
         {!it.active && follower && (
           <Button label={labelOf(it.ref)} onClick={() => test(it, follower)}>
             {text.test}
@@ -225,6 +235,7 @@ export function Models(props: Props) {
     const names = [...new Set(models.map((it) => it.ref.name))].filter(
       (name) => !used || used.includes(name) || name === uploaded?.name,
     )
+    names.sort((a, b) => Number(b === uploaded?.name) - Number(a === uploaded?.name))
     if (names.length === 0) return <p className="muted">{text.none}</p>
     return names.map((name) => (
       <ModelCard

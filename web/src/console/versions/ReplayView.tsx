@@ -2,7 +2,6 @@
 import { useEffect, useRef, useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
-import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type {
@@ -32,11 +31,10 @@ export function ReplayStatus({ replay }: { replay: Replay }) {
 
 /** Returns a function that names the images of a replay. */
 export function useSourceOf() {
-  const { language } = useApp()
   const text = useTexts(texts)
   return ({ testSet, live, filter }: Replay) => {
     if (testSet) return text.replays.onSet(testSet)
-    const range = [filter?.from, filter?.to].map((at) => (at ? formatDateTime(at, language) : '…'))
+    const range = [filter?.from, filter?.to].map((at) => (at ? formatDateTime(at) : '…'))
     const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
       filter?.[name] ? [`${text.frames[name]} ${filter[name]}`] : [],
     )

@@ -3,10 +3,11 @@ import { useEffect, useState, type FormEvent } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
-import { useRequest } from '../../ui/hooks.ts'
+import { useRequest, type Work } from '../../ui/hooks.ts'
 import { maxCommentLength } from '../../ui/TextPrompt.tsx'
 import type { ImportModelResponse, ModelRef } from '../../wire.gen.ts'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
+import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { YamlEditor } from '../ui/YamlEditor.tsx'
 import { FilePicker } from './FilePicker.tsx'
@@ -26,8 +27,8 @@ function formOf(files: Files, names: string[], fields: Record<string, string> = 
   return form
 }
 
-function importModel(name: string, body: FormData, signal?: AbortSignal) {
-  return longCall('POST /v1/models/{name}/import', { path: { name }, body, signal })
+function importModel(name: string, body: FormData, work?: Partial<Work>) {
+  return longCall('POST /v1/models/{name}/import', { path: { name }, body, ...work })
 }
 
 /** What the first step hands to the second. */
@@ -47,7 +48,9 @@ function FilesStep(props: StepProps & { name?: string; onImported(it: Imported):
   const [chosen, setChosen] = useState<ReturnType<typeof sortModelFiles<File>>>()
   const [typedName, setTypedName] = useState(props.name)
   const [labels, setLabels] = useState('')
-  const { busy, error, run } = useRequest()
+  const [asksLabels, setAsksLabels] = useState(false)
+  const { busy, error, uploaded, run, cancel } = useRequest()
+  useEffect(() => cancel, [])
   const model = typeof chosen === 'object' ? chosen : undefined
   const name = typedName ?? model?.name ?? ''
   const main = [graphFile, weightsFile, manifestFile]
@@ -55,9 +58,12 @@ function FilesStep(props: StepProps & { name?: string; onImported(it: Imported):
     event.preventDefault()
     if (!model) return
     const { files } = model
-    run(async () => {
-      const answer = await importModel(name, formOf(files, main, { labels }))
-      props.onImported({ name, files, answer })
+    run(async (work) => {
+      const answer = await importModel(name, formOf(files, main, { labels }), work)
+      const lacksLabels =
+        !files.has(manifestFile) && answer.problems.some((it) => it.includes('labels: UNKNOWN'))
+      if (lacksLabels && !asksLabels) setAsksLabels(true)
+      else props.onImported({ name, files, answer })
     })
   }
   return (
@@ -66,7 +72,11 @@ function FilesStep(props: StepProps & { name?: string; onImported(it: Imported):
       <FilePicker
         label={text.chooseFiles}
         folderLabel={text.chooseFolder}
-        onPick={(files) => setChosen(sortModelFiles(files))}
+        onPick={(files) => {
+          setChosen(sortModelFiles(files))
+          setAsksLabels(false)
+          setLabels('')
+        }}
       >
         {model ? main.flatMap((it) => model.files.get(it)?.name ?? []).join(', ') : text.drop}
       </FilePicker>
@@ -83,14 +93,21 @@ function FilesStep(props: StepProps & { name?: string; onImported(it: Imported):
           onChange={(event) => setTypedName(event.target.value)}
         />
       </Field>
-      {!model?.files.has(manifestFile) && (
+      {asksLabels && <Note tone="warning">{text.labelsMissing}</Note>}
+      {asksLabels && (
         <Field label={text.labels} hint={text.labelsHint}>
-          <input value={labels} onChange={(event) => setLabels(event.target.value)} />
+          {' '}
+          <input
+            required
+            autoFocus
+            value={labels}
+            onChange={(event) => setLabels(event.target.value)}
+          />
         </Field>
       )}
       <ErrorText error={error} />
+      {busy && <UploadSteps uploaded={uploaded} />}
       <div className="button-row end">
-        {busy && <span role="status">{text.sending}</span>}
         <Button onClick={props.onClose}>{t.cancel}</Button>
         <button className="button-primary" disabled={busy || !model}>
           {text.read}
@@ -117,10 +134,12 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
   const [manifest, setManifest] = useState(first.manifest)
   const [checked, setChecked] = useState(first)
   const [reason, setReason] = useState('')
-  const { busy, error, run } = useRequest()
+  const { busy, error, uploaded, run, cancel } = useRequest()
+  useEffect(() => cancel, [])
   const files = new Map(imported.files).set(manifestFile, new Blob([manifest]))
   // The graph is too large to send with each key. The upload compares the manifest with it.
-  const check = (signal?: AbortSignal) => importModel(name, formOf(files, [manifestFile]), signal)
+  const check = (signal?: AbortSignal) =>
+    importModel(name, formOf(files, [manifestFile]), { signal })
   useEffect(() => {
     if (manifest === first.manifest) return setChecked(first)
     const abort = new AbortController()
@@ -134,12 +153,16 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
 
   const submit = (event: FormEvent) => {
     event.preventDefault()
-    run(async () => {
+    run(async (work) => {
       const latest = await check()
       if (latest.problems.length > 0) return setChecked(latest)
       const body = formOf(files, [...latest.files, weightsFile], { by, reason })
       const path = { name, version: latest.nextVersion }
-      const added = await longCall('PUT /v1/models/{name}/versions/{version}', { path, body })
+      const added = await longCall('PUT /v1/models/{name}/versions/{version}', {
+        path,
+        body,
+        ...work,
+      })
       onUploaded(added.model!)
       onClose()
     })
@@ -176,8 +199,8 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
         />
       </Field>
       <ErrorText error={error} />
+      {busy && <UploadSteps uploaded={uploaded} />}
       <div className="button-row end">
-        {busy && <span role="status">{text.sending}</span>}
         <Button onClick={onClose}>{t.cancel}</Button>
         <button className="button-primary" disabled={busy || problems.length + missing.length > 0}>
           {text.action}

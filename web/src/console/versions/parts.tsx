@@ -2,7 +2,6 @@
 import { useState } from 'react'
 import { gateErrorOf } from '../../api/http.ts'
 import { call, pageURL, type ApiURL } from '../../api/routes.ts'
-import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
 import { Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -33,13 +32,12 @@ export function Button(props: {
 
 /** Who did something, and when. */
 export function Stamp({ by, at }: { by: string; at: string | null }) {
-  const { language } = useApp()
   return (
     <span className="versions-stamp">
       <span>{by}</span>
       {at && (
         <time className="muted" dateTime={at}>
-          {formatDateTime(at, language)}
+          {formatDateTime(at)}
         </time>
       )}
     </span>

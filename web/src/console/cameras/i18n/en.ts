@@ -3,6 +3,7 @@ import { byValue, count } from '../../../i18n/helpers.ts'
 
 export const en = {
   states: byValue({
+    backlog: 'Backlog',
     streaming: 'Streaming',
     connecting: 'Connecting',
     away: 'Not reachable',
@@ -120,4 +121,15 @@ export const en = {
   view: 'View',
   viewHint: 'The side of the part that it shows.',
   connecting: 'Connecting…',
+  folder: 'Folder',
+  folderHint: 'Image files that you or another program put there',
+  path: 'Path',
+  pathHint:
+    'A new or empty folder on the agent’s computer. Judged files move to its subfolder “processed”.',
+  purpose: 'It gets',
+  samples: 'Samples',
+  samplesHint:
+    'Files are sent as fast as they can be judged. While some wait, the station is not ready.',
+  production: 'A running line’s images',
+  productionHint: 'Each file is sent at once, and must be judged within the recipe’s budget.',
 }

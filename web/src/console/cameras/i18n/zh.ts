@@ -2,6 +2,7 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   states: {
+    backlog: '有积压',
     streaming: '采集中',
     connecting: '连接中',
     away: '无法连接',
@@ -114,4 +115,13 @@ export const zh: typeof en = {
   view: '视图',
   viewHint: '相机拍摄的工件面。',
   connecting: '正在连接…',
+  folder: '文件夹',
+  folderHint: '由您或其他程序放入的图像文件',
+  path: '路径',
+  pathHint: '采集程序所在计算机上的新文件夹或空文件夹。已判定的文件会移入其子文件夹“processed”。',
+  purpose: '用途',
+  samples: '样本',
+  samplesHint: '文件按判定速度依次发送。有文件等待时，工位处于未就绪状态。',
+  production: '运行中产线的图像',
+  productionHint: '每个文件立即发送，且必须在配方的时限内判定。',
 }

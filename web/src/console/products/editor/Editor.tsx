@@ -7,13 +7,13 @@ import { useApp } from '../../../app/context.ts'
 import { navigate, path } from '../../../app/route.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
-import type { GetRecipeResponse } from '../../../wire.gen.ts'
+import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
 import { Card, ErrorText, Field, Note, Status } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm, type Unsaved } from '../try/api.ts'
-import { TrialView, useTrial } from '../try/TryPanel.tsx'
+import { dropOn, TrialView, useTrial } from '../try/TryPanel.tsx'
 import { useAnswer } from '../try/useAnswer.ts'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
 import { forget, presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
@@ -142,7 +142,11 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
       {active && active.revision !== edit.base && !readOnly && <Overtaken active={active} />}
       {!recipe && tab !== 'yaml' && <Note tone="warning">{text.noYaml}</Note>}
       {recipe && tab === 'regions' && (
-        <RegionsTab {...{ keys, shownKey, judgement }} onKey={setChosenKey}>
+        <RegionsTab
+          {...{ keys, shownKey, judgement }}
+          onKey={setChosenKey}
+          onDrop={(event) => dropOn(trial, event)}
+        >
           {testImage}
         </RegionsTab>
       )}
@@ -171,6 +175,7 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
           canUndo={!!history?.past.length}
           canSave={isDirty && !isBlocked && !check.pending}
           checkError={check.error}
+          inYaml={tab === 'yaml'}
           verdict={judgement?.verdict}
         />
       )}
@@ -209,11 +214,12 @@ interface SaveProps {
   canUndo: boolean
   canSave: boolean
   checkError?: string
+  inYaml: boolean
   /** Of the test image, which may be out of view. */
   verdict?: string
 }
 
-function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, verdict }: SaveProps) {
+function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, inYaml, verdict }: SaveProps) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const { name, edit, recipe, problems, missing, outdated } = useEditing()
@@ -231,10 +237,18 @@ function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, verdict }: Sa
     navigate(path`versions/${name}`, { draft: draft.id })
   }
   const [first] = problems
+  /** Names the region or tool as the forms do, and no line or key. */
+  const inFormTerms = (problem: RecipeProblem) => {
+    const [, region, tool] = /^(?:regions\[(\d+)\]|tools\.([^.]+))/.exec(problem.field) ?? []
+    const of = (key: string) => (region ? textAt(recipe, ['regions', Number(region), key]) : '')
+    if (region && !of('tool') && !of('kind')) return text.needsTool(of('name'))
+    return [of('name') || tool, describeProblem(problem, false)].filter(Boolean).join(': ')
+  }
   return (
     <div className="save-bar">
       <div role="status">
-        {first && (
+        {first && !inYaml && <p className="warning">{inFormTerms(first)}</p>}
+        {first && inYaml && (
           <p className="error" lang="en">
             {first.line > 0 && `${text.line(first.line)}: `}
             {describeProblem(first)}

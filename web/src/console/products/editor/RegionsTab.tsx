@@ -1,5 +1,5 @@
 import { Crosshair, ImageUp, MousePointer2, Pentagon, SquareDashed } from 'lucide-react'
-import { useState, type ReactNode } from 'react'
+import { useState, type DragEventHandler, type ReactNode } from 'react'
 import { apiURL } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { parseVerdict } from '../../../state/item.ts'
@@ -44,13 +44,14 @@ interface Props {
   keys: string[]
   shownKey: string
   onKey(key: string): void
+  onDrop: DragEventHandler
   /** Of the test image, by the recipe as it is now. */
   judgement?: Judgement
   /** The test image. */
   children: ReactNode
 }
 
-export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props) {
+export function RegionsTab({ keys, shownKey, onKey, onDrop, judgement, children }: Props) {
   const { t } = useApp()
   const text = useTexts(texts)
   const { edit, recipe, readOnly, changeText } = useEditing()
@@ -114,7 +115,7 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
   const showsWhole = recipe.model !== undefined && !selected && selectedID !== locator
   const hint = mode === 'select' ? text.selectHint[selected ? 'one' : 'none'] : text.drawHint[mode]
   return (
-    <div className="regions-tab">
+    <div className="regions-tab" onDragOver={(event) => event.preventDefault()} onDrop={onDrop}>
       <section className="card drawing" aria-label={text.referenceAndRegions}>
         <div className="button-row">
           {keys.length > 1 && (

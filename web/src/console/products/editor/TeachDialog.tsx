@@ -53,7 +53,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
   const [isNew] = useState(missing.includes(model))
   const [raisedBudget, setRaisedBudget] = useState(0)
 
-  const teaching = useTeaching(async ({ images, reviewPercent, ...lesson }, dryRun, signal) => {
+  const teaching = useTeaching(async ({ images, reviewPercent, ...lesson }, dryRun, work) => {
     let { yaml } = edit
     if (reviewPercent) yaml = setValue(yaml, ['review_share'], `${reviewPercent}%`)
     const request = {
@@ -68,7 +68,7 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
     const files = images.filter((image) => image instanceof File).map((file) => ({ file }))
     const response = await longCall('POST /v1/recipes/teach', {
       body: toForm(request, edit.templates, files),
-      signal,
+      ...work,
     })
     const { model: version, report } = response
     if (version && report) {

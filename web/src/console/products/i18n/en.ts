@@ -37,4 +37,38 @@ export const en = {
     activateAnyway: 'Accept and activate',
     review: 'Review the draft',
   },
+  fromModel: {
+    upload: 'Use your own model',
+    model: (label: string) => `Model ${label}`,
+    name: 'Name of the product',
+    taken: 'Another product has this name.',
+    threshold: 'Reject from this score',
+    classes: 'Classes that are defects',
+    reference: 'Template',
+    dropReference: 'This model compares with a template. Drop the image of a good part here.',
+    referenceIs: (key: string) => `Give the camera the view ${key}, so that it gets this template.`,
+    samples: 'Sample images',
+    needsSamples:
+      'First check the model on two or more images of good and bad parts, of up to 8 MB each.',
+    golden: (n: number) =>
+      `The model’s answers on ${n} samples become its golden set. A node that answers differently does not load it.`,
+    oneSided:
+      'The samples all pass, or none does. Check the classes, and try both good and bad parts.',
+    create: 'Create product',
+    record: 'Record the golden set',
+    release: 'Release the recipe',
+    reason: (label: string) => `New product from ${label}`,
+  },
+  archive: {
+    export: 'Export product',
+    exportHint:
+      'One file has the recipe, its templates and its models. Calibrations, the masters of gauges and measured escape rates stay here.',
+    withTestSet: 'With the test set, which shows serials and defects',
+    download: 'Download',
+    import: 'Import product',
+    file: 'Product file',
+    reason: (file: string) => `Imported from ${file}`,
+    imported: (name: string) => `${name} has arrived as a draft. Nothing has changed on the line.`,
+    review: 'Review the draft',
+  },
 }

@@ -13,6 +13,7 @@ import type {
   VersionScore,
 } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
+import { Steps } from '../../ui/Steps.tsx'
 import { Refusal, useReleaseTexts } from '../Refusal.tsx'
 import { api } from './api.ts'
 import { texts } from './i18n/index.ts'
@@ -37,10 +38,12 @@ export function Learning({
   const [reason, setReason] = useState('')
   const report = ownReport?.base === version ? ownReport : product.proposal
   const [warning, setWarning] = useState('')
+  const [learning, setLearning] = useState(false)
   const learn = () =>
-    request.run(async () => {
+    request.run(async ({ signal }) => {
       setActivated('')
-      setOwnReport(await api.learn(name, operator))
+      setLearning(true)
+      setOwnReport(await api.learn(name, operator, signal).finally(() => setLearning(false)))
       onChanged()
     })
   const activate = (candidate: string, override?: string) =>
@@ -69,6 +72,7 @@ export function Learning({
         </button>
       </div>
       {product.retracted > 0 && <p className="hint">{text.retractedNow(product.retracted)}</p>}
+      {learning && <Steps steps={[text.step]} at={0} onCancel={request.cancel} />}
       <p role="status">
         {request.busy ? (
           text.working

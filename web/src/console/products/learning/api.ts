@@ -6,8 +6,9 @@ export const api = {
     const { products } = await call('GET /v1/products', { query: { rates_of: name } })
     return products.flatMap((product) => product.lineRates)
   },
-  learn: async (name: string, by: string) =>
-    (await longCall('POST /v1/products/{name}/learn', { path: { name }, body: { by } })).report,
+  learn: async (name: string, by: string, signal: AbortSignal) =>
+    (await longCall('POST /v1/products/{name}/learn', { path: { name }, body: { by }, signal }))
+      .report,
   /** A reason overrides the gate's objection that confirmed defects would pass. */
   activate: (name: string, version: string, by: string, reason = '') =>
     longCall('POST /v1/products/{name}/activate', {

@@ -11,6 +11,7 @@ import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
+import { droppedFiles, inOrder } from './files.ts'
 import './style.css'
 import { texts } from './i18n/index.ts'
 
@@ -22,8 +23,10 @@ interface Props {
   /** Names the file input. */
   label: string
   prompt: string
-  /** The product whose recorded parts are offered. */
-  recipe: string
+  /** The product whose recorded parts are offered. Without one, it takes only files. */
+  recipe?: string
+  /** Takes several files, or a folder. */
+  folders?: boolean
   /** Takes several images, of parts of this kind. */
   multiple?: 'good' | 'bad'
   onChosen(images: TestImage[]): void
@@ -33,13 +36,14 @@ interface Props {
 export function ImageChooser({ label, prompt, ...props }: Props) {
   const text = useTexts(texts)
   const input = useRef<HTMLInputElement>(null)
+  const folderInput = useRef<HTMLInputElement>(null)
   const [picking, setPicking] = useState(false)
-  const take = (files: FileList | null) => {
-    if (files?.length) props.onChosen([...files].map((file) => ({ file })))
+  const take = (files: File[]) => {
+    if (files.length) props.onChosen(files.map((file) => ({ file })))
   }
   const onDrop = (event: DragEvent) => {
     event.preventDefault()
-    take(event.dataTransfer.files)
+    void droppedFiles(event.dataTransfer).then(take)
   }
   return (
     <div className="drop-zone image-chooser" onDragOver={(e) => e.preventDefault()} onDrop={onDrop}>
@@ -50,9 +54,9 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
         type="file"
         accept="image/jpeg,image/png"
         aria-label={label}
-        multiple={!!props.multiple}
+        multiple={!!props.multiple || props.folders}
         onChange={({ target }) => {
-          take(target.files)
+          take([...target.files!])
           target.value = '' // so that the same file can be chosen again
         }}
       />
@@ -60,9 +64,33 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
         <button type="button" className="button-secondary" onClick={() => input.current!.click()}>
           {props.multiple ? text.chooseFiles : text.chooseFile}
         </button>
-        <button type="button" className="button-secondary" onClick={() => setPicking(true)}>
-          {text.fromCamera}
-        </button>
+        {props.folders && (
+          <>
+            <input
+              ref={folderInput}
+              hidden
+              type="file"
+              aria-label={text.folder}
+              {...{ webkitdirectory: '' }}
+              onChange={({ target }) => {
+                take(inOrder([...target.files!]))
+                target.value = ''
+              }}
+            />
+            <button
+              type="button"
+              className="button-secondary"
+              onClick={() => folderInput.current!.click()}
+            >
+              {text.folder}
+            </button>
+          </>
+        )}
+        {props.recipe && (
+          <button type="button" className="button-secondary" onClick={() => setPicking(true)}>
+            {text.fromCamera}
+          </button>
+        )}
       </div>
       {picking && <FramePicker {...props} onClose={() => setPicking(false)} />}
     </div>

@@ -24,7 +24,7 @@ export const en = {
   sampleHint:
     'The node draws pump covers for you to teach and try. They never appear in production figures.',
   trySample: 'Try the sample',
-  ownModel: 'If you have trained a model of your own, upload it under Versions.',
+  ownModel: 'To use a model of your own, or a product from another plant, open Products.',
   aim: 'Aim and focus the camera, and set its exposure. Then leave it so: the product is taught from this view.',
   inProduction: 'This station is in production: each of its frames counts as a part.',
   needsKey: 'This node requires a login, so the camera agent needs a credential file.',

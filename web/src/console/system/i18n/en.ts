@@ -257,4 +257,20 @@ export const en = {
       station: 'Stations',
     },
   },
+  backup: {
+    title: 'Backup',
+    make: 'Make a backup',
+    contents:
+      'One file has this node’s results, recipes, models, settings and accounts. The line keeps running.',
+    withImages: (mb: number) => `With the images of results (${mb} MB)`,
+    secret:
+      'It also has keys and certificates, so keep it secret. The audit log records the download.',
+    download: 'Download backup',
+    restore: 'Restore',
+    restoreHint:
+      'Install Assay on the new machine. Run this as the node’s user, while its data directory is empty.',
+    afterRestore:
+      'The interlock then refuses all earlier parts, until they are inspected again or freed.',
+    cluster: 'This node keeps its results in PostgreSQL. Back that database up with its own tools.',
+  },
 }

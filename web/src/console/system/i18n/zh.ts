@@ -243,4 +243,16 @@ export const zh: typeof en = {
       station: '工位',
     },
   },
+  backup: {
+    title: '备份',
+    make: '创建备份',
+    contents: '一个文件包含此节点的结果、配方、模型、设置和账户。产线照常运行。',
+    withImages: (mb) => `包含结果的图像（${mb} MB）`,
+    secret: '其中还有密钥和证书，请妥善保密。审计日志会记录此次下载。',
+    download: '下载备份',
+    restore: '恢复',
+    restoreHint: '请在新计算机上安装 Assay。在数据目录为空时，以节点的用户身份运行以下命令。',
+    afterRestore: '此后联锁会拒绝之前的所有工件，直到重新检测或解锁。',
+    cluster: '此节点的结果保存在 PostgreSQL 中。请使用该数据库自带的工具备份。',
+  },
 }

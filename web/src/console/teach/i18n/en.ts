@@ -126,4 +126,12 @@ export const en = {
     other_light: 'Other lighting',
     another_size: 'Another image size',
   },
+  arriving: 'Images are still arriving.',
+  steps: {
+    locate: 'Find the part',
+    screen: 'Compare the images',
+    learn: (n: number) => `Learn candidate ${n}`,
+    finish: 'Finish the model',
+    load: 'Load the model',
+  },
 }

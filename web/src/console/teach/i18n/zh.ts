@@ -116,4 +116,12 @@ export const zh: typeof en = {
     other_light: '光照不同',
     another_size: '图像尺寸不同',
   },
+  arriving: '图像仍在传入。',
+  steps: {
+    locate: '查找工件',
+    screen: '比较图像',
+    learn: (n) => `学习第 ${n} 个候选模型`,
+    finish: '完成模型',
+    load: '加载模型',
+  },
 }

@@ -297,6 +297,7 @@ export const en = {
       'For a defective image, the audit log marks this as an override.',
   },
   models: {
+    createProduct: 'Make a product',
     summary: 'Each model has versions. Recipes use the active one, unless they name another.',
     none: 'This recipe uses no model.',
     version: 'Version',
@@ -331,6 +332,7 @@ export const en = {
     },
   },
   upload: {
+    labelsMissing: 'This file does not name its classes. Type their names.',
     title: 'Upload a model',
     intro:
       'Choose an ONNX file, with its .onnx.data file if it has one. Assay reads it, and proposes a manifest. ' +
@@ -342,11 +344,9 @@ export const en = {
     several: 'These files are of several models or versions. Choose those of one.',
     name: 'Model name',
     nameHint: 'Use a–z, 0–9, - and _. The name of an existing model gives it a new version.',
-    labels: 'Class names (optional)',
-    labelsHint:
-      'In the order of the training, separated by commas. Many files contain them already.',
+    labels: 'Class names',
+    labelsHint: 'In the order of the training, separated by commas.',
     read: 'Read the model',
-    sending: 'Sending…',
     recognised: (family: string) => `was recognised as: ${family}.`,
     notRecognised: 'was not recognised.',
     checkAssumed:

@@ -261,6 +261,7 @@ export const zh: typeof en = {
     removeEffect: '以后的发布不再用移除的图像检查。移除缺陷图像时，审计日志会将其记为强制操作。',
   },
   models: {
+    createProduct: '创建产品',
     summary: '每个模型有多个版本。除非配方指定了版本，否则都使用当前版本。',
     none: '此配方不使用模型。',
     version: '版本',
@@ -293,6 +294,7 @@ export const zh: typeof en = {
     },
   },
   upload: {
+    labelsMissing: '此文件没有类别名称。请输入类别名称。',
     title: '上传模型',
     intro:
       '请选择 ONNX 文件；如有 .onnx.data 文件，请一并选择。Assay 会读取它并生成模型清单。' +
@@ -304,10 +306,9 @@ export const zh: typeof en = {
     several: '这些文件属于多个模型或版本。请只选择其中一个的文件。',
     name: '模型名称',
     nameHint: '可用 a–z、0–9、- 和 _。使用已有模型的名称会为它添加新版本。',
-    labels: '类别名称（可选）',
-    labelsHint: '按训练时的顺序，用英文逗号分隔。许多文件已自带类别名称。',
+    labels: '类别名称',
+    labelsHint: '按训练时的顺序，用英文逗号分隔。',
     read: '读取模型',
-    sending: '正在发送…',
     recognised: (family) => `被识别为：${family}。`,
     notRecognised: '未能识别。',
     checkAssumed:

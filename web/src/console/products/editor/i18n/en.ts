@@ -70,6 +70,9 @@ export const en = {
   objects: { dark: 'Dark', bright: 'Bright' },
   automatic: 'automatic',
   gauge: {
+    needsSetup:
+      'This gauge was set at another plant. It gives no value until it has a master part from here.',
+    withoutMaster: 'Measure without a master',
     unit: 'Unit',
     direction: 'Scan direction, °',
     directionHint: '0 is to the right, 90 is down.',
@@ -250,4 +253,5 @@ export const en = {
   saveAndReview: 'Save and review',
   saveHint:
     'Nothing changes on the line yet. Next, you compare the draft with the active revision, and release it.',
+  needsTool: (region: string) => `Choose a tool for ${region}.`,
 }

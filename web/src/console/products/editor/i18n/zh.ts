@@ -60,6 +60,8 @@ export const zh: typeof en = {
   objects: { dark: '暗', bright: '亮' },
   automatic: '自动',
   gauge: {
+    needsSetup: '此量具是在其他工厂设置的。添加本厂的样件之前不会给出数值。',
+    withoutMaster: '不使用样件直接测量',
     unit: '单位',
     direction: '扫描方向（°）',
     directionHint: '0 为向右，90 为向下。',
@@ -229,4 +231,5 @@ export const zh: typeof en = {
   save: '保存为草稿',
   saveAndReview: '保存并审核',
   saveHint: '产线暂时不会有任何变化。下一步将草稿与当前修订版比较，然后发布。',
+  needsTool: (region) => `请为 ${region} 选择工具。`,
 }

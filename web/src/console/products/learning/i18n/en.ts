@@ -101,4 +101,5 @@ export const en = {
   nothingTaught: 'No model of this recipe was taught, so none can learn from decisions.',
   onlyEngineers:
     'An engineer with access to all lines can let this recipe’s models learn from decisions.',
+  step: 'Learn, and compare with the active version',
 }

@@ -86,4 +86,5 @@ export const zh: typeof en = {
   activated: (v) => `版本 ${v} 已启用。`,
   nothingTaught: '本配方没有通过示教生成的模型，因此无法从判定中学习。',
   onlyEngineers: '拥有所有产线权限的工程师可以让本配方的模型从判定中学习。',
+  step: '学习并与当前版本比较',
 }

@@ -1,7 +1,7 @@
 // The English texts of trying an image.
 export const en = {
   testImage: 'Test image',
-  drop: 'Drop a JPEG or PNG image here. Nothing is recorded.',
+  drop: 'Drop JPEG or PNG images here, or a folder. Nothing is recorded.',
   dropAnother: (name: string) => `This is ${name}. Drop another image here.`,
   chooseFile: 'Choose a file',
   chooseFiles: 'Choose files',
@@ -27,4 +27,9 @@ export const en = {
   wholeImage: 'Whole image',
   result: 'Result',
   score: 'Defect score',
+  folder: 'Choose a folder',
+  filmstrip: 'Filmstrip',
+  judged: (done: number, total: number) => `${done} of ${total} judged`,
+  resume: 'Go on',
+  leftOut: (n: number) => `Files that are left out, because they are neither JPEG nor PNG: ${n}.`,
 }

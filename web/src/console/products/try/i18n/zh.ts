@@ -2,7 +2,7 @@ import type { en } from './en.ts'
 
 export const zh: typeof en = {
   testImage: '测试图像',
-  drop: '将 JPEG 或 PNG 图像拖到此处。不会留下任何记录。',
+  drop: '请将 JPEG 或 PNG 图像或文件夹拖到此处。不会记录任何内容。',
   dropAnother: (name) => `当前为 ${name}。可将另一张图像拖到此处。`,
   chooseFile: '选择文件',
   chooseFiles: '选择文件',
@@ -28,4 +28,9 @@ export const zh: typeof en = {
   wholeImage: '整幅图像',
   result: '结果',
   score: '缺陷得分',
+  folder: '选择文件夹',
+  filmstrip: '图像列表',
+  judged: (done, total) => `已判定 ${done} 张，共 ${total} 张`,
+  resume: '继续',
+  leftOut: (n) => `因不是 JPEG 或 PNG 而略过的文件：${n} 个。`,
 }

@@ -1,0 +1,97 @@
+package recipe
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Renaming fits a recipe into another plant. The zero value changes nothing.
+type Renaming struct {
+	Name       string            // of the recipe
+	Models     map[string]string // new names by old ones
+	DropNumber bool
+}
+
+// Portable returns a recipe's text without what was measured with this plant's cameras, and without its predecessor.
+// px_per_mm stays only if min_size_mm needs it. Comments stay, but not their alignment. The error is an Errors.
+func Portable(text []byte, to Renaming) ([]byte, error) {
+	text = content(text)
+	if errs := read("the recipe", text).errs; len(errs) > 0 {
+		return nil, errs
+	}
+	var document yaml.Node
+	if err := yaml.Unmarshal(text, &document); err != nil {
+		return nil, err
+	}
+	root := document.Content[0]
+	setKey(root, "replaces", nil)
+	if to.DropNumber {
+		setKey(root, "number", nil)
+	}
+	if to.Name != "" {
+		setKey(root, "name", to.Name)
+		_, reference := child(root, "reference")
+		setKey(reference, "folder", to.Name+"-template") // an export must not mix the templates of two recipes
+	}
+	owners := []*yaml.Node{root}
+	if _, tools := child(root, "tools"); tools != nil {
+		owners = append(owners, tools.Content...)
+	}
+	for _, owner := range owners {
+		moveTool(owner, to.Models)
+	}
+	scaled, err := encode(&document)
+	if err != nil {
+		return nil, err
+	}
+	setKey(root, "px_per_mm", nil)
+	unscaled, err := encode(&document)
+	if len(read("the recipe", unscaled).errs) > 0 {
+		return scaled, nil
+	}
+	return unscaled, err
+}
+
+func moveTool(tool *yaml.Node, models map[string]string) {
+	if _, model := child(tool, "model"); model != nil {
+		name, _, _ := strings.Cut(model.Value, "@")
+		setKey(tool, "model", cmp.Or(models[name], name)+model.Value[len(name):])
+	}
+	for _, kind := range kinds {
+		_, settings := child(tool, kind.Name)
+		for _, key := range slices.Sorted(maps.Keys(kind.Elsewhere)) {
+			setKey(settings, key, kind.Elsewhere[key])
+		}
+	}
+}
+
+// setKey sets a key of a mapping to a scalar, or removes it for nil. mapping may be nil.
+func setKey(mapping *yaml.Node, name string, value any) {
+	key, node := child(mapping, name)
+	switch {
+	case mapping == nil, key == nil && value == nil:
+		return
+	case value == nil:
+		at := slices.Index(mapping.Content, key)
+		mapping.Content = slices.Delete(mapping.Content, at, at+2)
+		return
+	case key == nil:
+		node = &yaml.Node{}
+		mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, node)
+	}
+	_ = node.Encode(value) // every scalar can be encoded
+}
+
+func encode(document *yaml.Node) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	err := errors.Join(encoder.Encode(document), encoder.Close())
+	return out.Bytes(), err
+}

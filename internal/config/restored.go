@@ -1,0 +1,103 @@
+package config
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	"github.com/knadh/koanf/parsers/yaml"
+	"github.com/knadh/koanf/providers/confmap"
+	"github.com/knadh/koanf/providers/file"
+	"github.com/knadh/koanf/v2"
+
+	"github.com/assay-vision/assay/internal/store/datadir"
+)
+
+// RestoredFile, in the data directory, has the settings of the node that a backup was made of. Load reads it beneath
+// all other sources.
+const RestoredFile = datadir.RestoredDir + "/assay.yaml"
+
+// Files returns the settings that name a file of a single node, by key.
+func (c Config) Files() map[string]string {
+	files := map[string]string{
+		"access.admin_key_file":          c.Access.AdminKeyFile,
+		"access.proxy.secret_file":       c.Access.Proxy.SecretFile,
+		"tls.cert":                       c.TLS.Cert,
+		"tls.key":                        c.TLS.Key,
+		"tls.client_ca":                  c.TLS.ClientCA,
+		"tls.ca_key_file":                c.TLS.CAKeyFile,
+		"images.bucket_credentials_file": c.Images.BucketCredentialsFile,
+	}
+	maps.DeleteFunc(files, func(_, path string) bool { return path == "" })
+	return files
+}
+
+// SecretFiles returns the secrets and certificates that the consumers name.
+func (d Delivery) SecretFiles() (files []string) {
+	for _, w := range d.Webhooks {
+		files = append(files, w.URLFile, w.SecretFile, w.CAFile)
+	}
+	for _, b := range d.MQTT {
+		files = append(files, b.PasswordFile, b.CAFile)
+	}
+	for _, b := range d.CFX {
+		files = append(files, b.PasswordFile, b.CAFile)
+	}
+	return slices.DeleteFunc(files, func(path string) bool { return path == "" })
+}
+
+// Portable returns the settings that differ from the defaults, by key. It leaves out the plant's, which are in the
+// database, and the folders and libraries of this machine.
+func (c Config) Portable() (map[string]any, error) {
+	c.Plant = DefaultPlant()
+	c.Node.DataDir = Default().Node.DataDir
+	c.Recipes.Dir = ""
+	c.Models.Dir = ""
+	c.Models.OnnxRuntime = ""
+	var text bytes.Buffer
+	printErr := c.Print(&text)
+	tree, parseErr := yaml.Parser().Unmarshal(text.Bytes())
+	all := koanf.New(".")
+	if err := cmp.Or(printErr, parseErr, all.Load(confmap.Provider(tree, ""), nil)); err != nil {
+		return nil, err
+	}
+	changed := map[string]any{}
+	for _, key := range changedKeys(reflect.ValueOf(Default()), reflect.ValueOf(c), "") {
+		changed[key] = all.Get(key)
+	}
+	return changed, nil
+}
+
+// WriteRestored writes the RestoredFile.
+func WriteRestored(dataDir string, settings map[string]any) error {
+	const heading = "# The settings of the node that was backed up. A configuration file overrides them, key by key.\n"
+	k := koanf.New(".")
+	loadErr := k.Load(confmap.Provider(settings, "."), nil)
+	text, err := k.Marshal(yaml.Parser())
+	path := filepath.Join(dataDir, RestoredFile)
+	if err := cmp.Or(loadErr, err, os.MkdirAll(filepath.Dir(path), 0o700)); err != nil {
+		return err
+	}
+	return os.WriteFile(path, append([]byte(heading), text...), 0o600)
+}
+
+// withRestored returns the keys of the RestoredFile, if there is one, overridden by others.
+func withRestored(dataDir string, others map[string]any) (map[string]any, error) {
+	path := filepath.Join(dataDir, RestoredFile)
+	if _, err := os.Stat(path); err != nil {
+		return others, nil //nolint:nilerr // as in readClusterFile
+	}
+	k := koanf.New(".")
+	if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {
+		return nil, fmt.Errorf("read the restored settings %s: %w", path, err)
+	}
+	dropEmptySections(k)
+	all := k.All()
+	maps.Copy(all, others)
+	return all, checkKeys(k.Keys(), path)
+}

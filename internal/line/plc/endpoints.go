@@ -1,0 +1,176 @@
+package plc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/line/arming"
+)
+
+// Protocol is what a port speaks.
+type Protocol string
+
+// The protocols.
+const (
+	Modbus Protocol = "modbus"
+	Text   Protocol = "text"
+)
+
+// Endpoint is where some PLCs reach one armed station.
+type Endpoint struct {
+	Station  arming.Name
+	Protocol Protocol
+	Listen   string         // host:port
+	Allow    []netip.Prefix // the clients' addresses; empty: nobody
+
+	Unit   uint8        // the Modbus unit id
+	Format StringFormat // of strings in Modbus registers
+}
+
+// String returns a text such as "modbus port 10.0.0.5:502 of line-1/top".
+func (e Endpoint) String() string {
+	return fmt.Sprintf("%s port %s of %s", e.Protocol, e.Listen, e.Station)
+}
+
+// Conflicts reports whether one node cannot serve both.
+func (e Endpoint) Conflicts(other Endpoint) bool {
+	if e.key() == other.key() {
+		return e.Unit == other.Unit
+	}
+	host, port, _ := net.SplitHostPort(e.Listen)
+	otherHost, otherPort, _ := net.SplitHostPort(other.Listen)
+	isAny := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+	return port == otherPort && port != "0" && (host == otherHost || isAny(host) || isAny(otherHost))
+}
+
+func (e Endpoint) allows(host netip.Addr) bool {
+	return slices.ContainsFunc(e.Allow, func(p netip.Prefix) bool { return p.Contains(host) })
+}
+
+// portKey is equal for the endpoints that share a listener.
+type portKey struct {
+	protocol Protocol
+	listen   string
+	station  arming.Name // of a text port, whose connections must never come to mean another station
+}
+
+func (e Endpoint) key() portKey {
+	if e.Protocol == Text {
+		return portKey{e.Protocol, e.Listen, e.Station}
+	}
+	return portKey{protocol: e.Protocol, listen: e.Listen}
+}
+
+// Configure replaces the endpoints. A connection stays open while an endpoint of its port allows its host. For each
+// endpoint it returns why that is not served, or nil. Of two that conflict, the first is served.
+func (s *Server) Configure(endpoints []Endpoint) []error {
+	s.configuring.Lock()
+	defer s.configuring.Unlock()
+	errs := make([]error, len(endpoints))
+	wanted := map[portKey][]Endpoint{}
+	for i, e := range endpoints {
+		if first := slices.IndexFunc(endpoints[:i], e.Conflicts); first >= 0 {
+			errs[i] = fmt.Errorf("%s conflicts with %s: change its port or unit id", e, endpoints[first])
+		} else {
+			wanted[e.key()] = append(wanted[e.key()], e)
+		}
+	}
+	for key, p := range s.ports {
+		p.setEndpoints(wanted[key])
+		if wanted[key] == nil {
+			_ = p.listener.Close() // it fails only if it is closed
+			delete(s.ports, key)
+		}
+	}
+	for i, e := range endpoints {
+		if errs[i] == nil && s.ports[e.key()] == nil {
+			errs[i] = s.open(e, wanted[e.key()])
+		}
+	}
+	return errs
+}
+
+// Addr returns the address that an endpoint's port is bound to, or nil.
+func (s *Server) Addr(e Endpoint) net.Addr {
+	s.configuring.Lock()
+	defer s.configuring.Unlock()
+	if p := s.ports[e.key()]; p != nil {
+		return p.listener.Addr()
+	}
+	return nil
+}
+
+// Bind opens the endpoint's port. Its error has the remedy, and is meant for an admin.
+func (e Endpoint) Bind(ctx context.Context) (net.Listener, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", e.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be opened (%s): name an address of the node and a free port; "+
+			"port 502 needs CAP_NET_BIND_SERVICE", e, err.Error())
+	}
+	return listener, nil
+}
+
+// open is called under configuring.
+func (s *Server) open(e Endpoint, sharing []Endpoint) error {
+	listener, err := e.Bind(s.ctx)
+	if err != nil {
+		return err
+	}
+	p := &port{listener: listener, endpoints: sharing, controllers: map[uint8]*connection{}}
+	accept := func() {
+		for {
+			switch conn, err := listener.Accept(); {
+			case errors.Is(err, net.ErrClosed):
+				return
+			case err != nil: // out of file descriptors
+				syncutil.Sleep(s.ctx, 100*time.Millisecond)
+			case !s.serve(e.key(), p, conn):
+				_ = conn.Close()
+			}
+		}
+	}
+	if !s.spawn(accept) {
+		return errors.Join(inspection.ErrClosed, listener.Close())
+	}
+	s.ports[e.key()] = p
+	return nil
+}
+
+// serve starts the session of an allowed host. It ends by itself, when it is evicted or no longer allowed, or with Close.
+func (s *Server) serve(key portKey, p *port, conn net.Conn) bool {
+	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // no prefix contains the zero address
+	ctx, cancel := context.WithCancel(s.ctx)
+	c := &connection{Conn: conn, port: p, host: from.Addr().Unmap().WithZone(""), cancel: cancel, lastUsed: time.Now()}
+	allowed, evicted, held := p.add(c)
+	if !allowed {
+		cancel()
+		s.warnOfRefusal(c.host)
+		return false
+	}
+	if held > 0 {
+		s.WarnOfEviction(fmt.Sprintf("%s port %s", key.protocol, p.listener.Addr()), evicted, held)
+	}
+	return s.spawn(func() {
+		defer p.remove(c)
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
+		if key.protocol == Modbus {
+			s.serveModbus(ctx, c)
+		} else {
+			(&session{server: s, station: key.station, conn: c}).serve(ctx)
+		}
+	})
+}
+
+func (s *Server) warnOfRefusal(host netip.Addr) {
+	s.warn(
+		"PLC port",
+		fmt.Sprintf("%s was refused: if it is a PLC, allow it on its station's page, or in plc.allow", host),
+	)
+}

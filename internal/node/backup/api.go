@@ -1,0 +1,90 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"mime"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store/datadir"
+)
+
+// inventoryEvery is how soon a backup from the command line has a file that a new recipe or consumer names.
+const inventoryEvery = 5 * time.Second
+
+// Feature keeps the inventory up to date, and serves backups. pinned returns the files that the database names.
+func Feature(cfg config.Config, pinned func() []string, log *slog.Logger) api.Feature {
+	own, ownErr := newInventory(cfg)
+	h := &handler{cfg: cfg}
+	h.saveInventory = func(context.Context) error {
+		if ownErr != nil || cfg.Record.URL != "" {
+			return ownErr
+		}
+		return own.save(cfg.Node.DataDir, pinned())
+	}
+	return api.Feature{
+		Mount: func(host *api.Host) {
+			h.Host = host
+			host.HTTP.Handle("GET /v1/backup", h)
+		},
+		Run: func(ctx context.Context) {
+			_ = os.Remove(h.snapshot()) // of a backup that a crash has ended
+			syncutil.Repeat(
+				ctx,
+				inventoryEvery,
+				log,
+				"a backup would lack the node's present settings",
+				h.saveInventory,
+			)
+		},
+	}
+}
+
+type handler struct {
+	*api.Host
+	cfg           config.Config
+	saveInventory func(context.Context) error
+	running       sync.Mutex
+}
+
+// snapshot is in the data directory, because the temporary directory may be in memory. No backup takes such a name.
+func (h *handler) snapshot() string {
+	return filepath.Join(h.cfg.Node.DataDir, datadir.DatabaseFile+".backup")
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	name := fmt.Sprintf("assay-%s-%s.tar.zst", h.cfg.Name(), time.Now().Format("2006-01-02-1504"))
+	withoutImages := r.URL.RawQuery == "without_images=true"
+	begin := func(header http.Header) {
+		header.Set("Content-Type", "application/zstd")
+		header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+		// Now, because half a backup holds secrets too.
+		detail := fmt.Sprintf("with images: %t", !withoutImages)
+		h.Audit.Record(r.Context(), inspection.AuditEntry{Action: "backup.download", Subject: name, Detail: detail})
+	}
+	h.Download(w, r, begin, func(send api.SendFunc) error {
+		if !withoutImages && r.URL.RawQuery != "" && r.URL.RawQuery != "without_images=false" {
+			return fmt.Errorf("%w: the only parameter is without_images: give true or false", inspection.ErrInvalid)
+		}
+		if !h.running.TryLock() {
+			return fmt.Errorf("%w: another backup is being made: wait until it ends", inspection.ErrRefused)
+		}
+		defer h.running.Unlock()
+		ctx, cancel := h.Drain.Context(r.Context())
+		defer cancel()
+		if err := h.saveInventory(ctx); err != nil {
+			return err
+		}
+		o := datadir.BackupOptions{WithoutImages: withoutImages, Snapshot: h.snapshot()}
+		return write(ctx, h.cfg.Node.DataDir, send, o)
+	})
+}

@@ -1,0 +1,86 @@
+package archive
+
+import (
+	"archive/zip"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/models"
+)
+
+// write writes the archive of a recipe's active revision.
+func (s handlers) write(ctx context.Context, out io.Writer, name string, withTestSet bool) error {
+	active, err := s.catalog.ResolveActive(ctx, name)
+	if err != nil {
+		return err
+	}
+	revision, err := s.catalog.Revision(ctx, name, active.Recipe.Revision)
+	if err != nil {
+		return err
+	}
+	w := &writer{zip: zip.NewWriter(out)}
+	x := index{Format: format, Versions: map[string]string{}}
+	text, err := recipe.Portable(revision.Body, recipe.Renaming{})
+	w.add(recipeFile, text, err)
+	for _, a := range revision.Attachments {
+		data, err := s.catalog.TemplateData(ctx, a.Digest)
+		w.add(templatePath(path.Base(a.Path)), data, err)
+		x.Templates = append(x.Templates, path.Base(a.Path))
+	}
+	refs := active.Model.Members()
+	for i, selector := range active.Recipe.Models() {
+		x.Versions[selector.String()] = refs[i].Version
+		if slices.Contains(refs[:i], refs[i]) {
+			continue
+		}
+		if err := s.writeModel(w, refs[i]); err != nil {
+			return err
+		}
+	}
+	if withTestSet {
+		if err := s.writeTestSet(ctx, w, name, &x); err != nil {
+			return err
+		}
+	}
+	text, err = json.MarshalIndent(x, "", " ")
+	w.add(indexFile, text, err)
+	return cmp.Or(w.err, w.zip.Close())
+}
+
+func (s handlers) writeModel(w *writer, ref inspection.ModelRef) error {
+	m, err := s.models.Get(ref.Name, ref.Version)
+	if err != nil {
+		return err
+	}
+	files, err := m.Contents()
+	if err != nil {
+		return err
+	}
+	files[models.ManifestFile], _, err = withoutEvidence(files[models.ManifestFile])
+	for _, file := range m.Manifest.Files() {
+		w.add(modelPath(inspection.ModelSelector{Name: ref.Name, Version: ref.Version}, file), files[file], err)
+	}
+	return w.err
+}
+
+func (s handlers) writeTestSet(ctx context.Context, w *writer, name string, x *index) error {
+	_, items, err := s.sets.Items(ctx, name)
+	for _, it := range items {
+		if it.Image.State != inspection.ImageKept || it.Kind.Truth() == inspection.TruthUndecided {
+			x.LeftOut++
+			continue
+		}
+		im, err := s.sets.Image(ctx, it.Image)
+		if w.add(fromItem(it).path(), im.Data.Bytes(), err); w.err != nil {
+			return w.err
+		}
+		x.TestSet = append(x.TestSet, fromItem(it))
+	}
+	return err
+}

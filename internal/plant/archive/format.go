@@ -1,0 +1,218 @@
+// Package archive takes a product to another plant as one ZIP file. See ADR 0105.
+//
+//	product.json            the index
+//	recipe.yaml
+//	templates/KEY.png
+//	models/NAME/VERSION/... as in a model repository
+//	test-set/ID.FORMAT
+package archive
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	format     = "assay-product 1"
+	indexFile  = "product.json"
+	recipeFile = "recipe.yaml"
+
+	// maxBytes bounds the file, and the sum of its entries.
+	maxBytes = 1 << 30
+	// maxIndexBytes bounds each text, and the ZIP file's own directory. All of them are parsed in memory.
+	maxIndexBytes = 16 << 20
+)
+
+type index struct {
+	Format    string   `json:"format"`
+	Templates []string `json:"templates"`
+	// Versions has the version of each model, as the recipe names it: NAME or NAME@VERSION.
+	Versions map[string]string `json:"versions"`
+	TestSet  []testItem        `json:"test_set"`
+	// LeftOut counts the items of the test set that had no image or no truth.
+	LeftOut int `json:"left_out"`
+}
+
+// testItem is an inspection.TestItem without its plant's line, camera, calibration and people.
+type testItem struct {
+	ID        string               `json:"id"`
+	Kind      inspection.TestKind  `json:"kind"`
+	File      string               `json:"file,omitempty"`
+	Image     inspection.ImageInfo `json:"image"`
+	Class     string               `json:"class,omitempty"`
+	Boxes     []inspection.Box     `json:"boxes,omitempty"`
+	View      string               `json:"view,omitempty"`
+	Reference string               `json:"reference,omitempty"`
+	Serial    string               `json:"serial,omitempty"`
+	Lot       string               `json:"lot,omitempty"`
+	LocalTime time.Time            `json:"local_time,omitzero"`
+}
+
+func (it testItem) path() string { return fmt.Sprintf("test-set/%s.%s", it.ID, it.Image.Format) }
+
+func fromItem(it inspection.TestItem) testItem {
+	it.Image.Ref = ""
+	it.Image.Node = ""
+	return testItem{
+		ID:        it.ID,
+		Kind:      it.Kind,
+		File:      it.File,
+		Image:     it.Image,
+		Class:     it.Class,
+		Boxes:     it.Boxes,
+		View:      it.Frame.View,
+		Reference: it.Frame.Reference,
+		Serial:    it.Frame.Serial,
+		Lot:       it.Frame.Lot,
+		LocalTime: it.Frame.LocalTime,
+	}
+}
+
+func (it testItem) toItem() inspection.TestItem {
+	frame := inspection.Frame{View: it.View, Reference: it.Reference, Serial: it.Serial, Lot: it.Lot}
+	frame.LocalTime = it.LocalTime
+	return inspection.TestItem{ID: it.ID, Kind: it.Kind, File: it.File, Class: it.Class, Boxes: it.Boxes, Frame: frame}
+}
+
+func (it testItem) validate() error {
+	if it.Kind.Truth() == inspection.TruthUndecided || strings.ContainsRune(it.File, 0) {
+		return damaged("a test image has the kind %.40q and the name %.80q", it.Kind, it.File)
+	}
+	return errors.Join(
+		api.ValidateID(inspection.ResultID(it.ID)),
+		inspection.ValidName("class", it.Class),
+		inspection.ValidName("view", it.View),
+		inspection.ValidName("reference", it.Reference),
+		inspection.ValidName("serial", it.Serial),
+		inspection.ValidName("lot", it.Lot),
+	)
+}
+
+func templatePath(name string) string { return "templates/" + name }
+
+func modelPath(m inspection.ModelSelector, file string) string {
+	return fmt.Sprintf("models/%s/%s/%s", m.Name, m.Version, file)
+}
+
+// withoutEvidence removes from a manifest what says that its model finds defects. That was seen under another plant's
+// light, so the product counts as unproven again. The scores do not depend on it.
+func withoutEvidence(text []byte) (_ []byte, files []string, _ error) {
+	m, err := models.ParseManifest(models.ManifestFile, text)
+	if err != nil || len(m.Training.Images) == 0 {
+		return text, m.Files(), err
+	}
+	m.Training.FoundHeldOut = 0
+	m.Training.Considered = nil
+	for i := range m.Training.Images {
+		m.Training.Images[i].Independent = false
+	}
+	text, err = models.WithTraining(text, m.Training)
+	return text, m.Files(), err
+}
+
+func damaged(format string, args ...any) error {
+	return fmt.Errorf("%w: the file is damaged, or no product archive (%s): export the product again",
+		inspection.ErrInvalid, fmt.Sprintf(format, args...))
+}
+
+var errTooLarge = fmt.Errorf("%w: the archive has more than 1 GiB: export the product without its test set",
+	inspection.ErrRefused)
+
+// reader reads entries by name. No name of an entry ever becomes a path on disk.
+type reader struct {
+	entries map[string]*zip.File
+	unread  map[string]bool
+}
+
+// meteredFile fails after a number of bytes.
+type meteredFile struct {
+	io.ReaderAt
+	left int64
+}
+
+func (f *meteredFile) ReadAt(p []byte, offset int64) (int, error) {
+	if f.left -= int64(len(p)); f.left < 0 {
+		return 0, errors.New("it has too many entries")
+	}
+	return f.ReaderAt.ReadAt(p, offset)
+}
+
+func newReader(file io.ReaderAt, size int64) (*reader, error) {
+	metered := &meteredFile{file, maxIndexBytes}
+	z, err := zip.NewReader(metered, size)
+	if err != nil {
+		return nil, damaged("%v", err)
+	}
+	metered.left = math.MaxInt64
+	r := &reader{entries: map[string]*zip.File{}, unread: map[string]bool{}}
+	left := uint64(maxBytes)
+	for _, e := range z.File {
+		switch {
+		case e.Mode().IsDir():
+			continue
+		case r.unread[e.Name] || !e.Mode().IsRegular():
+			return nil, damaged("%.80q occurs twice, or is no plain file", e.Name)
+		case e.UncompressedSize64 > left:
+			return nil, errTooLarge
+		}
+		left -= e.UncompressedSize64
+		r.entries[e.Name] = e
+		r.unread[e.Name] = true
+	}
+	return r, nil
+}
+
+// read returns an entry of at most limit bytes. Package zip checks it against its stated size and its CRC.
+func (r *reader) read(name string, limit int64) ([]byte, error) {
+	e := r.entries[name]
+	switch {
+	case e == nil:
+		return nil, damaged("%.120q is missing", name)
+	case e.UncompressedSize64 > uint64(limit):
+		return nil, damaged("%.120q has more than %d bytes", name, limit)
+	}
+	delete(r.unread, name)
+	data := bytes.NewBuffer(make([]byte, 0, e.UncompressedSize64+bytes.MinRead))
+	body, err := e.Open()
+	if err == nil {
+		defer body.Close()
+		_, err = data.ReadFrom(body)
+	}
+	if err != nil {
+		return nil, damaged("%.120q: %v", name, err)
+	}
+	return data.Bytes(), nil
+}
+
+// writer keeps its first error.
+type writer struct {
+	zip  *zip.Writer
+	size int
+	err  error
+}
+
+// add does not compress: images and weights gain little, and the line needs the processor.
+func (w *writer) add(name string, data []byte, readErr error) {
+	const headers = 256
+	if w.size += len(data) + 2*len(name) + headers; w.size > maxBytes {
+		readErr = errTooLarge
+	}
+	if w.err = cmp.Or(w.err, readErr); w.err != nil {
+		return
+	}
+	var entry io.Writer
+	if entry, w.err = w.zip.CreateHeader(&zip.FileHeader{Name: name, Modified: time.Now()}); w.err == nil {
+		_, w.err = entry.Write(data)
+	}
+}

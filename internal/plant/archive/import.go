@@ -1,0 +1,331 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/quality/testset"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// product is an archive on its way into the plant.
+type product struct {
+	index
+	files   *reader
+	recipe  *inspection.Recipe // as in the archive
+	change  inspection.RecipeChange
+	digests map[inspection.ModelSelector]string // of each version
+}
+
+// versionOf returns the version that the recipe means.
+func (p *product) versionOf(s inspection.ModelSelector) inspection.ModelSelector {
+	return inspection.ModelSelector{Name: s.Name, Version: cmp.Or(s.Version, p.Versions[s.String()])}
+}
+
+// add checks a whole archive, and only then adds it to the plant.
+func (s handlers) add(
+	ctx context.Context,
+	r *assayv1.ImportProductRequest,
+	file io.ReaderAt,
+	size int64,
+) (*assayv1.ImportProductResponse, error) {
+	r.By = api.AuthorName(ctx, r.GetBy())
+	r.Reason = cmp.Or(r.GetReason(), "imported from an archive")
+	if err := api.ValidateAuthor(r.By, r.Reason); err != nil {
+		return nil, err
+	}
+	if err := s.turn.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.turn.Release(1)
+	p, err := open(file, size)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.check(p); err != nil {
+		return nil, err
+	}
+	to, notes, err := s.chooseNames(ctx, p, cmp.Or(r.GetName(), p.recipe.Name))
+	if err != nil {
+		return nil, err
+	}
+	if p.change.YAML, err = recipe.Portable(p.change.YAML, to); err != nil {
+		return nil, err
+	}
+	moved, err := recipe.Parse(recipeFile, p.change.YAML, p.change.Templates)
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.commit(ctx, p, to, r)
+	return &assayv1.ImportProductResponse{Recipe: to.Name, Draft: d.ID, Notes: append(notes, p.advice(moved)...)}, err
+}
+
+func open(file io.ReaderAt, size int64) (_ *product, err error) {
+	p := &product{digests: map[inspection.ModelSelector]string{}}
+	if p.files, err = newReader(file, size); err != nil {
+		return nil, err
+	}
+	text, err := p.files.read(indexFile, maxIndexBytes)
+	if err != nil {
+		return nil, err
+	}
+	// Each item takes far more memory than the two bytes of an empty one.
+	const maxObjects = 20 * testset.MaxPinnedItems
+	if bytes.Count(text, []byte(",")) > 10*maxObjects || bytes.Count(text, []byte("{")) > maxObjects {
+		return nil, damaged("%s lists too much", indexFile)
+	}
+	if err := json.Unmarshal(text, &p.index); err != nil {
+		return nil, damaged("%s: %v", indexFile, err)
+	}
+	if p.Format != format {
+		return nil, fmt.Errorf("%w: the archive has format %.40q, and this node reads %q: upgrade the node",
+			inspection.ErrInvalid, p.Format, format)
+	}
+	total := 0
+	for _, name := range p.Templates {
+		t, err := recipe.NewTemplate(name)
+		if err == nil {
+			t.Data, err = p.files.read(templatePath(name), recipe.MaxTemplateBytes)
+		}
+		total += len(t.Data)
+		if err := cmp.Or(err, recipe.CheckTemplateSizes(len(p.Templates), len(t.Data), total)); err != nil {
+			return nil, err
+		}
+		p.change.Templates = append(p.change.Templates, t)
+	}
+	if p.change.YAML, err = p.files.read(recipeFile, maxIndexBytes); err != nil {
+		return nil, err
+	}
+	p.recipe, err = recipe.Parse(recipeFile, p.change.YAML, p.change.Templates)
+	return p, err
+}
+
+// check reads each model and test image as its upload would.
+func (s handlers) check(p *product) error {
+	for _, selector := range p.recipe.Models() {
+		v := p.versionOf(selector)
+		err := s.upload(
+			p,
+			v,
+			inspection.Activation{Model: v.Name, To: v.Version},
+			func(up inspection.ModelUpload) error {
+				ref, err := up.Check()
+				p.digests[v] = ref.Digest
+				return err
+			},
+		)
+		if err != nil {
+			return err
+		}
+	}
+	if len(p.TestSet) > testset.MaxPinnedItems {
+		return damaged("its test set has more than %d images", testset.MaxPinnedItems)
+	}
+	for i, it := range p.TestSet {
+		if !p.files.unread[it.path()] {
+			return damaged("%.120q is missing, or listed twice", it.path())
+		}
+		im, err := s.testImage(p, i)
+		if err = cmp.Or(err, it.validate(), im.Validate()); err == nil {
+			_, err = imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.MaxPixels), MaxBytes: int(s.MaxImageBytes)})
+		}
+		if err != nil {
+			return fmt.Errorf("test image %.40q: %w", it.ID, err)
+		}
+	}
+	for name := range p.files.unread {
+		return damaged("%.120q belongs to nothing in it", name)
+	}
+	return nil
+}
+
+func (s handlers) testImage(p *product, i int) (inspection.Image, error) {
+	data, err := p.files.read(p.TestSet[i].path(), s.MaxImageBytes)
+	return testset.ImageOf(p.TestSet[i].Image, data), err
+}
+
+// upload stages a version of the archive, and leaves its fate to finish.
+func (s handlers) upload(
+	p *product,
+	v inspection.ModelSelector,
+	as inspection.Activation,
+	finish func(inspection.ModelUpload) error,
+) (err error) {
+	manifest, err := p.files.read(modelPath(v, models.ManifestFile), maxIndexBytes)
+	if err != nil {
+		return err
+	}
+	manifest, files, err := withoutEvidence(manifest)
+	if err != nil {
+		return fmt.Errorf("model %s: %w", v, err)
+	}
+	up, err := s.versions.BeginUpload(as)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, up.Close()) }()
+	for _, file := range files {
+		data := manifest
+		if file != models.ManifestFile {
+			data, err = p.files.read(modelPath(v, file), models.MaxGraphBytes)
+		}
+		if err == nil {
+			err = models.WriteFile(up, file, data)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return finish(up)
+}
+
+// freeName returns name, or else the first of name-2, name-3 and so on that is not taken.
+func freeName(name string, taken func(string) bool) string {
+	free := name
+	for n := 2; taken(free); n++ {
+		free = fmt.Sprintf("%s-%d", name, n)
+	}
+	return free
+}
+
+// chooseNames gives a name to the recipe, and to each model that the plant lacks. The notes say what was taken.
+func (s handlers) chooseNames(
+	ctx context.Context,
+	p *product,
+	name string,
+) (to recipe.Renaming, notes []string, _ error) {
+	drafts, errDrafts := draft.SQLStore{Store: s.store}.Drafts(ctx, false, 0, math.MaxInt32)
+	sets, errSets := testset.SQLStore{Store: s.store}.TestSetNames(ctx)
+	if err := cmp.Or(errDrafts, errSets, s.catalog.Sync(ctx)); err != nil {
+		return to, nil, err
+	}
+	taken := proto.MapSlice(sets, inspection.TestSetRecipe)
+	for _, d := range drafts {
+		for _, r := range d.Recipes {
+			taken = append(taken, r.Name)
+		}
+	}
+	namedModels := map[string]bool{}
+	for _, r := range s.catalog.Recipes() {
+		taken = append(taken, r.Recipe.Name)
+		for _, m := range r.Recipe.Models() {
+			namedModels[m.Name] = true
+		}
+	}
+	if owner, err := s.catalog.NameOfNumber(p.recipe.Number); err == nil && p.recipe.Number != 0 {
+		to.DropNumber = true
+		notes = append(notes, fmt.Sprintf("Recipe %s has the PLC number %d, so this one has none: give it another.",
+			owner, p.recipe.Number))
+	}
+	to.Name = freeName(name, func(name string) bool {
+		history, _ := s.catalog.RecipeHistory(name) // the error says that it has none
+		return len(history) > 0 || slices.Contains(taken, name)
+	})
+	if to.Name != name {
+		notes = append(notes, fmt.Sprintf("The name %s is taken, so the product is named %s.", name, to.Name))
+	}
+	to.Models = map[string]string{}
+	for _, m := range p.recipe.Models() {
+		if to.Models[m.Name] == "" && !s.canShare(p, m) {
+			to.Models[m.Name] = freeName(m.Name, func(name string) bool {
+				return namedModels[name] || s.versions.NextVersion(name) != "1"
+			})
+			namedModels[to.Models[m.Name]] = true
+		}
+	}
+	return to, notes, nil
+}
+
+// canShare reports whether a selector means the same files here. A taught model is never shared: it would learn from
+// two products.
+func (s handlers) canShare(p *product, selector inspection.ModelSelector) bool {
+	m, err := s.models.Get(selector.Name, selector.Version)
+	return err == nil && m.Ref.Digest == p.digests[p.versionOf(selector)] && len(m.TrainingImages()) == 0
+}
+
+// commit adds models, test set and draft. If that fails or is cancelled, it takes back what it has added.
+func (s handlers) commit(
+	ctx context.Context,
+	p *product,
+	to recipe.Renaming,
+	r *assayv1.ImportProductRequest,
+) (d inspection.Draft, err error) {
+	var undo []func(context.Context) error
+	defer func() {
+		for i := 0; err != nil && i < len(undo); i++ {
+			err = errors.Join(err, undo[i](context.WithoutCancel(ctx)))
+		}
+	}()
+	request := inspection.DraftRequest{Recipes: []inspection.RecipeChange{p.change}, By: r.By, Reason: r.Reason}
+	for _, selector := range p.recipe.Models() {
+		v := p.versionOf(selector)
+		as := inspection.Activation{Model: to.Models[v.Name], To: v.Version, By: r.By, Reason: r.Reason}
+		if as.Model == "" {
+			continue
+		}
+		err = s.upload(p, v, as, func(up inspection.ModelUpload) error {
+			_, existed, err := up.Commit(ctx)
+			if err == nil && !existed {
+				undo = append(undo, func(ctx context.Context) error { return s.versions.RemoveModel(ctx, as) })
+			}
+			return err
+		})
+		if err != nil {
+			return d, err
+		}
+		if selector.Version == "" {
+			request.Models = append(request.Models, inspection.ModelSelector{Name: as.Model, Version: as.To})
+		}
+	}
+	if len(p.TestSet) > 0 {
+		set := testset.Change{Set: to.Name, By: r.By, Reason: r.Reason}
+		image := func(i int) (inspection.Image, error) { return s.testImage(p, i) }
+		if err := s.sets.AddItems(ctx, set, proto.MapSlice(p.TestSet, testItem.toItem), image); err != nil {
+			return d, err
+		}
+		undo = append(undo, func(ctx context.Context) error {
+			_, err := s.sets.Delete(ctx, set)
+			return err
+		})
+	}
+	return s.catalog.SaveDraft(ctx, request)
+}
+
+// advice says what the new plant has to do.
+func (p *product) advice(r *inspection.Recipe) (notes []string) {
+	for _, kind := range recipe.ToolKinds() {
+		for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
+			if r.Tools[name].Kind == kind.Name && kind.Elsewhere != nil {
+				notes = append(notes, fmt.Sprintf("The %s %s is UNDETERMINED until it is set again.", kind.Name, name))
+			}
+		}
+	}
+	if len(r.PxPerMM) > 0 {
+		notes = append(notes, "px_per_mm is that of the other plant, because min_size_mm needs one: measure it again.")
+	}
+	if r.Challenge != nil {
+		notes = append(notes, "The recipe asks for the other plant's master parts: name your own under challenge.")
+	}
+	if p.LeftOut > 0 {
+		notes = append(
+			notes,
+			fmt.Sprintf("Items of the test set without an image or a decision are left out: %d.", p.LeftOut),
+		)
+	}
+	return notes
+}

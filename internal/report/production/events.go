@@ -1,0 +1,135 @@
+package production
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// comparedFrames is the size of each sample of a DefectChange.
+const comparedFrames = 500
+
+// eventQueries select time, station, recipe and subject by kind. $1 is the line, and $2 and $3 are the period.
+var eventQueries = map[string]string{
+	"job_order":    "SELECT at, station, recipe, lot FROM job_orders WHERE line = $1",
+	"failed_check": "SELECT at, station, recipe, serial FROM challenge_events WHERE line = $1 AND kind = 'wrong'",
+	// The subject of such an entry is LINE/STATION/CAMERA.
+	"camera": `SELECT at, '', '', subject FROM audit_log
+		WHERE action IN ('camera.add', 'camera.change', 'camera.remove', 'calibration.change')
+		AND before_text <> after_text AND substr(subject, 1, length(CAST($1 AS TEXT)) + 1) = $1 || '/'`,
+}
+
+func (s handlers) ListLineEvents(
+	ctx context.Context,
+	r *assayv1.ListLineEventsRequest,
+) (*assayv1.ListLineEventsResponse, error) {
+	if err := checkLine(ctx, r.GetLine()); err != nil {
+		return nil, err
+	}
+	if r.GetFrom() == nil || r.GetTo() == nil {
+		return nil, fmt.Errorf("%w: from or to is missing: give both", inspection.ErrInvalid)
+	}
+	from := r.GetFrom().AsTime()
+	to := r.GetTo().AsTime()
+	events := s.releases()
+	for kind, text := range eventQueries {
+		scan := func(rows *sql.Rows) (*assayv1.LineEvent, error) {
+			e := &assayv1.LineEvent{Kind: kind}
+			var micros int64
+			err := rows.Scan(&micros, &e.Station, &e.Recipe, &e.Subject)
+			e.Time = proto.FromTime(time.UnixMicro(micros))
+			if kind == "camera" {
+				e.Station = strings.TrimPrefix(path.Dir(e.Subject), r.GetLine()+"/")
+				e.Subject = path.Base(e.Subject)
+			}
+			return e, err
+		}
+		text += " AND at >= $2 AND at < $3 ORDER BY at DESC LIMIT 1000"
+		found, err := search(ctx, s.store, store.NewQuery(scan, text, r.GetLine(), from.UnixMicro(), to.UnixMicro()))
+		if err != nil {
+			return nil, err
+		}
+		events = append(events, found...)
+	}
+	events = slices.DeleteFunc(events, func(e *assayv1.LineEvent) bool {
+		elsewhere := r.GetStation() != "" && e.Station != "" && e.Station != r.GetStation()
+		return elsewhere || e.Time.AsTime().Before(from) || !e.Time.AsTime().Before(to)
+	})
+	slices.SortStableFunc(events, func(a, b *assayv1.LineEvent) int { return a.Time.AsTime().Compare(b.Time.AsTime()) })
+	return &assayv1.ListLineEventsResponse{Events: events}, nil
+}
+
+// releases lists each recipe's revisions, and the later activations of the models that it follows now.
+func (s handlers) releases() (events []*assayv1.LineEvent) {
+	add := func(r inspection.Revision, recipe, subject string) {
+		e := &assayv1.LineEvent{Kind: "release", Time: proto.FromTime(r.At), Recipe: recipe, Subject: subject}
+		events = append(events, e)
+	}
+	for _, active := range s.plant.AllActive(inspection.RevisionRecipe) {
+		for _, r := range s.plant.History(active.Kind, active.Name) {
+			add(r, r.Name, strconv.Itoa(r.Number))
+		}
+	}
+	for _, status := range s.Catalog.Recipes() {
+		for _, model := range status.Recipe.Models() {
+			for i, r := range s.plant.History(inspection.RevisionActivation, model.Name) {
+				if i > 0 && model.Version == "" {
+					add(r, status.Recipe.Name, model.Name+"@"+r.Activation().To)
+				}
+			}
+		}
+	}
+	return events
+}
+
+func (s handlers) GetDefectChange(
+	ctx context.Context,
+	r *assayv1.GetDefectChangeRequest,
+) (*assayv1.DefectChange, error) {
+	if r.GetAt() == nil {
+		return nil, fmt.Errorf("%w: at is missing: give the time of the change", inspection.ErrInvalid)
+	}
+	// The statistics are sums of quarter hours, so they cannot tell before from after.
+	sample := func(q inspection.Query) (*assayv1.DefectSample, error) {
+		q.Line = r.GetLine()
+		q.Station = r.GetStation()
+		q.Recipe = r.GetRecipe()
+		q.Products = true
+		q.Limit = comparedFrames
+		page, err := api.ScopeResults(s.store).List(ctx, q)
+		return countDefects(page.Results), err
+	}
+	before, errBefore := sample(inspection.Query{To: r.GetAt().AsTime()})
+	after, errAfter := sample(inspection.Query{From: r.GetAt().AsTime(), Ascending: true})
+	return &assayv1.DefectChange{Before: before, After: after}, cmp.Or(errBefore, errAfter)
+}
+
+func countDefects(results []inspection.Result) *assayv1.DefectSample {
+	m := &assayv1.DefectSample{Frames: uint32(len(results)), Classes: map[string]uint32{}}
+	for _, r := range results {
+		j := r.Primary()
+		called := map[string]bool{}
+		for _, d := range j.Called() {
+			called[d.Class] = true
+		}
+		for class := range called {
+			m.Classes[class]++
+		}
+		if len(called) == 0 && j.Verdict != inspection.Pass {
+			m.NotInspected++
+		}
+	}
+	return m
+}

@@ -1,0 +1,50 @@
+// Package production answers the questions of the shop floor: was the last part good, why has the yield changed, and how
+// was a lot inspected. It reads the record, and keeps nothing. See ADR 0104.
+package production
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/store"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Feature serves the run screen, the marks of the yield chart and the lot report.
+func Feature(st *store.Store, plant *revisions.Log, stations api.StationDirectory, router *control.Router) api.Feature {
+	return api.Feature{Mount: func(host *api.Host) {
+		h := handlers{Host: host, store: st, plant: plant, stations: stations, router: router}
+		assayv1.RegisterProductionServiceServer(host.GRPC, h)
+	}}
+}
+
+type handlers struct {
+	assayv1.UnsafeProductionServiceServer
+	*api.Host
+	store    *store.Store
+	plant    *revisions.Log
+	stations api.StationDirectory
+	router   *control.Router
+}
+
+func checkLine(ctx context.Context, line string) error {
+	if line == "" {
+		return fmt.Errorf("%w: line is empty: name one", inspection.ErrInvalid)
+	}
+	_, forbidden := api.AllowedLines(ctx, []string{line})
+	return cmp.Or(inspection.ValidName("line", line), forbidden)
+}
+
+// search runs a query that may be slow.
+func search[T any](ctx context.Context, st *store.Store, query store.Query[T]) (rows []T, err error) {
+	err = st.DB().Search(ctx, func(ctx context.Context, q store.Querier) error {
+		rows, err = query.Cancellable(q.Dialect()).All(ctx, q)
+		return err
+	})
+	return rows, err
+}

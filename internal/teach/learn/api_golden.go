@@ -1,0 +1,91 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// recordGolden adds a copy of a version whose golden set is its answers on the form's images.
+func (s handlers) recordGolden(
+	r *http.Request,
+	m *assayv1.RecordGoldenRequest,
+	files api.FormFiles,
+) (*assayv1.PushModelResponse, error) {
+	by := inspection.Activation{
+		Model:  m.GetName(),
+		By:     api.AuthorName(r.Context(), m.GetBy()),
+		Peer:   r.RemoteAddr,
+		Reason: fmt.Sprintf("version %s with a golden set of %d images", m.GetVersion(), len(files.Images)),
+	}
+	images, err := goldenImages(files)
+	if err := cmp.Or(api.ValidateVersion(m.GetName(), m.GetVersion()), api.ValidateAuthor(by.By, ""), err); err != nil {
+		return nil, err
+	}
+	ref, err := api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (inspection.ModelRef, error) {
+		return s.learner.addWithGolden(ctx, by, m.GetVersion(), images)
+	})
+	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref)}, err
+}
+
+func goldenImages(files api.FormFiles) (images []teach.GoldenImage, err error) {
+	if n := len(files.Images); n == 0 || n > models.MaxGoldenImages || len(files.Templates) > 1 {
+		return nil, fmt.Errorf(
+			"%w: the form has %d images and %d templates: give 1 to %d images, and at most one template",
+			inspection.ErrInvalid,
+			n,
+			len(files.Templates),
+			models.MaxGoldenImages,
+		)
+	}
+	var reference []byte
+	if len(files.Templates) > 0 {
+		if reference, err = files.Templates[0].Read(); err != nil {
+			return nil, err
+		}
+	}
+	for i, file := range files.Images {
+		im, err := file.Image()
+		if err != nil {
+			return nil, err
+		}
+		name := fmt.Sprintf("sample-%d", i+1)
+		images = append(images, teach.GoldenImage{Name: name, Image: im.Data.Bytes(), Reference: reference})
+	}
+	return images, nil
+}
+
+func (s *Service) addWithGolden(
+	ctx context.Context,
+	by inspection.Activation,
+	version string,
+	images []teach.GoldenImage,
+) (none inspection.ModelRef, _ error) {
+	done, err := s.acquireTrainingSlot(ctx)
+	if err != nil {
+		return none, err
+	}
+	defer done()
+	m, err := s.deps.Models.Get(by.Model, version)
+	if err != nil {
+		return none, err
+	}
+	files, err := m.Contents()
+	if err == nil {
+		files, err = s.deps.Worker.RecordGolden(ctx, worker.GoldenTask{Files: files, Images: images})
+	}
+	if err != nil {
+		return none, err
+	}
+	by.To = s.deps.Versions.NextVersion(by.Model)
+	return s.addVersion(ctx, by, files)
+}

@@ -1,0 +1,45 @@
+package worker
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
+)
+
+// goldenReportAt is the lowest score that a golden set expects, as in 'assayd golden'.
+const goldenReportAt = 0.3
+
+// GoldenTask is a request to give a version a new golden set.
+type GoldenTask struct {
+	Files  map[string][]byte // of the version, by path
+	Images []teach.GoldenImage
+}
+
+// RecordGolden returns the files of the version with that set. The error wraps inspection.ErrInvalid if the model or
+// the images do not allow it.
+func (r Runner) RecordGolden(ctx context.Context, t GoldenTask) (map[string][]byte, error) {
+	out, err := run(ctx, request{Config: r.Config, Golden: &t}, nil, nil)
+	return out.Trained.Files, err
+}
+
+func (t *GoldenTask) run(ctx context.Context, cfg teach.Config) (map[string][]byte, error) {
+	dir := filepath.Join(os.TempDir(), "model", "1") // the parent removes the temporary directory
+	if err := teach.WriteFiles(dir, t.Files); err != nil {
+		return nil, err
+	}
+	set, err := teach.RecordGolden(ctx, cfg, dir, goldenReportAt, t.Images, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	manifest, err := models.ParseManifest(models.ManifestFile, set.Manifest)
+	maps.Copy(t.Files, set.Files)
+	maps.DeleteFunc(t.Files, func(name string, _ []byte) bool { return !slices.Contains(manifest.Files(), name) })
+	t.Files[models.ManifestFile] = set.Manifest
+	return t.Files, err
+}

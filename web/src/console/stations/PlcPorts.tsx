@@ -1,0 +1,210 @@
+// Where a station's PLC connects.
+import { useState } from 'react'
+import { apiURL, call } from '../../api/routes.ts'
+import { useApp } from '../../app/context.ts'
+import { texts as consoleTexts } from '../i18n/index.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { Card, Field, Loaded, Note } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup, nameOf, stationQuery } from './api.ts'
+import { texts } from './i18n/index.ts'
+import type { PlcPort, PlcPorts as Ports, Station } from '../../wire.gen.ts'
+
+/** A port as it was when its dialog opened. The index of a new one is the length of the list. */
+interface Change {
+  seen: Ports
+  index: number
+  removes?: boolean
+}
+
+const defaultListen: Record<string, string> = { modbus: '0.0.0.0:502', text: '0.0.0.0:7080' }
+
+export function PlcPorts(props: { station: Station; isAdmin: boolean; onChanged(): void }) {
+  const { station, isAdmin } = props
+  const { operator } = useApp()
+  const text = useTexts(texts).ports
+  const { onlyAdmin } = useTexts(consoleTexts)
+  const ports = useResource(apiURL('/v1/stations/plc', { query: stationQuery(station) }))
+  const [change, setChange] = useState<Change>()
+  const close = () => setChange(undefined)
+  const save = async (reason: string, ...port: PlcPort[]) => {
+    const { seen, index } = change!
+    const body = {
+      ...nameOf(station),
+      ports: seen.ports.toSpliced(index, 1, ...port),
+      base: seen.revision,
+      by: operator,
+      reason,
+    }
+    await call('POST /v1/stations/plc', { body })
+    ports.reload()
+    props.onChanged()
+  }
+  const describe = ({ protocol, listen, unit, node, allow }: PlcPort) => (
+    <>
+      <b>{`${text.protocols[protocol]} · ${listen}`}</b>
+      <p className="muted">
+        {protocol === 'modbus' && `${text.unit} ${unit} · `}
+        {text.served(node, allow.join(', '))}
+      </p>
+    </>
+  )
+  return (
+    <Card title={text.title}>
+      <Loaded from={ports}>
+        {(seen) => (
+          <>
+            {seen.warnings.map((warning) => (
+              <Note key={warning} tone="bad">
+                <span lang="en">{warning}</span>
+              </Note>
+            ))}
+            {seen.fromFile.map((port, i) => (
+              <div key={i} className="station-port">
+                {describe(port)}
+                <p className="muted">{text.fromFile}</p>
+              </div>
+            ))}
+            {seen.ports.map((port, index) => (
+              <div key={index} className="station-port">
+                {describe(port)}
+                {isAdmin && (
+                  <div className="button-row">
+                    <button className="button-secondary" onClick={() => setChange({ seen, index })}>
+                      {text.change}
+                    </button>
+                    <button
+                      className="tool-button"
+                      onClick={() => setChange({ seen, index, removes: true })}
+                    >
+                      {text.remove}
+                    </button>
+                  </div>
+                )}
+              </div>
+            ))}
+            <button
+              className="button-secondary"
+              disabled={!isAdmin || (seen.ports.length === 0 && !inSetup(station))}
+              onClick={() => setChange({ seen, index: seen.ports.length })}
+            >
+              {text.add}
+            </button>
+            {!isAdmin && <p className="muted">{onlyAdmin}</p>}
+            {isAdmin && seen.ports.length === 0 && !inSetup(station) && (
+              <p className="muted">{text.needsSetup}</p>
+            )}
+          </>
+        )}
+      </Loaded>
+      {change?.removes && (
+        <FormDialog
+          title={text.remove}
+          submit={text.remove}
+          withReason
+          onSubmit={(reason) => save(reason)}
+          onClose={close}
+        >
+          <p>{text.removeEffect}</p>
+        </FormDialog>
+      )}
+      {change && !change.removes && <PortDialog {...change} onSave={save} onClose={close} />}
+    </Card>
+  )
+}
+
+function PortDialog(
+  props: Change & { onSave(reason: string, port: PlcPort): Promise<void>; onClose(): void },
+) {
+  const text = useTexts(texts).ports
+  const { nodes, ports } = props.seen
+  const old = ports.at(props.index)
+  const [port, setPort] = useState<PlcPort>(
+    old ?? {
+      node: nodes[0],
+      protocol: 'modbus',
+      listen: defaultListen.modbus,
+      allow: [],
+      unit: 1,
+      lowByteFirst: false,
+      s7Header: false,
+    },
+  )
+  const [allow, setAllow] = useState(port.allow.join(', '))
+  const set = (changed: Partial<PlcPort>) => setPort({ ...port, ...changed })
+  const flag = (key: 'lowByteFirst' | 's7Header') => (
+    <label className="check">
+      <input
+        type="checkbox"
+        checked={port[key]}
+        onChange={(e) => set({ [key]: e.target.checked })}
+      />
+      {text[key]}
+    </label>
+  )
+  const submit = (reason: string) =>
+    props.onSave(reason, { ...port, allow: allow.split(/[\s,;\uff0c]+/).filter(Boolean) })
+  return (
+    <FormDialog
+      title={old ? text.change : text.add}
+      submit={text.open}
+      withReason
+      onSubmit={submit}
+      onClose={props.onClose}
+    >
+      <div className="fields">
+        <Field label={text.protocol}>
+          <select
+            value={port.protocol}
+            onChange={({ target: { value } }) =>
+              set({ protocol: value, listen: defaultListen[value] })
+            }
+          >
+            {Object.entries(text.protocols).map(([value, title]) => (
+              <option key={value} value={value}>
+                {title}
+              </option>
+            ))}
+          </select>
+        </Field>
+        <Field label={text.node}>
+          <select value={port.node} onChange={(e) => set({ node: e.target.value })}>
+            {[...new Set([...nodes, port.node])].map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+        </Field>
+        <Field label={text.listen} hint={text.listenHint}>
+          <input
+            required
+            value={port.listen}
+            onChange={(e) => set({ listen: e.target.value.trim() })}
+          />
+        </Field>
+        {port.protocol === 'modbus' && (
+          <Field label={text.unit}>
+            <input
+              required
+              type="number"
+              min={0}
+              max={255}
+              defaultValue={port.unit}
+              onChange={(e) => set({ unit: Number(e.target.value) })}
+            />
+          </Field>
+        )}
+      </div>
+      <Field label={text.allow} hint={text.allowHint}>
+        <input required value={allow} onChange={(e) => setAllow(e.target.value)} />
+      </Field>
+      {port.protocol === 'modbus' && (
+        <div>
+          {flag('lowByteFirst')}
+          {flag('s7Header')}
+        </div>
+      )}
+      {ports.length === 0 && <Note tone="warning">{text.effect}</Note>}
+    </FormDialog>
+  )
+}

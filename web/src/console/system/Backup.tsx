@@ -1,0 +1,57 @@
+import { Download } from 'lucide-react'
+import { useState } from 'react'
+import { apiURL } from '../../api/routes.ts'
+import type { ViewProps } from '../../app/views.ts'
+import { texts as consoleTexts } from '../i18n/index.ts'
+import { Card, Loaded, Note } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+
+/** The browser's own download shows the progress, and can be cancelled. */
+export function Backup({ identity }: ViewProps) {
+  const text = useTexts(texts).backup
+  const { onlyAdmin } = useTexts(consoleTexts)
+  const [withImages, setWithImages] = useState(true)
+  const status = useResource(identity.role === 'admin' ? apiURL('/v1/status') : undefined)
+  if (identity.role !== 'admin') return <Note tone="neutral">{onlyAdmin}</Note>
+  return (
+    <Loaded from={status}>
+      {({ storage }) =>
+        storage?.sharedDatabase ? (
+          <Note tone="neutral">{text.cluster}</Note>
+        ) : (
+          <>
+            <Card title={text.make}>
+              <p>{text.contents}</p>
+              <label className="check">
+                <input
+                  type="checkbox"
+                  checked={withImages}
+                  onChange={(e) => setWithImages(e.target.checked)}
+                />
+                {text.withImages(Math.ceil(Number(storage?.imageBytes ?? 0) / 1e6))}
+              </label>
+              <Note tone="warning">{text.secret}</Note>
+              <div className="button-row">
+                <a
+                  className="button-primary"
+                  download
+                  href={apiURL('/v1/backup', { query: { without_images: !withImages } })}
+                >
+                  <Download size={16} aria-hidden />
+                  {text.download}
+                </a>
+              </div>
+            </Card>
+            <Card title={text.restore}>
+              <p>{text.restoreHint}</p>
+              <code>assayd restore FILE</code>
+              <p>{text.afterRestore}</p>
+            </Card>
+          </>
+        )
+      }
+    </Loaded>
+  )
+}

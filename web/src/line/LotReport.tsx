@@ -1,0 +1,199 @@
+// One lot on paper: its counts, what has judged it, and what is still open.
+import { Printer } from 'lucide-react'
+import type { ReactNode } from 'react'
+import { call } from '../api/routes.ts'
+import { useApp } from '../app/context.ts'
+import { navigate, type Params } from '../app/route.ts'
+import { parseVerdict } from '../state/item.ts'
+import { Dialog } from '../ui/Dialog.tsx'
+import { usePolled } from '../ui/hooks.ts'
+import { TextPrompt } from '../ui/TextPrompt.tsx'
+import type { ListResultsResponse } from '../wire.gen.ts'
+import { stats } from './api.ts'
+import { Pareto } from './Defects.tsx'
+import {
+  formatCount,
+  formatDateAndClock,
+  formatPercent,
+  inZoneOf,
+  partCount,
+  undecided,
+} from './format.ts'
+import { PlainTable } from './PlainTable.tsx'
+
+/** Milliseconds. */
+const pollInterval = 60_000
+/** The statistics are sums of quarter hours. Milliseconds. */
+const quarterHour = 900_000
+const listedFrames = 200
+
+interface LotName {
+  line: string
+  lot: string
+}
+
+async function loadLot(filter: LotName) {
+  const lot = await call('GET /v1/lot', { query: filter })
+  const times = lot.revisions.flatMap(({ first, last }) => [Date.parse(first!), Date.parse(last!)])
+  // A part counts from its first frame, which may have come before the one that named its lot.
+  const quarter = (at: number, later: number) =>
+    new Date((Math.floor(at / quarterHour) + later) * quarterHour).toISOString()
+  const all = {
+    ...filter,
+    from: quarter(Math.min(...times), -96),
+    to: quarter(Math.max(...times), 1),
+  }
+  const query = { ...filter, page_size: listedFrames }
+  const [counts, classes, { recipes }, held, waiting] = await Promise.all([
+    stats({ ...all, by: 'station' }),
+    stats({ ...all, by: 'class' }),
+    call('GET /v1/recipes'),
+    call('GET /v1/results', { query: { ...query, held: true } }),
+    call('GET /v1/results', { query: { ...query, open: true } }),
+  ])
+  return { ...lot, filter: { ...filter }, counts, classes: classes.groups, recipes, held, waiting }
+}
+
+export function LotReport(name: LotName) {
+  const { t } = useApp()
+  const { value, error } = usePolled(() => loadLot(name), pollInterval, '')
+  const now = value?.counts.now
+  return (
+    <main className="line-view line-lot printable">
+      <div className="line-head">
+        <div className="grow">
+          <h1>{t.lotReport.titleOf(name.lot, name.line)}</h1>
+          <p className="muted">
+            {now
+              ? `${t.statistics.asOf(formatDateAndClock(now))} (UTC${value.counts.to.slice(19).replace('Z', '')})`
+              : !error && t.loading}
+          </p>
+        </div>
+        <button className="tool-button" onClick={() => print()}>
+          <Printer size={17} />
+          <span>{t.statistics.print}</span>
+        </button>
+      </div>
+      {error && (
+        <p className="line-note" role="alert">
+          {value ? t.statistics.stale(error) : error}
+        </p>
+      )}
+      {value && <Sections lot={value} />}
+    </main>
+  )
+}
+
+const Section = ({ title, children }: { title: string; children: ReactNode }) => (
+  <section className="line-card" aria-label={title}>
+    <h2>{title}</h2>
+    {children}
+  </section>
+)
+
+function Sections({ lot }: { lot: Awaited<ReturnType<typeof loadLot>> }) {
+  const { t } = useApp()
+  const { lotReport: text, statistics, verdicts } = t
+  const when = (...times: (string | null | undefined)[]) =>
+    times.flatMap((time) => (time ? inZoneOf(lot.counts.to, time) : [])).join(' – ')
+  const frames = (title: (n: number) => string, { results, totalSize }: ListResultsResponse) => (
+    <Section title={title(totalSize)}>
+      <PlainTable
+        titles={[text.serial, statistics.station, text.time, text.outcome]}
+        rows={results.map(({ frame, key, received, effective }) => [
+          frame?.serial || '–',
+          key.station,
+          when(received),
+          effective?.reason === 'CONTAINED'
+            ? text.contained
+            : verdicts[parseVerdict(effective?.verdict ?? '')],
+        ])}
+      />
+      {results.length < totalSize && <p className="muted">{text.shown(results.length)}</p>}
+    </Section>
+  )
+  return (
+    <>
+      <Section title={text.counts}>
+        <PlainTable
+          titles={[
+            statistics.station,
+            statistics.parts,
+            verdicts.PASS,
+            verdicts.FAIL,
+            statistics.undecidedParts,
+            statistics.firstPass,
+            statistics.afterReview,
+          ]}
+          rows={lot.counts.groups.map((group) => [
+            group.station,
+            ...[partCount(group), group.parts.pass, group.parts.fail, undecided(group)].map(
+              formatCount,
+            ),
+            formatPercent(group.firstPassYield),
+            formatPercent(group.yieldAfterReview),
+          ])}
+        />
+      </Section>
+      <Pareto data={lot} />
+      <Section title={text.revisions}>
+        <PlainTable
+          titles={[statistics.station, text.recipe, text.model, text.frames, text.time]}
+          rows={lot.revisions.map(({ station, recipe, model, frames: count, first, last }) => [
+            station,
+            recipe?.name ? `${recipe.name}, ${t.changes.revision(String(recipe.revision))}` : '–',
+            model?.name ? `${model.name}@${model.version}` : '–',
+            formatCount(count),
+            when(first, last),
+          ])}
+        />
+      </Section>
+      <Section title={text.checks}>
+        {lot.checks.length === 0 && <p className="muted">{text.noChecks}</p>}
+        <PlainTable
+          titles={[statistics.station, text.time, text.outcome, text.suspect]}
+          rows={lot.checks.map(({ station, at, kind, serial, suspect }) => [
+            station,
+            when(at),
+            [text.outcomes[kind] ?? kind, serial].filter(Boolean).join(' · '),
+            when(suspect?.from, suspect?.to) || '–',
+          ])}
+        />
+      </Section>
+      {frames(text.held, lot.held)}
+      {frames(text.waiting, lot.waiting)}
+    </>
+  )
+}
+
+/** Offers the lots of a period, and takes the name of any other. */
+export function LotDialog({ filter, onClose }: { filter: Params; onClose(): void }) {
+  const { t } = useApp()
+  const { line, from, to } = filter
+  const groups =
+    usePolled(() => stats({ line, from, to, by: 'lot' }), pollInterval, '').value?.groups ?? []
+  const open = (lot?: string) => navigate('line', { line, lot })
+  return (
+    <Dialog title={t.lotReport.title} className="line-changes" onClose={onClose}>
+      <TextPrompt
+        label={t.lotReport.lot}
+        initialValue=""
+        submitLabel={t.lotReport.open}
+        maxLength={128}
+        onSubmit={open}
+      />
+      <ul>
+        {groups.toReversed().map(
+          ({ lot }) =>
+            lot && (
+              <li key={lot}>
+                <button className="tool-button" onClick={() => open(lot)}>
+                  {lot}
+                </button>
+              </li>
+            ),
+        )}
+      </ul>
+    </Dialog>
+  )
+}

@@ -1,0 +1,221 @@
+// What a station's operator sees from three metres.
+import { Maximize, X } from 'lucide-react'
+import { previewURL } from '../api/images.ts'
+import { call } from '../api/routes.ts'
+import { useApp } from '../app/context.ts'
+import { href, path, type Route } from '../app/route.ts'
+import { explainVerdict } from '../details/explanation.ts'
+import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
+import { formatCount, partCount } from '../line/format.ts'
+import { useClassLabel } from '../line/useClassLabel.ts'
+import { parseVerdict, regionResults, toReviewItem } from '../state/item.ts'
+import { useElapsed, usePolled } from '../ui/hooks.ts'
+import { Thumbnail } from '../ui/Thumbnail.tsx'
+import { identity, poseOf, toFrame } from '../viewer/pose.ts'
+import type { Recipe, Result } from '../wire.gen.ts'
+import './style.css'
+
+/** Milliseconds. */
+const intervals = { part: 400, shift: 2000, recipes: 60_000 }
+/** An older answer is not shown: a pulled cable causes no error, only silence. Milliseconds. */
+const maxAnswerAge = 4000
+/** How long an answer waits for its image, so that the two change together. Milliseconds. */
+const imageWait = 500
+const imageWidth = 1280
+const shownRejects = 5
+
+interface Place {
+  line: string
+  station: string
+}
+
+const hasImage = (frame?: Result | null): frame is Result =>
+  frame?.image?.state === 'IMAGE_STATE_KEPT'
+
+async function loadLastPart(query: Place) {
+  const asked = performance.now()
+  const part = await call('GET /v1/stations/last-part', { query, timeout: maxAnswerAge })
+  if (hasImage(part.frame)) {
+    const image = new Image()
+    image.src = previewURL(part.frame.id, imageWidth)
+    await Promise.race([
+      image.decode().catch(() => {}),
+      new Promise((go) => setTimeout(go, imageWait)),
+    ])
+  }
+  return { asked, part }
+}
+
+async function loadShift(place: Place) {
+  const { from, total } = await call('GET /v1/stats', { query: { ...place, period: 'shift' } })
+  const { results } = await call('GET /v1/results', {
+    query: {
+      ...place,
+      from,
+      verdict: ['FAIL', 'REVIEW', 'UNDETERMINED'],
+      page_size: 2 * shownRejects,
+    },
+  })
+  return { total, rejects: results.filter(({ master }) => !master).slice(0, shownRejects) }
+}
+
+/** The page at "#run/LINE/STATION". It has no bars, so that it can fill a display. */
+export function RunPage({ route }: { route: Route }) {
+  const { t } = useApp()
+  const [line, ...rest] = route.path.split('/')
+  const station = rest.join('/')
+  return (
+    <main className="run-page">
+      <div className="run-title">
+        <h1>{`${line} / ${station}`}</h1>
+        <button
+          className="tool-button"
+          title={t.run.fullScreen}
+          aria-label={t.run.fullScreen}
+          onClick={() => void document.documentElement.requestFullscreen()}
+        >
+          <Maximize />
+        </button>
+        <a
+          className="tool-button"
+          title={t.run.leave}
+          aria-label={t.run.leave}
+          href={path`#stations/${line}/${station}`}
+        >
+          <X />
+        </a>
+      </div>
+      <RunScreen key={route.path} {...{ line, station }} />
+    </main>
+  )
+}
+
+/** It fills its parent. Give it a new key for another station. */
+export function RunScreen(place: Place) {
+  const { t } = useApp()
+  const last = usePolled(() => loadLastPart(place), intervals.part, '')
+  const shift = usePolled(() => loadShift(place), intervals.shift, '')
+  const age = useElapsed(last.value?.asked ?? 0)
+  const part = last.error || age > maxAnswerAge ? undefined : last.value?.part
+  const frame = part?.frame
+  const ref = last.value?.part.frame?.judgements[0]?.recipe
+  const recipes =
+    usePolled(() => call('GET /v1/recipes'), intervals.recipes, ref?.digest).value?.recipes ?? []
+  const classLabel = useClassLabel(recipes)
+
+  const explain = (result: Result) => {
+    const item = toReviewItem(result)
+    const classes = new Set(item.defects.map((defect) => classLabel(defect.class)))
+    return [...classes].join(', ') || explainVerdict(item, t)
+  }
+  const reason = () => {
+    if (!part) return last.value ? t.run.noNode : (last.error ?? t.loading)
+    if (part.ok) return ''
+    if (part.problem?.code === 'SETUP') return t.run.setup
+    const showsWhy = frame && frame.effective?.verdict !== 'VERDICT_PASS'
+    return part.problem?.code === 'VERDICT' && showsWhy
+      ? explain(frame)
+      : formatProblem(part.problem, t)
+  }
+  const { total, rejects } = (!shift.error && shift.value) || {}
+  const counts = [
+    [t.run.total, total && partCount(total)],
+    [t.run.ok, total?.parts.pass],
+    [t.run.ng, total && partCount(total) - total.parts.pass],
+  ] as const
+
+  return (
+    <section className="run-screen" aria-label={t.run.title}>
+      <div className="run-image">
+        {hasImage(frame) ? (
+          <LastImage
+            key={frame.id}
+            frame={frame}
+            recipe={recipes.find((it) => it.ref.digest === ref?.digest)}
+          />
+        ) : (
+          frame && <p>{t.run.noImage}</p>
+        )}
+      </div>
+      <div className={part?.ok ? 'run-answer ok' : 'run-answer'} title={part?.detail ?? last.error}>
+        <b data-testid="answer" translate="no">
+          {part?.ok ? t.run.ok : t.run.ng}
+        </b>
+        <p>{reason()}</p>
+        <small>
+          {frame && [part.serial, formatDateTime(frame.received!)].filter(Boolean).join(' · ')}
+        </small>
+      </div>
+      <div className="run-rejects">
+        <h2>{t.run.rejects}</h2>
+        {rejects?.length === 0 && <p>{t.run.noRejects}</p>}
+        <ul>
+          {rejects?.map((result) => (
+            <Reject key={result.id} result={result} reason={explain(result)} />
+          ))}
+        </ul>
+      </div>
+      <div className="run-counts">
+        <h2>{t.run.shift}</h2>
+        <dl>
+          {counts.map(([term, n]) => (
+            <div key={term}>
+              <dt>{term}</dt>
+              <dd>{n === undefined ? '–' : formatCount(n)}</dd>
+            </div>
+          ))}
+        </dl>
+      </div>
+    </section>
+  )
+}
+
+function Reject({ result, reason }: { result: Result; reason: string }) {
+  const { language } = useApp()
+  const item = toReviewItem(result)
+  return (
+    <li>
+      <a href={href('results', { id: result.id })} title={reason}>
+        <Thumbnail item={item} box={item.defects[0]?.box} width={256} />
+        <b>{reason}</b>
+        <span>{formatTime(result.received!, language)}</span>
+      </a>
+    </li>
+  )
+}
+
+function LastImage({ frame, recipe }: { frame: Result; recipe?: Recipe }) {
+  const { t } = useApp()
+  const { width, height } = frame.image!
+  const pose = poseOf(frame) ?? identity
+  const outlineOf = (name: string) =>
+    recipe?.regions
+      .find((region) => region.name === name)
+      ?.polygon.map((corner) => toFrame(pose, corner))
+      .map(({ x, y }) => `${x},${y}`)
+      .join(' ')
+  return (
+    <>
+      <img src={previewURL(frame.id, imageWidth)} alt={t.run.image} />
+      <svg className="overlay" viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
+        {regionResults(frame).map(({ name, verdict }) => (
+          <polygon
+            key={name}
+            points={outlineOf(name)}
+            className={`verdict-${parseVerdict(verdict)}`}
+          />
+        ))}
+        {toReviewItem(frame).defects.map(({ box: { x1, y1, x2, y2 }, verdict }, i) => (
+          <rect
+            key={i}
+            x={x1}
+            y={y1}
+            width={x2 - x1}
+            height={y2 - y1}
+            className={`verdict-${verdict}`}
+          />
+        ))}
+      </svg>
+    </>
+  )
+}
