@@ -20,14 +20,25 @@ const (
 	scanPitch = 2
 )
 
+// readBars reads an image as it is, and with a local threshold.
+func (l *library) readBars(im *image.Gray) ([]Symbol, error) {
+	blocks := blocksOf(im)
+	directions := barDirections(blocks)
+	codes, err := l.decodeAll(nil, barVariants(im, directions), l.options[Code128])
+	if err != nil {
+		return nil, err
+	}
+	return l.decodeAll(codes, barVariants(stretched(im, blocks), directions), l.fullSizeBars)
+}
+
 // barVariants yields an image, and copies whose rows cross its bars, each in both polarities. zxing-cpp scans only
 // along rows and columns, and only for dark bars.
-func barVariants(im *image.Gray) iter.Seq[*image.Gray] {
+func barVariants(im *image.Gray, directions []float64) iter.Seq[*image.Gray] {
 	return func(yield func(*image.Gray) bool) {
 		if !yield(im) || !yield(inverted(im)) {
 			return
 		}
-		for _, degrees := range barDirections(im) {
+		for _, degrees := range directions {
 			if math.Abs(math.Remainder(degrees, 90)) <= sameDirection {
 				continue
 			}
@@ -39,17 +50,35 @@ func barVariants(im *image.Gray) iter.Seq[*image.Gray] {
 	}
 }
 
+// block is a square of an image.
+type block struct {
+	area              image.Rectangle // from the image's top left
+	degrees, strength float64         // see blockOrientation
+	greys             greys
+}
+
+// blocksOf measures the blocks of an image, row by row.
+func blocksOf(im *image.Gray) (blocks []block) {
+	for top := 0; top < im.Rect.Dy(); top += blockSide {
+		for left := 0; left < im.Rect.Dx(); left += blockSide {
+			b := block{area: image.Rect(left, top, min(left+blockSide, im.Rect.Dx()), min(top+blockSide, im.Rect.Dy()))}
+			if b.degrees, b.strength = blockOrientation(im, left+1, top+1); b.strength > 0 {
+				b.greys = greysOf(im, b.area)
+			}
+			blocks = append(blocks, b)
+		}
+	}
+	return blocks
+}
+
 // barDirections returns the strongest directions across parallel edges, in degrees clockwise from the x axis. They are
 // the peaks of a histogram in which each coherent block votes for its orientation.
-func barDirections(im *image.Gray) (directions []float64) {
+func barDirections(blocks []block) (directions []float64) {
 	var votes [180]float64
-	for top := 1; top < im.Rect.Dy()-1; top += blockSide {
-		for left := 1; left < im.Rect.Dx()-1; left += blockSide {
-			degrees, strength := blockOrientation(im, left, top)
-			bin := int(math.Round(degrees)) + len(votes)
-			for d := -sameDirection; d <= sameDirection; d++ { // a triangular kernel
-				votes[(bin+d)%len(votes)] += strength * (sameDirection + 1 - math.Abs(float64(d)))
-			}
+	for _, b := range blocks {
+		bin := int(math.Round(b.degrees)) + len(votes)
+		for d := -sameDirection; d <= sameDirection; d++ { // a triangular kernel
+			votes[(bin+d)%len(votes)] += b.strength * (sameDirection + 1 - math.Abs(float64(d)))
 		}
 	}
 	for len(directions) < maxDirections {

@@ -1,7 +1,6 @@
 package code
 
 import (
-	"bytes"
 	"fmt"
 	"image"
 	"iter"
@@ -28,33 +27,31 @@ func Read(im *image.Gray, spec *Spec) ([]Symbol, error) {
 	if err != nil || isTooSmall(im) {
 		return nil, err
 	}
+	options := l.options[spec.Format]
 	switch {
 	case spec.Format == Code128:
-		return l.decodeAll(barVariants(im), spec.Format)
+		return l.readBars(im)
 	case spec.Dotted:
-		if codes, err := l.decodeAll(dottedVariants(im, spec.ModulePx), spec.Format); err != nil || len(codes) > 0 {
+		if codes, err := l.decodeAll(nil, dottedVariants(im, spec.ModulePx), options); err != nil || len(codes) > 0 {
 			return codes, err
 		}
 	}
-	return l.decodeAll(slices.Values([]*image.Gray{im}), spec.Format)
+	return l.decodeAll(nil, slices.Values([]*image.Gray{im}), options)
 }
 
-// decodeAll merges the codes of several variants of an image. It does not stop at the first code, because another
-// variant may show a second one.
-func (l *library) decodeAll(
-	variants iter.Seq[*image.Gray],
-	format Format,
-) (distinct []Symbol, err error) {
+// decodeAll adds the codes of several variants of an image to distinct. It does not stop at the first code, because
+// another variant may show a second one.
+func (l *library) decodeAll(distinct []Symbol, variants iter.Seq[*image.Gray], options uintptr) ([]Symbol, error) {
 	for im := range variants {
 		if isTooSmall(im) {
 			continue
 		}
-		codes, err := l.decode(im, format)
+		codes, err := l.decode(im, options)
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", format, err)
+			return nil, fmt.Errorf("read a code: %w", err)
 		}
 		for _, c := range codes {
-			same := func(known Symbol) bool { return bytes.Equal(known.Data, c.Data) }
+			same := func(known Symbol) bool { return known.Text() == c.Text() }
 			if !slices.ContainsFunc(distinct, same) {
 				distinct = append(distinct, c)
 			}

@@ -1,8 +1,11 @@
 package code
 
 import (
+	"bytes"
 	"errors"
 	"image"
+	"image/png"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -72,6 +75,69 @@ func TestReadsEachDistinctCode(t *testing.T) {
 			if got := texts(t, im, spec); !slices.Equal(got, want) {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
+		}
+	}
+}
+
+func TestReadsBarsOnAnyGround(t *testing.T) {
+	spec := specs["code128"]
+	for _, degrees := range []float64{0, 3, 40, 90} {
+		sin, cos := math.Sincos(degrees * math.Pi / 180)
+		for _, ground := range []byte{0, 60, 85, 110, 200, 255} {
+			im := codetest.Draw(t, 700, 700, markOf(spec, "SN000123", 350, 350, degrees))
+			for i, v := range im.Pix {
+				x := float64(i%700 - 350)
+				y := float64(i/700 - 350)
+				im.Pix[i] = v - v/3
+				if math.Abs(x*cos+y*sin) > 155 || math.Abs(y*cos-x*sin) > 30 {
+					im.Pix[i] = ground
+				}
+			}
+			for _, polarity := range []string{"dark", "light"} {
+				if got := texts(t, im, spec); !slices.Equal(got, []string{"SN000123"}) {
+					t.Errorf("%s bars at %v degrees, ground %d: got %q", polarity, degrees, ground, got)
+				}
+				codetest.Invert(im)
+			}
+		}
+	}
+}
+
+// codetest's encoder has no ECI, so testdata/symbols.py has drawn these.
+func TestTheSerialFollowsWhatASymbolStates(t *testing.T) {
+	for name, want := range map[string]struct{ serial, detail string }{
+		"datamatrix-iso8859-5": {serial: "СН77"},
+		"datamatrix-big5":      {serial: "許000025"}, // its second byte is a backslash
+		"datamatrix-gb2312":    {serial: "序列77"},
+		"datamatrix-gb18030":   {serial: "序𠀀77"},
+		"datamatrix-dmre-gs1":  {serial: "77"},
+		"datamatrix-cp1251":    {detail: "ECI 22"},
+		"qr-utf8":              {serial: "Ж序77"},
+		"qr-shift-jis":         {serial: "ｿ表77"},
+		"qr-two-charsets":      {serial: "ЖΩ"},
+		"qr-kanji":             {serial: "SN-製品"},
+		"qr-hanzi":             {serial: "序列"},
+		"qr-unstated-latin1":   {serial: "ÄÖÜ77"},
+		"qr-unstated-utf8":     {serial: "Ж序77"},
+		"qr-invalid":           {detail: "character set lacks"},
+		"qr-nul":               {detail: "NUL"},
+		"qr-append":            {detail: "one of 2 symbols"},
+	} {
+		data, err := os.ReadFile("testdata/" + name + ".png")
+		if err != nil {
+			t.Fatal(err)
+		}
+		im, err := png.Decode(bytes.NewReader(data))
+		if err != nil {
+			t.Fatal(err)
+		}
+		format, _, _ := strings.Cut(name, "-")
+		spec := Spec{Format: Format(format), HasSerial: true}
+		found, err := Read(im.(*image.Gray), &spec)
+		r := spec.reading(found)
+		if err != nil || r.Serial != want.serial || !strings.Contains(r.Detail, want.detail) ||
+			(r.Fault == inspection.ClassCodeWrong) != (want.serial == "") {
+			t.Errorf("%s: got %+v, %v; want %+v", name, r, err, want)
 		}
 	}
 }

@@ -24,8 +24,9 @@ type toolKeys struct {
 type codeKeys struct {
 	// The symbology. Values: `datamatrix`, `qr`, `code128`. Required.
 	Format string `yaml:"format"`
-	// The whole text must match it. Groups named `serial` and `lot` cut those values out of the text. Values: RE2
-	// regular expression. Default: any text.
+	// The whole text must match it. Groups named `serial` and `lot` cut those values out of the text. The
+	// text follows the code's Kanji mode or ECI: UTF-8, ASCII, ISO 8859, Shift JIS, GB 2312, GB 18030 or Big5. A code
+	// with another ECI is wrong. Values: RE2 regular expression. Default: any text.
 	Pattern string `yaml:"pattern"`
 	// The modules are separate dots, as from a laser or a dot peen marker.
 	Dotted bool `yaml:"dotted"`

@@ -32,10 +32,17 @@ type Spec struct {
 type Symbol struct {
 	Data []byte // the content, with GS (0x1D) for each FNC1 but the first
 	GS1  bool   // the symbology identifier says that Data is a GS1 element string
+
+	stated      string // Data in UTF-8, if the symbol states its character set; U+FFFD stands for invalid bytes
+	unsupported error  // why the content cannot be interpreted
 }
 
-// Text returns the content as UTF-8. Other bytes are taken as ISO 8859-1, the default of all three formats.
+// Text returns the content as UTF-8. Without an ECI or Kanji mode, bytes that are not UTF-8 are taken as ISO 8859-1,
+// the default of all three formats.
 func (c Symbol) Text() string {
+	if c.stated != "" {
+		return c.stated
+	}
 	if utf8.Valid(c.Data) {
 		return string(c.Data)
 	}

@@ -87,6 +87,48 @@ func TestCodeSpecJudge(t *testing.T) {
 	}
 }
 
+func TestAStructuredCodeGivesItsFieldsOrIsWrong(t *testing.T) {
+	const (
+		gs1   = "SN77, GTIN 09521234543213"
+		wrong = ""
+	)
+	expand := strings.NewReplacer("|", "\x1d", "~", "\x1e", "$", "\x04", "@", "09521234543213")
+	for text, want := range map[string]string{
+		"|01@21SN77|10L7":                  gs1,
+		"]d201@21SN77":                     gs1,
+		"01@21SN77":                        gs1,
+		"(01)@(21)SN77(240)7":              gs1,
+		"[)>~05|01@|21SN77~$":              gs1,
+		"https://example.com/01/@/21/SN77": gs1,
+		"HTTP://A.B/c/01/9521234543213/21/S%4E77?17=271231#x": gs1,
+		"[)>~12|MFR 0AB12|SER SN77~$":                         "SN77, 17V 0AB12",
+		"MFR 0AB12/SER SN77":                                  "SN77, 17V 0AB12",
+		"[)>~06|1P100|SSN77$":                                 "SN77, 1P 100",
+		"[)>~07text~06|1P100~06|SSN77~$":                      "SN77, 1P 100",
+
+		"[)>~06|SA~06|SB~$":                 wrong,
+		"[)>~12|SPL 0AB12~$":                wrong,
+		"[)>~07SN77~$":                      wrong,
+		"[)>061P100SSN77":                   wrong,
+		"https://example.com/01/@":          wrong,
+		"https://example.com/01/@/21/SN/77": wrong,
+
+		"https://example.com/01/7": "https://example.com/01/7, ",
+		"01@2177":                  "01095212345432132177, ",
+		"010952123454321421A":      "010952123454321421A, ",
+	} {
+		found := []code.Symbol{{Data: []byte(expand.Replace(text))}}
+		r := spec{Serial: inspection.IdentitySets}.Judge(found, inspection.Identity{}, nil)
+		got := r.Serial + ", " + r.Product.String()
+		if r.Fault == inspection.ClassCodeWrong {
+			got = wrong
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q: %s", text, got, want, r.Detail)
+		}
+	}
+}
+
 func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
 	spec := spec{Serial: inspection.IdentitySets}
 	for second, want := range map[string]string{"A": "A", "B": ""} {
@@ -108,6 +150,8 @@ func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
 func FuzzCodeSpecJudge(f *testing.F) {
 	f.Add([]byte("010401234567890110A\x1d21S7"), true)
 	f.Add([]byte("[)>\x1e06\x1d1TL4\x1dS77\x1e\x04"), false)
+	f.Add([]byte("https://a/01/09521234543213/21/S?10=L"), false)
+	f.Add([]byte("(21)S(10)L"), false)
 	spec := spec{Serial: inspection.IdentitySets, Lot: inspection.IdentitySets}
 	f.Fuzz(func(t *testing.T, data []byte, gs1 bool) {
 		r := spec.Judge([]code.Symbol{{Data: data, GS1: gs1}}, inspection.Identity{}, nil)

@@ -25,6 +25,10 @@ const (
 	version = "3.1.1"
 
 	imageFormatLum = 0x01000000
+	contentTypeGS1 = 3
+	charsetUTF8    = 29
+	// textModePlain adds nothing. The default puts GS1 identifiers in brackets, which the data may contain too.
+	textModePlain = 0
 )
 
 // zxing holds the functions of ZXingC.h. A uintptr is a pointer to one of the library's objects.
@@ -35,32 +39,38 @@ type zxing struct {
 	NewView    func(*byte, int32, int32, int32, uint32, int32, int32) uintptr `c:"ZXing_ImageView_new_checked"`
 	DeleteView func(uintptr)                                                  `c:"ZXing_ImageView_delete"`
 
-	NewOptions func() uintptr                `c:"ZXing_ReaderOptions_new"`
-	SetFormats func(uintptr, *uint32, int32) `c:"ZXing_ReaderOptions_setFormats"`
+	NewOptions   func() uintptr                `c:"ZXing_ReaderOptions_new"`
+	SetFormats   func(uintptr, *uint32, int32) `c:"ZXing_ReaderOptions_setFormats"`
+	SetTextMode  func(uintptr, int32)          `c:"ZXing_ReaderOptions_setTextMode"`
+	SetDownscale func(uintptr, bool)           `c:"ZXing_ReaderOptions_setTryDownscale"`
+	// The C API lacks ReaderOptions::characterSet. Without it the library guesses, and takes "ÄÖÜ" for Shift JIS.
+	SetCharset func(uintptr, uint8) `c:"_ZNR5ZXing13ReaderOptions12characterSetENS_12CharacterSetE"`
 
 	Read          func(uintptr, uintptr) uintptr `c:"ZXing_ReadBarcodes"`
 	Count         func(uintptr) int32            `c:"ZXing_Barcodes_size"`
 	At            func(uintptr, int32) uintptr   `c:"ZXing_Barcodes_at"`
 	DeleteResults func(uintptr)                  `c:"ZXing_Barcodes_delete"`
 	Bytes         func(uintptr, *int32) *byte    `c:"ZXing_Barcode_bytes"`
-	Identifier    func(uintptr) *byte            `c:"ZXing_Barcode_symbologyIdentifier"`
+	BytesECI      func(uintptr, *int32) *byte    `c:"ZXing_Barcode_bytesECI"`
+	HasECI        func(uintptr) bool             `c:"ZXing_Barcode_hasECI"`
+	Text          func(uintptr) *byte            `c:"ZXing_Barcode_text"`
+	ContentType   func(uintptr) int32            `c:"ZXing_Barcode_contentType"`
+	SequenceSize  func(uintptr) int32            `c:"ZXing_Barcode_sequenceSize"`
 }
 
-// formats gives each format its ZXing_BarcodeFormat, and the symbology identifiers that mean GS1. The second of a pair
-// is for a symbol with an ECI.
-var formats = map[Format]struct {
-	id  uint32
-	gs1 [2]string
-}{
-	DataMatrix: {'d' | ' '<<8, [2]string{"]d2", "]d5"}},
-	QR:         {'Q' | '2'<<8, [2]string{"]Q3", "]Q4"}},
-	Code128:    {'C' | ' '<<8, [2]string{"]C1", "]C1"}},
+// formats gives each format its ZXing_BarcodeFormat.
+var formats = map[Format]uint32{
+	DataMatrix: 'd' | ' '<<8,
+	QR:         'Q' | '2'<<8,
+	Code128:    'C' | ' '<<8,
 }
 
 // library is a loaded zxing-cpp. It is never unloaded, and safe for concurrent use.
 type library struct {
 	zxing
 	options map[Format]uintptr
+	// fullSizeBars are options that try no smaller copy. In one, stretched bars can alias into another valid text.
+	fullSizeBars uintptr
 }
 
 // loaded is global because a loaded library is.
@@ -116,15 +126,24 @@ func open(path string) (*library, error) {
 		return nil, fmt.Errorf("%w: codes cannot be read without zxing-cpp %s (%w): install the package assayd, "+
 			"run `make codes`, or name the library in %s", inspection.ErrNotReady, version, err, LibraryEnv)
 	}
-	for format, f := range formats {
-		l.options[format] = l.NewOptions()
-		l.SetFormats(l.options[format], &f.id, 1)
+	for format := range formats {
+		l.options[format] = l.optionsFor(format)
 	}
+	l.fullSizeBars = l.optionsFor(Code128)
+	l.SetDownscale(l.fullSizeBars, false)
 	return l, nil
 }
 
-// decode returns all symbols of a format that the library finds in an image as it is.
-func (l *library) decode(im *image.Gray, format Format) ([]Symbol, error) {
+func (l *library) optionsFor(format Format) uintptr {
+	options := l.NewOptions()
+	l.SetFormats(options, new(formats[format]), 1)
+	l.SetTextMode(options, textModePlain)
+	l.SetCharset(options, charsetUTF8)
+	return options
+}
+
+// decode returns all symbols that the library finds in an image as it is.
+func (l *library) decode(im *image.Gray, options uintptr) ([]Symbol, error) {
 	if len(im.Pix) < im.Stride*im.Rect.Dy() { // the library wants the padding of the last row too
 		im = compact(im)
 	}
@@ -137,7 +156,7 @@ func (l *library) decode(im *image.Gray, format Format) ([]Symbol, error) {
 		return nil, fmt.Errorf("zxing-cpp refuses an image of %d x %d", w, h)
 	}
 	defer l.DeleteView(view)
-	results := l.Read(view, l.options[format])
+	results := l.Read(view, options)
 	if results == 0 {
 		return nil, errors.New("zxing-cpp failed on the image")
 	}
@@ -145,19 +164,32 @@ func (l *library) decode(im *image.Gray, format Format) ([]Symbol, error) {
 
 	codes := make([]Symbol, l.Count(results))
 	for i := range codes {
-		symbol := l.At(results, int32(i))
-		identifier := l.identifier(symbol)
-		gs1 := formats[format].gs1
-		codes[i] = Symbol{Data: l.content(symbol), GS1: identifier == gs1[0] || identifier == gs1[1]}
+		codes[i] = l.symbol(l.At(results, int32(i)))
 	}
 	return codes, nil
 }
 
-// content returns a symbol's bytes. The library's text is ambiguous: it puts GS1 identifiers in brackets, which the
-// data may contain too.
-func (l *library) content(symbol uintptr) []byte {
+// symbol copies one of the library's results.
+func (l *library) symbol(result uintptr) Symbol {
+	c := Symbol{Data: l.content(l.Bytes, result), GS1: l.ContentType(result) == contentTypeGS1}
+	if text := l.text(result); l.HasECI(result) {
+		c.stated = text
+		c.unsupported = checkCharsets(l.content(l.BytesECI, result))
+	} else if hasKanjiMode(c.Data, text) {
+		c.stated = text
+	}
+	switch n := l.SequenceSize(result); {
+	case n > 1:
+		c.unsupported = fmt.Errorf("is one of %d symbols of a structured append: print the message as one", n)
+	case c.unsupported == nil && c.stated != "" && bytes.IndexByte(bytes.TrimRight(c.Data, "\x00"), 0) >= 0:
+		c.unsupported = errors.New("has a NUL within its text: remove it") // the library's text ends there
+	}
+	return c
+}
+
+func (l *library) content(get func(uintptr, *int32) *byte, result uintptr) []byte {
 	var n int32
-	data := l.Bytes(symbol, &n)
+	data := get(result, &n)
 	if data == nil {
 		return nil
 	}
@@ -165,9 +197,8 @@ func (l *library) content(symbol uintptr) []byte {
 	return bytes.Clone(unsafe.Slice(data, n))
 }
 
-// identifier returns a symbol's symbology identifier of ISO/IEC 15424.
-func (l *library) identifier(symbol uintptr) string {
-	text := l.Identifier(symbol)
+func (l *library) text(result uintptr) string {
+	text := l.Text(result)
 	if text == nil {
 		return ""
 	}

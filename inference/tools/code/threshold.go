@@ -1,0 +1,109 @@
+package code
+
+import (
+	"image"
+	"slices"
+)
+
+// minBarContrast is the least range of a block of bars, in grey values. Less is the grain of a surface.
+const minBarContrast = 24
+
+// greys are those of the bars and the spaces in a block. The zero value says that it shows no bars.
+type greys struct{ dark, light int }
+
+// greysOf returns the range of a block, if that shows stripes. One step, such as a label's edge, crosses the middle of
+// the range only once along the block's middle row or column.
+func greysOf(im *image.Gray, block image.Rectangle) (g greys) {
+	g.dark = 255
+	var down []byte
+	for y := block.Min.Y; y < block.Max.Y; y++ {
+		pixels := row(im, y)[block.Min.X:block.Max.X]
+		g.dark = min(g.dark, int(slices.Min(pixels)))
+		g.light = max(g.light, int(slices.Max(pixels)))
+		down = append(down, pixels[len(pixels)/2])
+	}
+	across := row(im, (block.Min.Y+block.Max.Y)/2)[block.Min.X:block.Max.X]
+	if g.light-g.dark < minBarContrast || max(g.crossings(across), g.crossings(down)) < 2 {
+		return greys{}
+	}
+	return g
+}
+
+// crossings counts how often a profile goes from one outer third of the range to the other.
+func (g greys) crossings(profile []byte) int {
+	n := -1
+	last := 1
+	for _, v := range profile {
+		if third := 3 * (int(v) - g.dark) / (g.light - g.dark + 1); third != 1 && third != last {
+			last = third
+			n++
+		}
+	}
+	return n
+}
+
+// stretched maps the greys of the nearest bars to black and white, which is a local threshold. zxing-cpp takes one
+// threshold from a whole row, and that may part the label from its ground. The result is cut to the bars and their
+// quiet zones, and is empty without bars.
+func stretched(im *image.Gray, blocks []block) *image.Gray {
+	columns := (im.Rect.Dx() + blockSide - 1) / blockSide
+	nearest := make([]greys, len(blocks))
+	var queue []int
+	var bars image.Rectangle
+	for i, b := range blocks {
+		if b.greys != (greys{}) {
+			nearest[i] = medianGreys(blocks, around(i, columns, len(blocks)))
+			bars = bars.Union(b.area)
+			queue = append(queue, i)
+		}
+	}
+	if queue == nil {
+		return newGray(0, 0)
+	}
+	bars = bars.Inset(-2*blockSide - max(bars.Dx(), bars.Dy())/4)
+	out := compact(im)
+	for ; len(queue) > 0; queue = queue[1:] { // breadth first
+		g := nearest[queue[0]]
+		g.stretch(out, blocks[queue[0]].area.Intersect(bars))
+		for _, i := range around(queue[0], columns, len(blocks)) {
+			if nearest[i] == (greys{}) {
+				nearest[i] = g
+				queue = append(queue, i)
+			}
+		}
+	}
+	return out.SubImage(bars).(*image.Gray) //nolint:forcetypeassert // that of a Gray is one
+}
+
+// around returns a cell of a grid and its eight neighbours.
+func around(cell, columns, cells int) []int {
+	all := make([]int, 0, 9)
+	for y := max(cell/columns-1, 0); y < min(cell/columns+2, cells/columns); y++ {
+		for x := max(cell%columns-1, 0); x < min(cell%columns+2, columns); x++ {
+			all = append(all, y*columns+x)
+		}
+	}
+	return all
+}
+
+// medianGreys outvotes a block that shows some of the ground, or only the ends of bars.
+func medianGreys(blocks []block, indices []int) greys {
+	var all []greys
+	for _, i := range indices {
+		if g := blocks[i].greys; g != (greys{}) {
+			all = append(all, g)
+		}
+	}
+	slices.SortFunc(all, func(a, b greys) int { return a.light - a.dark - (b.light - b.dark) })
+	return all[len(all)/2]
+}
+
+func (g greys) stretch(im *image.Gray, area image.Rectangle) {
+	gain := 255 << 8 / (g.light - g.dark)
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		pixels := row(im, y)[area.Min.X:area.Max.X]
+		for x, v := range pixels {
+			pixels[x] = byte(min(max((int(v)-g.dark)*gain>>8, 0), 255))
+		}
+	}
+}
