@@ -114,8 +114,8 @@ func (a Area) equal(other Area) bool {
 // Round is the Search.Symmetry of a part that looks alike at every angle. Only its position is found.
 const Round = -1
 
-// MaxSymmetry is the highest Search.Symmetry. A part with more equal poses counts as Round.
-const MaxSymmetry = 8
+// MaxSymmetry is the highest Search.Symmetry. No frame resolves more teeth.
+const MaxSymmetry = 10_000
 
 // Search says how AlignRigid finds a part.
 type Search struct {

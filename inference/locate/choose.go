@@ -178,7 +178,9 @@ func (l *Locator) equivalent(a, b match) bool {
 	if l.spec.Symmetry < 2 || a.mirrored != b.mirrored || !l.samePart(a, b) {
 		return false
 	}
-	const slack = 0.1 // of the turn from one pose to the next
-	turns := turnBetween(a.angle, b.angle) / (2 * math.Pi) * float64(l.spec.Symmetry)
-	return turns > 1-slack && math.Abs(turns-math.Round(turns)) < slack
+	pitch := 2 * math.Pi / float64(l.spec.Symmetry)
+	// A fine pitch is not resolved at the level where poses are scored.
+	slack := max(pitch/10, samePose*scaleOf(l.decisive)/l.radius)
+	turn := turnBetween(a.angle, b.angle)
+	return turn > pitch-slack && math.Abs(math.Remainder(turn, pitch)) < slack
 }

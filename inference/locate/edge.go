@@ -11,7 +11,8 @@ const (
 	minStrength = 8
 	// minRelativeStrength leaves out the edges that are much fainter than a pattern's strongest: grain and shading.
 	minRelativeStrength = 0.2
-	// minContrast is the share of its strength in the template that an edge must have in the frame.
+	// minContrast is the share of its strength in the template that an edge must have in the frame. See also
+	// raster.faded.
 	minContrast = 0.3
 	// maxSkew is the tangent of the most by which an edge's direction may differ: 31 degrees.
 	maxSkew = 0.6
@@ -51,7 +52,7 @@ func (r *raster) probe(e edge) (offset float64, found bool) {
 		before := profile[i] - profile[i-2]
 		rise := profile[i+1] - profile[i-1]
 		after := profile[i+2] - profile[i]
-		if rise < minContrast*e.strength || rise < before || rise <= after {
+		if rise < r.lowered(minContrast*e.strength) || rise < before || rise <= after {
 			continue
 		}
 		offset = float64(step) + (before-after)/(2*(before-2*rise+after))

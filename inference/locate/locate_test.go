@@ -5,6 +5,7 @@ package locate
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"image"
 	"math"
 	"math/rand/v2"
@@ -147,6 +148,67 @@ func TestASymmetricPartNeedsARangeOrItsSymmetry(t *testing.T) {
 			distance(at, inspection.Point{X: 110, Y: 95}) > 0.3 {
 			t.Errorf("%s: got %v at %v, %v; want %v degrees", c.name, pose.Angle, at, err, c.want)
 		}
+	}
+}
+
+func TestAGearIsLocatedWithAnyNumberOfTeeth(t *testing.T) {
+	for _, teeth := range []int{9, 12, 17, 31, 48, 67, 120} {
+		gear := func(x, y float64) float64 {
+			outline := 150 + math.Copysign(160/float64(teeth), math.Cos(float64(teeth)*math.Atan2(y, x)))
+			if r := math.Hypot(x, y); r < 40 || r > outline {
+				return 0
+			}
+			return 180
+		}
+		at := func(p inspection.Pose) scene { return scene{w: 360, h: 360, part: gear, poses: []inspection.Pose{p}} }
+		ref := inspection.ReferenceSpec{
+			Templates: templateOf(t, at(inspection.Pose{X: 180, Y: 180})),
+			Align:     inspection.AlignRigid,
+			Search:    inspection.Search{MaxAngleDeg: 180, MinScore: 0.6, Symmetry: teeth},
+		}
+		if turns := Turns(ref.Search); turns > 64 || teeth%turns != 0 {
+			t.Errorf("%d teeth get %d turned copies", teeth, turns)
+		}
+		cutter := cutterFor(t, ref)
+		for _, angle := range []float64{7, 13, 100, 180 / float64(teeth)} {
+			frame := at(inspection.Pose{X: 183.3, Y: 178, Angle: angle}).image(t)
+			_, pose, err := cutter.Crops(frame, "top", image.Rect(170, 170, 190, 190))
+			off := distance(pose.ToFrame(inspection.Point{X: 180, Y: 180}), inspection.Point{X: 183.3, Y: 178})
+			turn := math.Remainder(pose.Angle-angle, 360/float64(teeth))
+			if err != nil || off > 0.5 || math.Abs(turn) > 0.3 {
+				t.Errorf("%d teeth at %.1f degrees: off by %.2f px and %.2f degrees, %v", teeth, angle, off, turn, err)
+			}
+		}
+	}
+}
+
+func TestAFaintPartIsLocatedOrItsContrastIsNamed(t *testing.T) {
+	cutter := cutterFor(t, reference(t, keyed(plate)))
+	for _, pose := range randomPoses(6, 8) {
+		s := sceneOf(keyed(plate), pose)
+		for _, s.gain = range []float64{0.4, 0.33, 0.3, 0.2, 0.17} {
+			_, got, err := cutter.Crops(s.image(t), "top")
+			off := distance(got.ToFrame(middle), inspection.Point{X: pose.X, Y: pose.Y})
+			if err != nil || off > 0.3 || math.Abs(math.Remainder(got.Angle-pose.Angle, 360)) > 0.3 {
+				t.Errorf("contrast %v, pose %v: got %v, %v", s.gain, pose, got, err)
+			}
+		}
+		s.gain = 0.125
+		wantLocated(t, "too faint", cutter, s, "its contrast is 1")
+		s.gain = 0.058
+		wantLocated(t, "barely visible", cutter, s, "its contrast is 5 %")
+	}
+}
+
+func TestATexturedBeltIsNoFaintPart(t *testing.T) {
+	ref := reference(t, keyed(plate))
+	ref.MinScore = 0.4
+	cutter := cutterFor(t, ref)
+	for grain := 1; grain < 12; grain++ {
+		s := scene{w: 400, h: 300, belt: func(x, y float64) float64 {
+			return 40 + float64(rand.NewPCG(uint64(int(x)/grain), uint64(int(y)/grain)).Uint64()%24)
+		}}
+		wantLocated(t, fmt.Sprint("grain ", grain), cutter, s, "nothing matches")
 	}
 }
 

@@ -153,13 +153,16 @@ func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 
 // Locate returns the pose of the part in a frame that was decoded in full. The error wraps inspection.ErrNotLocated,
 // and tells an operator why: no match, two equally good poses, two parts, a flipped part, a pose beyond the range, a
-// mask that leaves the frame, a wrong size, or a further object.
+// mask that leaves the frame, too little contrast, a wrong size, or a further object.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
-	matches := l.search(s, rasterOf(frame))
+	matches, err := l.searchAtAnyContrast(s, rasterOf(frame))
 	defer func() { s.frame[0] = raster{} }() // it may have borrowed the frame's bytes
-	best, err := l.choose(matches, image.Pt(frame.Width(), frame.Height()))
+	var best match
+	if err == nil {
+		best, err = l.choose(matches, image.Pt(frame.Width(), frame.Height()))
+	}
 	if err == nil {
 		best = l.polish(s.frame, best)
 		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(s.frame, best))

@@ -141,7 +141,7 @@ func (b *belt) measureBelt() {
 	b.measureRim()
 	border := slices.DeleteFunc(borderOf(b.w, b.h), func(i int) bool { return b.difference(i) > b.noise })
 	if float64(len(border)) < b.length/2 {
-		b.grey, b.noise = medianAndNoise(b.histogram[:])
+		b.grey, b.noise = b.medianAndNoise(b.histogram[:])
 	}
 }
 
@@ -156,11 +156,11 @@ func (b *belt) measureRim() {
 	for _, i := range b.rim {
 		around[b.pix[i]]++
 	}
-	b.grey, b.noise = medianAndNoise(around[:])
+	b.grey, b.noise = b.medianAndNoise(around[:])
 }
 
 // medianAndNoise takes the noise from the nearer quartile, since objects may fill the other.
-func medianAndNoise(histogram []int) (median, noise float64) {
+func (b *belt) medianAndNoise(histogram []int) (median, noise float64) {
 	sums := slices.Clone(histogram)
 	for v := 1; v < len(sums); v++ {
 		sums[v] += sums[v-1]
@@ -169,7 +169,7 @@ func medianAndNoise(histogram []int) (median, noise float64) {
 		return float64(slices.IndexFunc(sums, func(sum int) bool { return 4*sum >= k*sums[len(sums)-1] }))
 	}
 	median = quartile(2)
-	return median, max(minStrength, 2*min(median-quartile(1), quartile(3)-median))
+	return median, max(b.lowered(minStrength), 2*min(median-quartile(1), quartile(3)-median))
 }
 
 func (b *belt) difference(cell int) float64 { return math.Abs(float64(b.pix[cell]) - b.grey) }
@@ -192,7 +192,7 @@ func (b *belt) measurePart(covered []int) {
 	for _, i := range b.part {
 		tint += b.frame[0].tint(b.centreOf(i), plain) / float64(len(b.part))
 	}
-	b.tinted = tint > 2*minTint
+	b.tinted = tint > b.lowered(2*minTint)
 }
 
 // centreOf returns the centroid of cells, in px of the frame.
@@ -405,7 +405,7 @@ func (b *belt) hasPartsShape(piece []int) bool {
 func (b *belt) sharpness(inner, outer int) (share float64) {
 	const samples, sixth = 12, 2
 	step := float64(b.pix[inner]) - float64(b.pix[outer])
-	if math.Abs(step) < minStrength {
+	if math.Abs(step) < b.lowered(minStrength) {
 		return 0
 	}
 	level := max(b.level-2, 0)

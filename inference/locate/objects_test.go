@@ -135,7 +135,9 @@ func TestAShadowIsNoObject(t *testing.T) {
 		check := func(name string, darker drawing, want string) {
 			s := besideAPlate(func(x, y float64) float64 { return c.belt * (1 - darker(x, y)) })
 			s.part = part
-			wantLocated(t, fmt.Sprint(name, c), cutter, s, want)
+			for _, s.gain = range []float64{1, 0.2} {
+				wantLocated(t, fmt.Sprint(name, c, s.gain), cutter, s, want)
+			}
 		}
 		check("hard", block(200, 30, 280, 90, 0.4), "")
 		check("over most of the belt", block(160, 0, 360, 180, 0.4), "")

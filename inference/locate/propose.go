@@ -33,12 +33,21 @@ type Proposal struct {
 	Scattered bool
 }
 
-// Turns returns how many turned copies of a crop show what a located frame may show, the crop itself included.
+// roundTurns is the number of turned copies of a round part. A proposal calls a part with more equal poses round.
+const roundTurns = 8
+
+// Turns returns how many turned copies of a crop show what a located frame may show, the crop itself included. It
+// divides the symmetry, and is at most 64.
 func Turns(search inspection.Search) int {
+	const most = 64 // that a model's manifest may state
 	if search.Symmetry == inspection.Round {
-		return inspection.MaxSymmetry
+		return roundTurns
 	}
-	return max(search.Symmetry, 1)
+	turns := min(max(search.Symmetry, 1), most)
+	for search.Symmetry%turns != 0 {
+		turns--
+	}
+	return turns
 }
 
 // Propose finds a template, patterns and a mask with which nearly all images of the sample are located.

@@ -13,8 +13,12 @@ import (
 type raster struct {
 	pix     []byte
 	w, h, c int
-	rgb     bool // red comes first, not blue
+	rgb     bool    // red comes first, not blue
+	faded   float64 // the share, 0..1, of the template's contrast that the part lacks
 }
+
+// lowered scales a threshold in grey values to the part's contrast.
+func (r *raster) lowered(threshold float64) float64 { return threshold * (1 - r.faded) }
 
 func rasterOf(p *imaging.Image) raster {
 	return raster{pix: p.Bytes(), w: p.Width(), h: p.Height(), c: p.Channels(), rgb: p.IsRGB()}
@@ -104,7 +108,7 @@ func (r *raster) gradient(x, y int) (gx, gy float64) {
 
 // paddedGrey returns a grey copy whose sides are multiples of n px. The border repeats.
 func (r *raster) paddedGrey(n int) raster {
-	out := raster{w: (r.w + n - 1) / n * n, h: (r.h + n - 1) / n * n, c: 1}
+	out := raster{w: (r.w + n - 1) / n * n, h: (r.h + n - 1) / n * n, c: 1, faded: r.faded}
 	out.pix = make([]byte, out.w*out.h)
 	for y := range out.h {
 		for x := range out.w {
@@ -137,6 +141,7 @@ func (r *raster) halve(src *raster) {
 	r.w = src.w / 2
 	r.h = src.h / 2
 	r.c = 1
+	r.faded = src.faded
 	r.pix = slices.Grow(r.pix[:0], r.w*r.h)[:r.w*r.h]
 	stride := src.w * src.c
 	for y := range r.h {

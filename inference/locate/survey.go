@@ -257,7 +257,7 @@ func (s *survey) findSymmetry() {
 		counts = append(counts, count)
 	}
 	s.equal = max(int(quantile(counts, 0.75)), 2)
-	if s.equal > inspection.MaxSymmetry {
+	if s.equal > roundTurns {
 		s.equal = inspection.Round
 	}
 	s.axis = centreOf(s.part)

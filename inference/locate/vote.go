@@ -63,6 +63,9 @@ func (b *ballot) collect(s *shape, frame *raster) {
 		far = max(far, math.Hypot(e.x, e.y))
 	}
 	least := minContrast * quantile(strengths, 0.25) // the faintest voters would let the belt's texture vote
+	if frame.faded > 0 {
+		least = min(least, max(frame.lowered(least), frame.texture()))
+	}
 	for d := range b.edges {
 		b.edges[d] = b.edges[d][:0]
 	}
@@ -87,6 +90,24 @@ func (b *ballot) collect(s *shape, frame *raster) {
 			edges[i] = int32((int(at)/frame.w-b.area.Min.Y)*b.area.Dx() + int(at)%frame.w - b.area.Min.X)
 		}
 	}
+}
+
+// texture returns the gradient that only a few parts' worth of pixels reach. As a threshold, it bounds the time that
+// the votes of an empty belt take.
+func (r *raster) texture() float64 {
+	const few = 4096
+	var histogram [256]int
+	for y := range r.h {
+		for x := range r.w {
+			gx, gy := r.gradient(x, y)
+			histogram[min(int(math.Sqrt(gx*gx+gy*gy)), len(histogram)-1)]++
+		}
+	}
+	level := len(histogram) - 1
+	for n := histogram[level]; level > 0 && n <= few; n += histogram[level] {
+		level--
+	}
+	return float64(level + 1)
 }
 
 // isFlank reports whether a pixel with this gradient is beside an edge that is over twice as steep.

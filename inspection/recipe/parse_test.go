@@ -412,7 +412,7 @@ func TestParseFaults(t *testing.T) {
 		},
 		{"mask without rigid", with("reference: {mask: []}"), "no part is located with align: none"},
 		{"margin without mask", with("reference: {align: rigid, mask_margin_px: 3}"), "reference.mask: it is missing"},
-		{"symmetry", with("reference: {align: rigid, symmetry: 9}"), "the number of poses that look alike, or round"},
+		{"symmetry", with("reference: {align: rigid, symmetry: 0}"), "the number of poses that look alike"},
 		{
 			"pattern",
 			with("reference: {align: rigid, patterns: [{box: [9, 0, 1, 5]}]}"),

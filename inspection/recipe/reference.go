@@ -87,7 +87,7 @@ func (d *recipeParser) rigid() {
 		return
 	}
 	spec.Symmetry = d.ref.integer("symmetry", 1, inspection.MaxSymmetry, 0,
-		"write the number of poses that look alike, or round")
+		"write the number of poses that look alike, such as a gear's teeth, or round for a smooth disc")
 }
 
 // areas reads a list of boxes and polygons.

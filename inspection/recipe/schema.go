@@ -95,8 +95,8 @@ type referenceKeys struct {
 	MaxAngleDeg float64 `yaml:"max_angle_deg"`
 	// The share of the patterns' edges that a match must find. Values: 0.4 to 1. Default: 0.6.
 	MinScore float64 `yaml:"min_score"`
-	// How many poses in a full turn look alike. `round`: only the position is found. Values: 1 to 8, or `round`.
-	// Default: 1.
+	// How many poses in a full turn look alike, such as a gear's number of teeth. `round`: all do, and only the
+	// position is found. Values: 1 to 10000, or `round`. Default: 1.
 	Symmetry any `yaml:"symmetry"`
 	// The areas whose edges are searched for, in px of the template. Each weighs the same. Default: the whole part.
 	Patterns []areaKeys `yaml:"patterns"`

@@ -163,7 +163,7 @@ function Purpose({ region, image }: { region: Path; image?: Size }) {
   )
 }
 
-const symmetries = ['2', '3', '4', '5', '6', '7', '8']
+const symmetries = Array.from({ length: 119 }, (_, i) => String(i + 2))
 
 export function LocatorSettings() {
   const text = useTexts(texts)
