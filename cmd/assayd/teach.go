@@ -42,6 +42,8 @@ type teachFlags struct {
 	tool      string
 	align     string
 
+	warn func(string) // about the levels; may be nil
+
 	grade       string
 	size        int
 	cycleTime   time.Duration
@@ -314,6 +316,11 @@ func shellQuote(path string) string {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
+
+// warnOnce prints the first warning about the levels.
+func warnOnce(out io.Writer) func(string) {
+	return formats.WarnOnce(func(message string, _ ...any) { fmt.Fprintf(out, "Warning: %s.\n", message) })
 }
 
 // parseLevels reads --levels.

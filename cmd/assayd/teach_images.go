@@ -39,6 +39,7 @@ func (t teachFlags) listImages(paths []string) (goodImages, error) {
 			NoSerial:  true,
 			Recursive: t.recursive,
 			Levels:    levels,
+			Warn:      t.warn,
 		}
 		if info, err := os.Stat(path); err == nil && !info.IsDir() {
 			cfg.Files = []string{path}

@@ -99,6 +99,7 @@ func (t teachFlags) readLabelled(
 	out io.Writer,
 	paths []string,
 ) (good goodImages, defects []teach.DefectImage, err error) {
+	t.warn = warnOnce(out)
 	var goodPaths []string
 	var skipped []files.SkippedFile
 	counts := map[string]int{} // of the defective images, by folder

@@ -81,6 +81,7 @@ func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Con
 		return err
 	}
 	names := slices.Sorted(maps.Keys(versions))
+	t.warn = warnOnce(out)
 	set, err := t.cutFolders(ctx, r, names, dirs)
 	if err != nil {
 		return err
@@ -160,7 +161,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 		}
 		set.skipped = append(set.skipped, loose...)
 		for _, f := range folders {
-			cfg := files.FolderConfig{Dir: f.dir, NoSerial: true, Recursive: true, Levels: levels}
+			cfg := files.FolderConfig{Dir: f.dir, NoSerial: true, Recursive: true, Levels: levels, Warn: t.warn}
 			if err := set.readFolder(ctx, cfg, f.class); err != nil {
 				return nil, err
 			}

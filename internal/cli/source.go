@@ -111,6 +111,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 			return nil, fmt.Errorf("%w: --levels: %w", usage.Err, err)
 		}
 	}
+	warn := formats.WarnOnce(log.Warn)
 	openOnce := func() (camera.Source, error) {
 		switch {
 		case f.Watch != "":
@@ -137,6 +138,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 			Recursive: f.recursive,
 			NoSerial:  f.NoSerial,
 			Levels:    levels,
+			Warn:      warn,
 		}
 		if info, err := os.Stat(args[0]); len(args) == 1 && (err != nil || info.IsDir()) {
 			cfg.Dir = args[0]

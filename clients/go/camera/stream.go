@@ -196,7 +196,7 @@ func (s *Stream) send(
 				frame,
 				since,
 				reasonTooLarge,
-				fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise MaxBytes",
+				fmt.Errorf("%w: %d bytes, the stream keeps at most %d: raise that limit (keep_bytes)",
 					inspection.ErrImageTooLarge, size, s.cfg.MaxBytes),
 			), nil
 		case !full:

@@ -742,7 +742,7 @@ func TestStreamConfigValidate(t *testing.T) {
 	cfg.Fallback = inspection.Pass
 	cfg.MaxFrames = 0
 	_, err := NewStream(cfg, nil)
-	for _, field := range []string{"Addrs", "Line", "Station", "Camera", "Session", "Fallback", "MaxFrames"} {
+	for _, field := range []string{"Addrs", "Line", "Station", "Camera", "Session", "Fallback", "0 frames"} {
 		if err == nil || !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), field) {
 			t.Errorf("got %v, want ErrInvalid that names %s", err, field)
 		}

@@ -114,8 +114,8 @@ func (c StreamConfig) Validate() error {
 		_, err := ulid.ParseStrict(c.Session)
 		require(err == nil, "Session %q is no ULID: leave it empty", c.Session)
 	}
-	require(c.MaxFrames > 0, "MaxFrames is %d: give at least 1", c.MaxFrames)
-	require(c.MaxBytes > 0, "MaxBytes is %d: give at least the bytes of one image", c.MaxBytes)
+	require(c.MaxFrames > 0, "the stream may keep %d frames: give at least 1", c.MaxFrames)
+	require(c.MaxBytes > 0, "the stream may keep %d bytes: give at least the bytes of one image", c.MaxBytes)
 	require(int(c.Policy) < len(policyNames), "Policy is %s: use Block, DropOldest or DropNewest", c.Policy)
 	require(c.Fallback.FallbackVerdict(), "Fallback is %s: use FAIL, REVIEW or UNDETERMINED, nobody judged such a part",
 		c.Fallback)

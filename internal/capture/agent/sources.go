@@ -254,7 +254,9 @@ type Watch struct {
 	RowOrder files.RowOrder `yaml:"row_order"`
 	// The file's name is not the serial.
 	NoSerial bool `yaml:"no_serial"`
-	// Black and white of images with more than 8 bits, such as `"0:4095"`. Default: such images are refused.
+	// Black and white of images with more than 8 bits, such as `"0:4095"`. A height map may add the value of a
+	// missing height, and the share of them above which it is refused (else 50 %):
+	// `"-2.5:8:missing=-9999:max_missing=20%"`. Default: such images are refused.
 	Levels string `yaml:"levels"`
 	// The time between two polls of the folder. Default: `200ms`.
 	Poll time.Duration `yaml:"poll"`

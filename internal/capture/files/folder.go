@@ -38,6 +38,8 @@ type FolderConfig struct {
 	// Levels maps samples of more than 8 bits to 8; a CSV may give each image its own. Without them such an image is
 	// an ErrAcquisition.
 	Levels formats.Levels
+	// Warn is that of formats.Options.
+	Warn func(message string)
 }
 
 // Folder is a Source of the image files in a folder, except hidden ones. They come in natural order (board2 before
@@ -48,6 +50,7 @@ type Folder struct {
 	dir      string
 	maxBytes int64
 	levels   formats.Levels
+	warn     func(string)
 	items    []folderItem
 	skipped  []SkippedFile
 	next     int
@@ -71,7 +74,7 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Folder{dir: cfg.Dir, maxBytes: maxBytes, levels: cfg.Levels}
+	f := &Folder{dir: cfg.Dir, maxBytes: maxBytes, levels: cfg.Levels, warn: cfg.Warn}
 	if len(cfg.Files) > 0 {
 		if err := f.addFiles(cfg); err != nil {
 			return nil, err
@@ -281,7 +284,7 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 	// an old file must not pass for a new measurement
 	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
 	acq.Frame.Image, err = formats.Read(data,
-		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes})
+		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes, Warn: f.warn})
 	if err != nil {
 		acq.Frame.Image = inspection.Image{}
 		return acq, f.itemError(item, err)

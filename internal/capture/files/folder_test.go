@@ -213,7 +213,7 @@ func TestFolderReportsBadFileAndContinues(t *testing.T) {
 	}{
 		{inspection.ErrImage, []string{"1.jpg", "GIF is not read", "write PNG"}},
 		{inspection.ErrImage, []string{"2.jpg", "empty"}},
-		{inspection.ErrImageTooLarge, []string{"3.jpg", "MaxBytes", "4000"}},
+		{inspection.ErrImageTooLarge, []string{"3.jpg", "max_bytes", "4000"}},
 		{fs.ErrNotExist, []string{"4.jpg"}},
 		{camera.ErrAcquisition, []string{"7.jpg", "not a regular file"}},
 		{inspection.ErrInvalid, []string{"xxx", "serial", "rename"}},
@@ -241,7 +241,7 @@ func TestFolderThatCannotBeOpened(t *testing.T) {
 		{FolderConfig{Dir: file}, inspection.ErrInvalid, []string{file, "not a folder"}},
 		{FolderConfig{Dir: t.TempDir()}, inspection.ErrNotFound, []string{"no images", "--recursive"}},
 		{FolderConfig{Dir: filepath.Dir(file), CSV: "no.csv"}, fs.ErrNotExist, []string{"no.csv"}},
-		{FolderConfig{Dir: filepath.Dir(file), MaxBytes: -1}, inspection.ErrInvalid, []string{"MaxBytes"}},
+		{FolderConfig{Dir: filepath.Dir(file), MaxBytes: -1}, inspection.ErrInvalid, []string{"max_bytes"}},
 	} {
 		_, err := NewFolder(c.cfg)
 		wantError(t, err, c.kind, c.words...)

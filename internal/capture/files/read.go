@@ -86,8 +86,8 @@ func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
 var errChanged = errors.New("the file changed while it was read")
 
 func tooLarge(size, limit int64) error {
-	return fmt.Errorf("%w: %d bytes, the limit is %d: raise MaxBytes here and the node's limit, or compress the image",
-		inspection.ErrImageTooLarge, size, limit)
+	return fmt.Errorf("%w: %d bytes, the limit is %d: compress the image, "+
+		"or raise the agent's watch.max_bytes and the node's limit", inspection.ErrImageTooLarge, size, limit)
 }
 
 // sameFile reports whether two FileInfos have the same identity, size and modification time.
@@ -106,7 +106,7 @@ func withoutPath(err error) error {
 
 func checkMaxBytes(n int64) (int64, error) {
 	if n < 0 {
-		return 0, fmt.Errorf("%w: MaxBytes is %d: use a number of bytes above 0, or 0 for %d",
+		return 0, fmt.Errorf("%w: max_bytes is %d: use a number of bytes above 0, or 0 for %d",
 			inspection.ErrInvalid, n, int64(DefaultMaxBytes))
 	}
 	if n == 0 {

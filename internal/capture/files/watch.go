@@ -77,6 +77,7 @@ type WatchConfig struct {
 type Watch struct {
 	cfg        WatchConfig
 	log        *slog.Logger
+	warnLevels func(string)
 	lastScan   time.Time
 	lastSeen   time.Time // of the last successful scan
 	unreadable bool      // the last scan failed
@@ -168,6 +169,7 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 		inFlight: map[uint64]*inFlightFile{},
 		last:     map[string]*inFlightFile{},
 	}
+	w.warnLevels = formats.WarnOnce(log.Warn)
 	if err := w.makeFolders(); err != nil {
 		return nil, err
 	}

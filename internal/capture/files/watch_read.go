@@ -73,7 +73,8 @@ func (w *Watch) decode(
 		return inspection.Image{}, readErr
 	}
 	image, err := w.parseImage(data, row)
-	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
+	parsed := err == nil || errors.Is(err, errPermanent) // zeros that are yet to be written may count as missing heights
+	if parsed && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
 		return inspection.Image{}, errTrailingZeros
 	}
 	return image, err
@@ -220,7 +221,7 @@ func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) 
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
 	}
 	image, err := formats.Read(data,
-		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes})
+		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes, Warn: w.warnLevels})
 	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
 		err = &permanentError{err}
 	}

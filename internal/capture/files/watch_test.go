@@ -366,7 +366,7 @@ func TestWatchRejectsFileWithReason(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one: a file over the limit fails as soon as it is stable", bad)
 	}
-	wantError(t, bad[0], camera.ErrAcquisition, "large.jpg", "2001 bytes", "MaxBytes")
+	wantError(t, bad[0], camera.ErrAcquisition, "large.jpg", "2001 bytes", "max_bytes")
 	_, bad = b.step() // text.png since 5 s
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about text.png", bad)
@@ -639,7 +639,7 @@ func TestWatchThatCannotBeOpened(t *testing.T) {
 		{WatchConfig{Dir: filepath.Dir(file)}, syscall.ENOTDIR, []string{ProcessedDir, "give this user the right"}},
 		{WatchConfig{Dir: t.TempDir(), Poll: -1}, inspection.ErrInvalid, []string{"Poll"}},
 		{WatchConfig{Dir: t.TempDir(), GiveUp: -1}, inspection.ErrInvalid, []string{"GiveUp"}},
-		{WatchConfig{Dir: t.TempDir(), MaxBytes: -1}, inspection.ErrInvalid, []string{"MaxBytes"}},
+		{WatchConfig{Dir: t.TempDir(), MaxBytes: -1}, inspection.ErrInvalid, []string{"max_bytes"}},
 	} {
 		_, err := NewWatch(c.cfg, slog.New(slog.DiscardHandler))
 		wantError(t, err, c.kind, c.words...)

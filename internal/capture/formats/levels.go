@@ -1,54 +1,151 @@
 package formats
 
 import (
-	"errors"
+	"bytes"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
 // Levels say which sample values are black and white, so that samples of more than 8 bits become 8: the same for every
 // image, whatever it shows. The zero value states none.
-type Levels struct{ Black, White int }
+//
+// An image is a height map if its samples are signed or floating point, or if a value is stated as missing. Missing
+// heights then become 0, and real ones 1 to 255. NaN and infinities are always missing.
+type Levels struct {
+	Black, White float64
 
-// ParseLevels reads BLACK:WHITE, such as 0:4095 for a camera of 12 bits.
+	heights    bool
+	missing    float64 // if heights; NaN: no further value
+	maxMissing float64 // per cent of the samples
+}
+
+// defaultMaxMissing keeps a sensor that saw next to nothing from giving a black image, which a model may pass.
+const defaultMaxMissing = 50
+
+// ParseLevels reads BLACK:WHITE[:missing=VALUE][:max_missing=PERCENT%], such as 0:4095 for a camera of 12 bits. The
+// error wraps inspection.ErrInvalid.
 func ParseLevels(s string) (Levels, error) {
-	black, white, ok := strings.Cut(s, ":")
-	b, err := strconv.Atoi(black)
-	w, err2 := strconv.Atoi(white)
-	l := Levels{b, w}
-	if !ok || errors.Join(err, err2) != nil || b < 0 || w <= b || w > 65535 {
-		return Levels{}, fmt.Errorf(
-			"%w: levels %q: write the sample values of black and white, 0:65535 at most, "+
-				"such as 0:4095 for a camera of 12 bits",
-			inspection.ErrInvalid,
-			s,
-		)
+	l := Levels{maxMissing: defaultMaxMissing}
+	fields := strings.Split(s, ":")
+	valid := len(fields) >= 2
+	number := func(text string) float64 {
+		v, err := strconv.ParseFloat(text, 64)
+		valid = valid && err == nil
+		return v
 	}
-	return l, nil
+	for i, field := range fields {
+		switch key, value, _ := strings.Cut(field, "="); {
+		case i == 0:
+			l.Black = number(field)
+		case i == 1:
+			l.White = number(field)
+		case key == "missing":
+			l = l.forHeights(number(value))
+		case key == "max_missing" && strings.HasSuffix(value, "%"):
+			l.maxMissing = number(strings.TrimSuffix(value, "%"))
+		default:
+			valid = false
+		}
+	}
+	if span := l.White - l.Black; valid && span > 0 && span < math.Inf(1) && l.maxMissing >= 0 && l.maxMissing <= 100 {
+		return l, nil
+	}
+	return Levels{}, fmt.Errorf("%w: levels %q: write the sample values of black and white, %s",
+		inspection.ErrInvalid, s, levelsExamples)
+}
+
+const levelsExamples = "such as 0:4095 for a camera of 12 bits, or -2.5:8:missing=-9999:max_missing=20% for heights"
+
+// forHeights returns the levels of a height map. A missing value that was stated before is kept.
+func (l Levels) forHeights(missing float64) Levels {
+	if !l.heights {
+		l.heights = true
+		l.missing = missing
+	}
+	return l
+}
+
+// HasMissing reports whether a value is stated as a missing height.
+func (l Levels) HasMissing() bool { return l.heights }
+
+// require returns an error if no levels are stated. samples describes those of the image.
+func (l Levels) require(samples string) error {
+	if l.White > l.Black {
+		return nil
+	}
+	return fmt.Errorf("%w: samples that are not plain 8 bits (%s) and no levels: state which values are black and "+
+		"white, %s", inspection.ErrImage, samples, levelsExamples)
 }
 
 // table is Table, or an error if no levels are stated.
-func (l Levels) table(bits string) (*[65536]byte, error) {
-	if l == (Levels{}) {
-		return nil, fmt.Errorf(
-			"%w: more than 8 bits a sample (%s) and no levels: state which values are black and white, "+
-				"such as 0:4095 for a camera of 12 bits",
-			inspection.ErrImage,
-			bits,
-		)
+func (l Levels) table(samples string) (*[65536]byte, error) {
+	if err := l.require(samples); err != nil {
+		return nil, err
 	}
 	return l.Table(), nil
 }
 
-// Table maps every sample to 8 bits: linear between the levels, rounded. White must be above Black.
+// Table maps every unsigned sample to 8 bits: linear between the levels, rounded. White must be above Black.
 func (l Levels) Table() *[65536]byte {
 	var t [65536]byte
-	span := l.White - l.Black
 	for v := range t {
-		t[v] = byte((min(max(v-l.Black, 0), span)*255 + span/2) / span)
+		t[v] = l.grey(float64(v))
 	}
 	return &t
+}
+
+func (l Levels) grey(v float64) byte {
+	above := min(max(v, l.Black), l.White) - l.Black
+	switch {
+	case !l.heights:
+		return byte(above*255/(l.White-l.Black) + 0.5)
+	case v == l.missing || math.IsNaN(v) || math.IsInf(v, 0):
+		return 0
+	}
+	return byte(above*254/(l.White-l.Black) + 1.5)
+}
+
+// check is WarnIfNarrow, but returns an inspection.ErrImage if too many heights are missing.
+func (l Levels) check(samples []byte, warn func(string)) error {
+	if l.heights {
+		if share := 100 * float64(bytes.Count(samples, []byte{0})) / float64(len(samples)); share > l.maxMissing {
+			return fmt.Errorf("%w: %.3g %% of the heights are missing, and %g %% may be: check the sensor and the "+
+				"part, or raise max_missing in the levels", inspection.ErrImage, share, l.maxMissing)
+		}
+	}
+	l.WarnIfNarrow(samples, warn)
+	return nil
+}
+
+// WarnIfNarrow calls warn if the samples that the levels have made of an image span less than an eighth of the range.
+// It does nothing without levels, or if warn is nil.
+func (l Levels) WarnIfNarrow(samples []byte, warn func(string)) {
+	if warn != nil && l.White > l.Black && l.isNarrow(samples) {
+		warn(fmt.Sprintf("an image uses less than an eighth of the levels %g:%g, so defects may not show: "+
+			"state the range that the sensor gives, such as 0:4095 for 12 bits", l.Black, l.White))
+	}
+}
+
+func (l Levels) isNarrow(samples []byte) bool {
+	const stride = 7 // a camera's receiver must not read each frame twice
+	low := 255
+	high := 0
+	for i := 0; i < len(samples) && high-low < 256/8; i += stride {
+		if v := int(samples[i]); v > 0 || !l.heights {
+			low = min(low, v)
+			high = max(high, v)
+		}
+	}
+	return high-low < 256/8
+}
+
+// WarnOnce returns an Options.Warn that passes on only its first message. warn may be the method of a slog.Logger.
+func WarnOnce(warn func(message string, args ...any)) func(string) {
+	var once sync.Once
+	return func(message string) { once.Do(func() { warn(message) }) }
 }

@@ -34,7 +34,7 @@ func (p pixels) image() inspection.Image {
 }
 
 // flatten converts a decoder's pixels to 8 bits without alpha.
-func flatten(m image.Image, levels Levels) (pixels, error) {
+func flatten(m image.Image, o Options) (pixels, error) {
 	switch m := m.(type) {
 	case *image.Gray:
 		p := newPixels(m.Rect.Size(), 1)
@@ -49,11 +49,11 @@ func flatten(m image.Image, levels Levels) (pixels, error) {
 	case *image.NRGBA:
 		return fromRGBA(m.Pix, m.Stride, m.Rect.Size())
 	case *image.Gray16:
-		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 1, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 1, o)
 	case *image.RGBA64:
-		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, o)
 	case *image.NRGBA64:
-		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, o)
 	}
 	return pixels{}, fmt.Errorf("%w: pixels of type %T are not read: %s", inspection.ErrImage, m, remedy)
 }
@@ -102,8 +102,8 @@ func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {
 }
 
 // from16Bit converts big-endian samples of 16 bits, one or four (RGBA) a pixel, to 8 by the stated levels.
-func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Levels) (pixels, error) {
-	table, err := levels.table("16")
+func from16Bit(pix []byte, stride int, size image.Point, samples int, o Options) (pixels, error) {
+	table, err := o.Levels.table("16 bits")
 	if err != nil {
 		return pixels{}, err
 	}
@@ -121,7 +121,7 @@ func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Lev
 			}
 		}
 	}
-	return p, nil
+	return p, o.Levels.check(p.data, o.Warn)
 }
 
 // orient applies an EXIF orientation.

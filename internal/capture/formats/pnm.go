@@ -75,7 +75,10 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 		read = r.plain
 	}
 	var err error
-	if p.data, err = read(image.Pt(p.width*samples, p.height), head[2], table); err != nil {
+	if p.data, err = read(image.Pt(p.width*samples, p.height), head[2], table); err == nil && table != nil {
+		err = o.Levels.check(p.data, o.Warn)
+	}
+	if err != nil {
 		return inspection.Image{}, err
 	}
 	return p.image(), nil

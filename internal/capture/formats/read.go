@@ -25,6 +25,8 @@ type Options struct {
 	Levels Levels
 	// MaxBytes is the most bytes that an image's raw pixels may have. 0: no limit.
 	MaxBytes int64
+	// Warn is told of an image that uses only a small part of the levels. It may be nil. See WarnOnce.
+	Warn func(message string)
 }
 
 // Read converts a file's bytes to an image, which may share data. Errors wrap inspection.ErrImage. ErrDamaged may
@@ -38,10 +40,7 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 	case BMP:
 		return decode(data, o, bmp.DecodeConfig, bmp.Decode, 0)
 	case TIFF:
-		if err := checkTIFF(data); err != nil {
-			return inspection.Image{}, err
-		}
-		return decode(data, o, tiff.DecodeConfig, tiff.Decode, inspection.TIFFOrientation(data))
+		return readTIFF(data, o)
 	case PNM:
 		return readPNM(data, o)
 	case Unknown:
@@ -55,7 +54,7 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 	}
 }
 
-const remedy = "write PNG, JPEG, BMP, TIFF or PGM"
+const remedy = "write PNG, JPEG, BMP, classic TIFF or PGM"
 
 // passThrough wraps a file that is sent undecoded. Width and height stay 0, because the node reads them from the
 // header.
@@ -93,7 +92,7 @@ func decode(
 	if err != nil {
 		return inspection.Image{}, classifyDecodeError(err)
 	}
-	p, err := flatten(m, o.Levels)
+	p, err := flatten(m, o)
 	if err != nil {
 		return inspection.Image{}, err
 	}
@@ -109,6 +108,9 @@ func classifyDecodeError(err error) error {
 			inspection.ErrImage, err,
 		)
 	}
+	if errors.Is(err, io.EOF) { // to a source's caller, it would mean that there are no more images
+		err = io.ErrUnexpectedEOF
+	}
 	return fmt.Errorf("%w: %w", ErrDamaged, err)
 }
 
@@ -119,8 +121,8 @@ func (o Options) checkSize(width, height int) error {
 	}
 	if o.MaxBytes > 0 && int64(width) > o.MaxBytes/int64(height) {
 		return fmt.Errorf(
-			"%w: %d x %d px are more than %d bytes of raw pixels: raise MaxBytes here and the node's limit, "+
-				"or write JPEG or PNG of 8 bits",
+			"%w: %d x %d px are more than %d bytes of raw pixels: write JPEG or PNG of 8 bits, "+
+				"or raise the agent's watch.max_bytes and the node's limit",
 			inspection.ErrImageTooLarge,
 			width,
 			height,

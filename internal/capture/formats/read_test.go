@@ -73,7 +73,7 @@ func TestReadDecodesVisionPCFormats(t *testing.T) {
 	opaque.Pix[3] = 1
 	alpha := image.NewNRGBA64(frame)
 	draw.Draw(alpha, frame, rgb, image.Point{}, draw.Src)
-	twelve := Levels{0, 4095}
+	twelve := Levels{White: 4095}
 	for name, c := range map[string]struct {
 		data   []byte
 		levels Levels
@@ -87,7 +87,7 @@ func TestReadDecodesVisionPCFormats(t *testing.T) {
 		"TIFF, colour, deflate": {encode(t, rgb, asDeflated), Levels{}, rgb, 3},
 		"TIFF, 12 of 16 bits":   {encode(t, gray12Bit(), asTIFF), twelve, grey, 1},
 		"PNG, 12 of 16 bits":    {encode(t, gray12Bit(), asPNG), twelve, grey, 1},
-		"PNG, 16 bits, colour":  {encode(t, alpha, asPNG), Levels{0, 65535}, rgb, 3},
+		"PNG, 16 bits, colour":  {encode(t, alpha, asPNG), Levels{White: 65535}, rgb, 3},
 		"PGM":                   {append([]byte("P5\n# by a test\n5 3\n255\n"), grey.Pix...), Levels{}, grey, 1},
 		"PGM, plain":            {[]byte("P2 5 3 255 10 50 90 130 170 17 57 97 137 177 24 64 104 144 184"), Levels{}, grey, 1},
 		"PGM, 12 bits":          {append([]byte("P5 5 3 4095\n"), gray12Bit().Pix...), twelve, grey, 1},
@@ -189,7 +189,7 @@ func TestReadErrorsGiveReasonAndRemedy(t *testing.T) {
 			[]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00" +
 				"\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 24)),
 			false,
-			[]string{"65536 x 65536", "MaxBytes"},
+			[]string{"65536 x 65536", "max_bytes"},
 		},
 	} {
 		_, err := Read(c.data, Options{MaxBytes: 1 << 20})
@@ -215,7 +215,7 @@ func TestReadRejectsTruncatedFiles(t *testing.T) {
 		"deep PNG":      encode(t, gray12Bit(), asPNG),
 		"PGM":           append([]byte("P5 5 3 255\n"), gray().Pix...),
 	} {
-		levels := Options{Levels: Levels{0, 4095}}
+		levels := Options{Levels: Levels{White: 4095}}
 		whole, err := Read(data, levels)
 		if err != nil {
 			t.Fatal(err)
@@ -293,7 +293,7 @@ func TestOrientationTagsAreFollowed(t *testing.T) {
 }
 
 func TestLevels(t *testing.T) {
-	for _, bad := range []string{"", "4095", "0:", "5:5", "9:3", "-1:7", "0:65536", "a:b"} {
+	for _, bad := range []string{"", "4095", "0:", "5:5", "9:3", "0:inf", "nan:1", "0:5:7", "0:5:max_missing=0.2", "a:b"} {
 		if l, err := ParseLevels(bad); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("levels %q are %v, error %v; want ErrInvalid", bad, l, err)
 		}
@@ -314,6 +314,9 @@ func TestLevels(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
+	for name := range rampLevels {
+		f.Add(tiffFile(f, name))
+	}
 	f.Add([]byte("P5 1 1 255\n\x01"))
 	f.Add([]byte("P3 1 1 255 1 2 3"))
 	f.Add([]byte("II*\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00\x06\x00\x00\x00\x00\x00\x00\x00"))
@@ -328,7 +331,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("\xFF\xD8\xFF\xC0\x00\x0B\x08\x00\x01\x00\x01\x01"))
 	f.Add([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0DIHDR"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		im, err := Read(data, Options{Levels: Levels{0, 4095}, MaxBytes: 1 << 16})
+		im, err := Read(data, Options{Levels: Levels{White: 4095}, MaxBytes: 1 << 16})
 		Incomplete(data)
 		if err == nil && im.Format == inspection.FormatRaw {
 			if err := im.Validate(); err != nil {

@@ -3,6 +3,11 @@ package formats
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"golang.org/x/image/tiff"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -10,60 +15,157 @@ import (
 // maxPages bounds the directories that are followed: a damaged file may contain a cycle.
 const maxPages = 1 << 16
 
-// The Compression tag of TIFF 6.0, and the range of its CCITT fax values.
+// Tags of TIFF 6.0, and GDAL's for the value of a missing sample.
 const (
-	compressionTag      = 259
-	compressionCCITTRLE = 2
-	compressionCCITTT6  = 4
+	tagWidth           = 256
+	tagHeight          = 257
+	tagBitsPerSample   = 258
+	tagCompression     = 259
+	tagPhotometric     = 262
+	tagFillOrder       = 266
+	tagStripOffsets    = 273
+	tagSamplesPerPixel = 277
+	tagRowsPerStrip    = 278
+	tagStripBytes      = 279
+	tagPlanar          = 284
+	tagPredictor       = 317
+	tagTileWidth       = 322
+	tagTileHeight      = 323
+	tagTileOffsets     = 324
+	tagTileBytes       = 325
+	tagSampleFormat    = 339
+	tagNoData          = 42113
 )
 
-// checkTIFF rejects files that the decoder would silently misread, such as one with several pages.
-func checkTIFF(data []byte) error {
-	order := byteOrder(data)
-	if order == nil || len(data) < 8 {
-		return ErrDamaged
+// Values of those tags.
+const (
+	compressionNone, compressionCCITTRLE, compressionCCITTT6, compressionLZW = 1, 2, 4, 5
+	compressionDeflate, compressionPackBits, compressionOldDeflate           = 8, 32773, 32946
+
+	photometricGrey, photometricRGB                    = 1, 2
+	planarSeparate                                     = 2
+	predictorNone, predictorHorizontal, predictorFloat = 1, 2, 3
+	sampleUnsigned, sampleSigned, sampleFloat          = 1, 2, 3
+)
+
+// readTIFF leaves to golang.org/x/image what that reads correctly, and the rest to tiffLayout.
+func readTIFF(data []byte, o Options) (inspection.Image, error) {
+	d, err := onlyDirectory(data)
+	if err != nil {
+		return inspection.Image{}, err
+	}
+	// The decoder shows some of them as negatives (golang.org/x/image v0.49.0).
+	if c := d.number(tagCompression, 0); c >= compressionCCITTRLE && c <= compressionCCITTT6 {
+		return inspection.Image{}, unreadTIFF("the compression of a fax")
+	}
+	noData, _ := d.field(tagNoData)
+	if missing, err := strconv.ParseFloat(strings.Trim(string(noData), " \x00"), 64); err == nil {
+		o.Levels = o.Levels.forHeights(missing)
+	}
+	l := layoutOf(d)
+	if l.format == sampleUnsigned && l.planes == 1 && (l.bits <= 8 || l.bits == 16) {
+		return decode(data, o, tiff.DecodeConfig, tiff.Decode, inspection.TIFFOrientation(data))
+	}
+	p, err := l.read(o)
+	if err != nil {
+		return inspection.Image{}, err
+	}
+	return p.orient(inspection.TIFFOrientation(data)).image(), nil
+}
+
+func unreadTIFF(format string, args ...any) error {
+	return fmt.Errorf("%w: a TIFF with %s is not read: write plain grey or RGB, without compression",
+		inspection.ErrImage, fmt.Sprintf(format, args...))
+}
+
+// directory is an image file directory (IFD).
+type directory struct {
+	file    []byte
+	order   binary.ByteOrder
+	entries []byte // of 12 bytes each
+}
+
+// onlyDirectory refuses a file with several pages, of which the decoder would silently take the first.
+func onlyDirectory(data []byte) (directory, error) {
+	d := directory{file: data, order: binary.LittleEndian}
+	if len(data) < 8 {
+		return d, ErrDamaged
+	}
+	if data[0] == 'M' {
+		d.order = binary.BigEndian
 	}
 	pages := 0
-	for at := int64(order.Uint32(data[4:])); at != 0; pages++ {
+	for at := int64(d.order.Uint32(data[4:])); at != 0; pages++ {
 		if pages == maxPages || at+2 > int64(len(data)) {
-			return fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
+			return d, fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
 		}
-		n := int64(order.Uint16(data[at:]))
+		n := int64(d.order.Uint16(data[at:]))
 		entries := data[at+2:]
 		if int64(len(entries)) < 12*n+4 {
-			return fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
+			return d, fmt.Errorf("%w: TIFF: directory %d is not in the file", ErrDamaged, pages+1)
 		}
-		if pages == 0 {
-			// The decoder shows some of them as negatives (golang.org/x/image v0.49.0).
-			if c := compression(order, entries[:12*n]); c >= compressionCCITTRLE && c <= compressionCCITTT6 {
-				return fmt.Errorf("%w: a TIFF compressed as a fax is not read: write it without compression",
-					inspection.ErrImage)
-			}
-		}
-		at = int64(order.Uint32(entries[12*n:]))
+		d.entries = entries[:12*n]
+		at = int64(d.order.Uint32(entries[12*n:]))
 	}
 	if pages > 1 {
-		return fmt.Errorf("%w: the TIFF holds %d pages: write one a file", inspection.ErrImage, pages)
+		return d, fmt.Errorf("%w: the TIFF holds %d pages: write one a file", inspection.ErrImage, pages)
 	}
-	return nil
-}
-
-func byteOrder(data []byte) binary.ByteOrder {
-	switch {
-	case len(data) > 1 && data[0] == 'I' && data[1] == 'I':
-		return binary.LittleEndian
-	case len(data) > 1 && data[0] == 'M' && data[1] == 'M':
-		return binary.BigEndian
-	}
-	return nil
-}
-
-// compression returns the Compression tag from a directory's 12-byte entries. The default is 1, uncompressed.
-func compression(order binary.ByteOrder, entries []byte) int {
-	for ; len(entries) >= 12; entries = entries[12:] {
-		if order.Uint16(entries) == compressionTag {
-			return int(order.Uint16(entries[8:]))
+	for _, tag := range []uint16{tagBitsPerSample, tagSampleFormat, tagNoData} { // a default must not stand in
+		if values, size := d.field(tag); size > 0 && values == nil {
+			return d, fmt.Errorf("%w: TIFF: the value of tag %d is not in the file", ErrDamaged, tag)
 		}
 	}
-	return 1
+	return d, nil
+}
+
+// field returns the bytes of a tag's values, or nil if they are not in the file. size is that of one value, and 0
+// without a tag of the type BYTE, ASCII, SHORT or LONG.
+func (d directory) field(tag uint16) (values []byte, size int) {
+	for e := d.entries; len(e) > 0; e = e[12:] {
+		if d.order.Uint16(e) != tag {
+			continue
+		}
+		size = map[uint16]int{1: 1, 2: 1, 3: 2, 4: 4}[d.order.Uint16(e[2:])]
+		n := int64(size) * int64(d.order.Uint32(e[4:]))
+		if n <= 4 {
+			return e[8:][:n], size
+		}
+		return d.section(int64(d.order.Uint32(e[8:])), n), size
+	}
+	return nil, 0
+}
+
+// section returns n bytes of the file, or nil.
+func (d directory) section(at, n int64) []byte {
+	if at+n > int64(len(d.file)) {
+		return nil
+	}
+	return d.file[at:][:n]
+}
+
+func (d directory) numbers(tag uint16) (all []int) {
+	values, size := d.field(tag)
+	for i := 0; i*size < len(values); i++ {
+		all = append(all, int(min(d.word(values, i, 8*size), math.MaxInt32)))
+	}
+	return all
+}
+
+func (d directory) number(tag uint16, fallback int) int { return append(d.numbers(tag), fallback)[0] }
+
+// word returns the i-th number of so many bits. Odd sizes below 16 are packed, the most significant bit first.
+func (d directory) word(data []byte, i, bits int) uint64 {
+	switch bits {
+	case 8:
+		return uint64(data[i])
+	case 16:
+		return uint64(d.order.Uint16(data[2*i:]))
+	case 32:
+		return uint64(d.order.Uint32(data[4*i:]))
+	case 64:
+		return d.order.Uint64(data[8*i:])
+	}
+	var window [4]byte
+	copy(window[:], data[i*bits/8:])
+	return uint64(binary.BigEndian.Uint32(window[:]) << (i * bits % 8) >> (32 - bits))
 }

@@ -74,8 +74,9 @@ type layout struct {
 	pixelFormat
 	region
 	code    uint32
-	levels  *[65536]byte // nil for 8 bits
-	limited bool         // YUV with luma from 16 to 235
+	levels  *[65536]byte   // nil for 8 bits
+	stated  formats.Levels // those of the Config, if they apply
+	limited bool           // YUV with luma from 16 to 235
 }
 
 // newLayout takes a validated Config. sensorPattern says that code names the Bayer pattern at offset 0.
@@ -102,12 +103,16 @@ func newLayout(code uint32, r region, sensorPattern bool, cfg Config) (l layout,
 		return l, invalid("YUV422 with a width of %d: use an even width", r.width)
 	case l.depth == 8:
 		return l, nil
-	case levels.White > white:
+	case levels.HasMissing():
+		return l, invalid("levels %s state a missing height, which only image files can have: remove it", cfg.Levels)
+	case levels.White > float64(white):
 		return l, invalid("levels %s exceed the format's %d bits: use 0:%d at most", cfg.Levels, l.depth, white)
 	case cfg.Levels == "" && l.depth == 16:
 		return l, invalid("a 16-bit format does not say which bits it uses: state levels, such as 0:4095 or 0:65535")
 	case cfg.Levels == "":
-		levels = formats.Levels{White: white}
+		levels = formats.Levels{White: float64(white)}
+	default:
+		l.stated = levels
 	}
 	l.levels = levels.Table()
 	return l, nil

@@ -164,6 +164,7 @@ func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	if acq.Frame.Image, err = r.layout.convert(data, padding); err != nil {
 		return acq, err
 	}
+	r.layout.stated.WarnIfNarrow(acq.Frame.Image.Data.Bytes(), r.source.warn)
 	acq.Frame.Sensor = r.readout
 	acq.Chunks = &camera.Chunks{Connection: r.connection}
 	if r.reader != nil {

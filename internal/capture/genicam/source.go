@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
 const retryInterval = 250 * time.Millisecond
@@ -24,6 +25,7 @@ const responseTimeout = 3 * time.Second
 
 // Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
 type Source struct {
+	warn         func(string) // about the levels
 	cfg          Config
 	log          *slog.Logger
 	queue        *camera.Queue
@@ -62,6 +64,7 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	s := &Source{
 		cfg:      cfg,
 		log:      log,
+		warn:     formats.WarnOnce(log.Warn),
 		queue:    camera.NewQueue(cfg.Device, first.buffers, log),
 		triggers: make(chan struct{}),
 		stop:     stop,

@@ -100,7 +100,12 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
 	"--genicam acquires from a GigE Vision or USB3 Vision camera, under the recipe's budget. A lost or\n" +
 	"incomplete frame is recorded as a gap. See docs/how-to/cameras.md.\n\n" +
-	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n\n" +
+	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n" +
+	"A warning says if an image uses less than an eighth of them.\n\n" +
+	"A height map is a signed or float TIFF, or an image of more than 8 bits with a value for missing\n" +
+	"heights: --levels=-2.5:8:missing=-9999:max_missing=20%. NaN and that value (default: the tag\n" +
+	"GDAL_NODATA) become 0, and real heights 1 to 255. Above max_missing (default: 50%) the frame is\n" +
+	"not judged.\n\n" +
 	"Stored images wait for their verdict as long as it takes. With --watch and --rate the recipe's\n" +
 	"budget applies, as on a line. --budget overrides both.\n\n" +
 	"Lot, work order, product and recipe default to the station's current job order ('assay job').\n\n" +

@@ -1,0 +1,205 @@
+package formats
+
+import (
+	"bytes"
+	"cmp"
+	"compress/zlib"
+	"fmt"
+	"image"
+	"io"
+	"math"
+	"slices"
+
+	"golang.org/x/image/tiff/lzw"
+)
+
+// tiffLayout reads grey or RGB samples that are signed, floating point, packed, of 32 bits, or in separate planes.
+type tiffLayout struct {
+	directory
+	size, block            image.Point // px of the image, and of a strip or tile
+	offsets, lengths       []int       // of the blocks
+	channels, planes       int
+	bits, format           int // of a sample
+	compression, predictor int
+}
+
+func layoutOf(d directory) *tiffLayout {
+	l := &tiffLayout{
+		directory:   d,
+		size:        image.Pt(d.number(tagWidth, 0), d.number(tagHeight, 0)),
+		offsets:     append(d.numbers(tagTileOffsets), d.numbers(tagStripOffsets)...),
+		lengths:     append(d.numbers(tagTileBytes), d.numbers(tagStripBytes)...),
+		channels:    d.number(tagSamplesPerPixel, 1),
+		planes:      1,
+		bits:        d.number(tagBitsPerSample, 1),
+		format:      d.number(tagSampleFormat, sampleUnsigned),
+		compression: d.number(tagCompression, compressionNone),
+		predictor:   d.number(tagPredictor, predictorNone),
+	}
+	l.block.X = cmp.Or(d.number(tagTileWidth, 0), l.size.X)
+	l.block.Y = min(cmp.Or(d.number(tagTileHeight, 0), d.number(tagRowsPerStrip, 0), l.size.Y), l.size.Y)
+	if d.number(tagPlanar, 1) == planarSeparate {
+		l.planes = l.channels
+	}
+	return l
+}
+
+// sampleFormats gives the name of each SampleFormat, and the sizes that are read.
+var sampleFormats = map[int]struct {
+	name string
+	bits []int
+}{
+	sampleUnsigned: {"unsigned", []int{8, 10, 12, 14, 16, 32}},
+	sampleSigned:   {"signed", []int{8, 16, 32}},
+	sampleFloat:    {"floating point", []int{32, 64}},
+}
+
+func (l *tiffLayout) describeSamples() string {
+	return fmt.Sprintf("%d bits, %s", l.bits, cmp.Or(sampleFormats[l.format].name, "complex or untyped"))
+}
+
+// check names what is not read.
+func (l *tiffLayout) check() error {
+	photometric := l.number(tagPhotometric, photometricGrey)
+	isGrey := photometric == photometricGrey && l.channels == 1
+	isRGB := photometric == photometricRGB && l.channels == 3
+	switch {
+	case !slices.Contains(sampleFormats[l.format].bits, l.bits):
+		return unreadTIFF("such samples (%s)", l.describeSamples())
+	case len(slices.Compact(l.numbers(tagBitsPerSample))) > 1, len(slices.Compact(l.numbers(tagSampleFormat))) > 1:
+		return unreadTIFF("channels of different types")
+	case !isGrey && !isRGB:
+		return unreadTIFF("%d channels (%s) in photometric interpretation %d",
+			l.channels, l.describeSamples(), photometric)
+	case decompressors[l.compression] == nil:
+		return unreadTIFF("compression %d", l.compression)
+	case l.predictor > predictorFloat, l.predictor == predictorFloat && l.format != sampleFloat:
+		return unreadTIFF("predictor %d", l.predictor)
+	case l.number(tagFillOrder, 1) != 1:
+		return unreadTIFF("reversed bits")
+	}
+	return nil
+}
+
+func (l *tiffLayout) read(o Options) (pixels, error) {
+	if err := cmp.Or(l.check(), o.checkSize(l.size.X, l.size.Y), o.checkSize(l.block.X, l.block.Y)); err != nil {
+		return pixels{}, err
+	}
+	if l.bits == 8 && l.format == sampleUnsigned {
+		return l.pixels(Levels{White: 255})
+	}
+	levels := o.Levels
+	if err := levels.require(l.describeSamples()); err != nil {
+		return pixels{}, err
+	}
+	if l.format != sampleUnsigned {
+		levels = levels.forHeights(math.NaN())
+	}
+	if l.format == sampleFloat && l.bits == 32 {
+		levels.missing = float64(float32(levels.missing))
+	}
+	p, err := l.pixels(levels)
+	if err != nil {
+		return p, err
+	}
+	return p, levels.check(p.data, o.Warn)
+}
+
+func (l *tiffLayout) pixels(levels Levels) (pixels, error) {
+	across := (l.size.X + l.block.X - 1) / l.block.X
+	blocks := across * ((l.size.Y + l.block.Y - 1) / l.block.Y) // of one plane
+	if min(len(l.offsets), len(l.lengths))/l.planes < blocks {
+		return pixels{}, fmt.Errorf("%w: TIFF: strips or tiles are missing", ErrDamaged)
+	}
+	p := newPixels(l.size, l.channels)
+	interleaved := l.channels / l.planes
+	words := make([]uint64, l.block.X*interleaved)
+	row := make([]byte, (len(words)*l.bits+7)/8)
+	for i := range blocks * l.planes {
+		left := i % across * l.block.X
+		top := i % blocks / across * l.block.Y
+		r, err := decompressors[l.compression](l.section(int64(l.offsets[i]), int64(l.lengths[i])))
+		for y := top; y < min(top+l.block.Y, l.size.Y) && err == nil; y++ {
+			_, err = io.ReadFull(r, row)
+			l.unpack(words, row, interleaved)
+			out := p.data[(y*l.size.X+left)*l.channels+i/blocks:]
+			for k, word := range words[:min(l.block.X, l.size.X-left)*interleaved] {
+				out[k*l.planes] = levels.grey(l.value(word))
+			}
+		}
+		if err == nil && l.compression != compressionLZW { // on to Deflate's checksum; LZW may lack its end mark
+			_, err = io.Copy(io.Discard, io.LimitReader(r, int64(len(row)*l.block.Y)))
+		}
+		if err != nil {
+			return pixels{}, classifyDecodeError(err)
+		}
+	}
+	return p, nil
+}
+
+// unpack splits a row into samples, and undoes the predictor. Bits above a sample's size are undefined.
+func (l *tiffLayout) unpack(words []uint64, row []byte, interleaved int) {
+	if l.predictor == predictorFloat { // Adobe's TIFF Technical Note 3: differences of bytes, sorted by significance
+		for i := range row {
+			if i >= interleaved {
+				row[i] += row[i-interleaved]
+			}
+			words[i%len(words)] = words[i%len(words)]<<8 | uint64(row[i])
+		}
+		return
+	}
+	for i := range words {
+		words[i] = l.word(row, i, l.bits)
+		if l.predictor == predictorHorizontal && i >= interleaved {
+			words[i] += words[i-interleaved]
+		}
+	}
+}
+
+func (l *tiffLayout) value(word uint64) float64 {
+	unused := 64 - l.bits
+	switch {
+	case l.format == sampleUnsigned:
+		return float64(word << unused >> unused)
+	case l.format == sampleSigned:
+		return float64(int64(word) << unused >> unused)
+	case l.bits == 32:
+		return float64(math.Float32frombits(uint32(word)))
+	}
+	return math.Float64frombits(word)
+}
+
+var decompressors = map[int]func([]byte) (io.Reader, error){
+	compressionNone: func(data []byte) (io.Reader, error) { return bytes.NewReader(data), nil },
+	compressionLZW: func(data []byte) (io.Reader, error) {
+		return lzw.NewReader(bytes.NewReader(data), lzw.MSB, 8), nil
+	},
+	compressionDeflate:    inflate,
+	compressionOldDeflate: inflate,
+	compressionPackBits:   func(data []byte) (io.Reader, error) { return &packBits{rest: data}, nil },
+}
+
+func inflate(data []byte) (io.Reader, error) { return zlib.NewReader(bytes.NewReader(data)) }
+
+// packBits decodes the run lengths of TIFF 6.0, section 9.
+type packBits struct{ run, rest []byte }
+
+func (p *packBits) Read(out []byte) (int, error) {
+	for len(p.run) == 0 {
+		if len(p.rest) < 2 {
+			return 0, io.EOF
+		}
+		used := 1
+		if n := int(int8(p.rest[0])); n >= 0 {
+			used = min(n+2, len(p.rest))
+			p.run = p.rest[1:used]
+		} else if n > math.MinInt8 {
+			used = 2
+			p.run = bytes.Repeat(p.rest[1:2], 1-n)
+		}
+		p.rest = p.rest[used:]
+	}
+	n := copy(out, p.run)
+	p.run = p.run[n:]
+	return n, nil
+}
