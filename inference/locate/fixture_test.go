@@ -37,6 +37,16 @@ func disc(x, y float64) float64 {
 	return 180
 }
 
+func gear(teeth int, radius float64) drawing {
+	return func(x, y float64) float64 {
+		outline := radius + math.Copysign(radius/float64(teeth), math.Cos(float64(teeth)*math.Atan2(y, x)))
+		if r := math.Hypot(x, y); r < radius/4 || r > outline {
+			return 0
+		}
+		return 180
+	}
+}
+
 // keyed adds a small mark, which no turn or flip maps onto itself.
 func keyed(d drawing) drawing {
 	return func(x, y float64) float64 {

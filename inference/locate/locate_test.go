@@ -153,14 +153,8 @@ func TestASymmetricPartNeedsARangeOrItsSymmetry(t *testing.T) {
 
 func TestAGearIsLocatedWithAnyNumberOfTeeth(t *testing.T) {
 	for _, teeth := range []int{9, 12, 17, 31, 48, 67, 120} {
-		gear := func(x, y float64) float64 {
-			outline := 150 + math.Copysign(160/float64(teeth), math.Cos(float64(teeth)*math.Atan2(y, x)))
-			if r := math.Hypot(x, y); r < 40 || r > outline {
-				return 0
-			}
-			return 180
-		}
-		at := func(p inspection.Pose) scene { return scene{w: 360, h: 360, part: gear, poses: []inspection.Pose{p}} }
+		part := gear(teeth, 150)
+		at := func(p inspection.Pose) scene { return scene{w: 360, h: 360, part: part, poses: []inspection.Pose{p}} }
 		ref := inspection.ReferenceSpec{
 			Templates: templateOf(t, at(inspection.Pose{X: 180, Y: 180})),
 			Align:     inspection.AlignRigid,

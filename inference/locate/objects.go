@@ -427,7 +427,7 @@ func (b *belt) isSolid(inner, outer int, size float64) bool {
 	out := float64(b.pix[outer])
 	step := (in - out) / b.contrast
 	switch {
-	case b.frame[0].tint(b.centreOf(inner), b.centreOf(outer)) > minTint:
+	case b.frame[0].tint(b.centreOf(inner), b.centreOf(outer)) > b.lowered(minTint):
 		return true
 	case math.Abs(step) < 0.3:
 		return false

@@ -164,9 +164,15 @@ func TestColourTellsAnObjectFromAShadowOfTheSameGrey(t *testing.T) {
 	}
 	s.belt = block(200, 30, 280, 90, 250)
 	for colour, object := range map[[3]uint8]bool{green: true, {250, 230, 80}: true, {178, 178, 178}: false} {
-		frame := pyramid{}.build(paint(s, colour), l.body.level)
-		if err := l.checkAlone(frame, match{at: l.pivot}); (err != nil) != object {
-			t.Errorf("colour %v: got %v", colour, err)
+		for _, faded := range []float64{0, 0.8} {
+			r := paint(s, colour)
+			r.faded = faded
+			for i, v := range r.pix {
+				r.pix[i] = uint8(r.lowered(float64(v)))
+			}
+			if err := l.checkAlone(pyramid{}.build(r, l.body.level), match{at: l.pivot}); (err != nil) != object {
+				t.Errorf("colour %v, faded by %v: got %v", colour, faded, err)
+			}
 		}
 	}
 }

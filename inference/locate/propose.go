@@ -33,7 +33,7 @@ type Proposal struct {
 	Scattered bool
 }
 
-// roundTurns is the number of turned copies of a round part. A proposal calls a part with more equal poses round.
+// roundTurns is the number of turned copies of a round part.
 const roundTurns = 8
 
 // Turns returns how many turned copies of a crop show what a located frame may show, the crop itself included. It

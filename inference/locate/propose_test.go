@@ -52,6 +52,7 @@ func TestAProposalLocatesEveryLaterGoodPartWhateverItsSymmetry(t *testing.T) {
 		{"keyed disc", func(int) drawing { return keyed(disc) }, 2, 0},
 		{"plate", func(int) drawing { return plate }, 1, 2},
 		{"square", func(int) drawing { return square }, 1, 4},
+		{"gear", func(int) drawing { return gear(13, 50) }, 1, 13},
 		{"disc", func(int) drawing { return disc }, 1, inspection.Round},
 		{"a mark that only the first plate has", func(i int) drawing { return []drawing{keyed(plate), plate}[min(i, 1)] }, 1, 2},
 	} {

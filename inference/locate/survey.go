@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/cmplx"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -257,13 +258,38 @@ func (s *survey) findSymmetry() {
 		counts = append(counts, count)
 	}
 	s.equal = max(int(quantile(counts, 0.75)), 2)
-	if s.equal > roundTurns {
-		s.equal = inspection.Round
-	}
 	s.axis = centreOf(s.part)
 	if weights > 1 {
 		s.axis = inspection.Point{X: sum.X / weights, Y: sum.Y / weights}
 	}
+	if s.equal > roundTurns {
+		s.equal = s.teeth()
+	}
+}
+
+// teeth returns the symmetry of a part with more poses than a search lists reliably. It turns the seed about its axis,
+// and takes the strongest harmonic of its score against itself. Without a clear one the part is Round.
+func (s *survey) teeth() int {
+	const steps = 1024
+	s.memory.frame = s.memory.frame.build(s.seed, s.coarsest())
+	var harmonics [steps / 4]complex128
+	for i := range steps {
+		turn := float64(i) / steps
+		m := match{at: turnAbout(s.axis, 360*turn).ToFrame(s.pivot), angle: 2 * math.Pi * turn}
+		score := s.score(s.memory.frame, m)
+		for n := range harmonics {
+			harmonics[n] += cmplx.Rect(score, float64(n)*m.angle)
+		}
+	}
+	teeth := inspection.Round
+	strongest := safeLead
+	for n := roundTurns + 1; n < len(harmonics); n++ {
+		if swing := 4 * cmplx.Abs(harmonics[n]) / steps; swing > strongest { // from peak to peak
+			teeth = n
+			strongest = swing
+		}
+	}
+	return teeth
 }
 
 func (s *survey) turns() int { return Turns(inspection.Search{Symmetry: s.equal}) }
