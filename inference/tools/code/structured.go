@@ -29,7 +29,7 @@ var (
 	digitalLink    = regexp.MustCompile(`^(?i:https?)://[^?#]*?/((01/(\d{8}|\d{12,14})|(00|8006)/\d{18})([/?#].*)?)\s*$`)
 	messageHeader  = regexp.MustCompile(`^.{0,3}\[\)>`)
 	dataIdentifier = regexp.MustCompile(`^\d{0,3}[A-Z]`)
-	spec2000       = regexp.MustCompile(`^[A-Z]{3} [^/]+(/[A-Z]{3} [^/]+)+$`)
+	spec2000       = regexp.MustCompile(`^(MFR|CAG|SPL|SER|PN[OR]) [^/]+(/[A-Z]{3} [^/]+)+$`)
 )
 
 // elements returns the fields of a structured code, or nil for plain text. An error continues a sentence that begins

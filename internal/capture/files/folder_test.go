@@ -365,9 +365,10 @@ func TestFolderLosesNoImage(t *testing.T) {
 	if got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
-	levels := formats.Levels{White: 4095}
-	if _, bad = drain(t, openFolder(t, FolderConfig{Dir: dir, Levels: levels})); len(bad) != 1 {
-		t.Errorf("with levels: bad acquisitions %v, want one", bad)
+	warnings := 0
+	wide := FolderConfig{Dir: dir, Levels: formats.Levels{White: 65535}, Warn: func(string) { warnings++ }}
+	if _, bad = drain(t, openFolder(t, wide)); len(bad) != 1 || warnings != 1 {
+		t.Errorf("with levels: bad acquisitions %v and %d warnings, want one of each", bad, warnings)
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
