@@ -23,10 +23,12 @@ var (
 	// gs1Mark is what printers write in place of the first FNC1: GS, or the symbology identifier as text.
 	gs1Mark = regexp.MustCompile(`^(\x1d|\](d2|Q3|C1))+`)
 	// gs1Unmarked begins with a GTIN and a usual field. A mere number could be a plain serial, and does not match.
-	gs1Unmarked    = regexp.MustCompile(`^01\d{14}\x1d?(1[01357]|2[01]|24[01])\d*[^\d\s]`)
-	gs1Bracketed   = regexp.MustCompile(`^(\(\d{2,4}\)|\[\d{2,4}\])`)
-	gs1Bracket     = regexp.MustCompile(`[(\[](\d{2,4})[)\]]`)
-	digitalLink    = regexp.MustCompile(`^(?i:https?)://[^?#]*?/((01/(\d{8}|\d{12,14})|(00|8006)/\d{18})([/?#].*)?)\s*$`)
+	gs1Unmarked  = regexp.MustCompile(`^01\d{14}\x1d?(1[01357]|2[01]|24[01])\d*[^\d\s]`)
+	gs1Bracketed = regexp.MustCompile(`^(\(\d{2,4}\)|\[\d{2,4}\])`)
+	gs1Bracket   = regexp.MustCompile(`[(\[](\d{2,4})[)\]]`)
+	digitalLink  = regexp.MustCompile(
+		`^(?i:https?)://[^?#]*?/((01/(\d{8}|\d{12,14})|(00|8006)/\d{18})([/?#].*)?)\s*$`,
+	)
 	messageHeader  = regexp.MustCompile(`^.{0,3}\[\)>`)
 	dataIdentifier = regexp.MustCompile(`^\d{0,3}[A-Z]`)
 	spec2000       = regexp.MustCompile(`^(MFR|CAG|SPL|SER|PN[OR]) [^/]+(/[A-Z]{3} [^/]+)+$`)

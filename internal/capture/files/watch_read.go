@@ -73,7 +73,8 @@ func (w *Watch) decode(
 		return inspection.Image{}, readErr
 	}
 	image, err := w.parseImage(data, row)
-	parsed := err == nil || errors.Is(err, errPermanent) // zeros that are yet to be written may count as missing heights
+	// Zeros that are yet to be overwritten may count as too many missing heights.
+	parsed := err == nil || errors.Is(err, errPermanent)
 	if parsed && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
 		return inspection.Image{}, errTrailingZeros
 	}

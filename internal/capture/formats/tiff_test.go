@@ -78,7 +78,8 @@ func TestARefusedTIFFGetsItsTrueCause(t *testing.T) {
 		{"big", "0:5", "BigTIFF"},
 	} {
 		_, err := Read(tiffFile(t, c.name), withLevels(t, c.levels))
-		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), c.want) {
+		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) ||
+			!strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}
 	}
