@@ -135,7 +135,9 @@ func TestAShadowIsNoObject(t *testing.T) {
 		check := func(name string, darker drawing, want string) {
 			s := besideAPlate(func(x, y float64) float64 { return c.belt * (1 - darker(x, y)) })
 			s.part = part
-			wantLocated(t, fmt.Sprint(name, c), cutter, s, want)
+			for _, s.gain = range []float64{1, 0.2} {
+				wantLocated(t, fmt.Sprint(name, c, s.gain), cutter, s, want)
+			}
 		}
 		check("hard", block(200, 30, 280, 90, 0.4), "")
 		check("over most of the belt", block(160, 0, 360, 180, 0.4), "")
@@ -162,9 +164,15 @@ func TestColourTellsAnObjectFromAShadowOfTheSameGrey(t *testing.T) {
 	}
 	s.belt = block(200, 30, 280, 90, 250)
 	for colour, object := range map[[3]uint8]bool{green: true, {250, 230, 80}: true, {178, 178, 178}: false} {
-		frame := pyramid{}.build(paint(s, colour), l.body.level)
-		if err := l.checkAlone(frame, match{at: l.pivot}); (err != nil) != object {
-			t.Errorf("colour %v: got %v", colour, err)
+		for _, faded := range []float64{0, 0.8} {
+			r := paint(s, colour)
+			r.faded = faded
+			for i, v := range r.pix {
+				r.pix[i] = uint8(r.lowered(float64(v)))
+			}
+			if err := l.checkAlone(pyramid{}.build(r, l.body.level), match{at: l.pivot}); (err != nil) != object {
+				t.Errorf("colour %v, faded by %v: got %v", colour, faded, err)
+			}
 		}
 	}
 }

@@ -213,7 +213,7 @@ func TestFolderReportsBadFileAndContinues(t *testing.T) {
 	}{
 		{inspection.ErrImage, []string{"1.jpg", "GIF is not read", "write PNG"}},
 		{inspection.ErrImage, []string{"2.jpg", "empty"}},
-		{inspection.ErrImageTooLarge, []string{"3.jpg", "MaxBytes", "4000"}},
+		{inspection.ErrImageTooLarge, []string{"3.jpg", "max_bytes", "4000"}},
 		{fs.ErrNotExist, []string{"4.jpg"}},
 		{camera.ErrAcquisition, []string{"7.jpg", "not a regular file"}},
 		{inspection.ErrInvalid, []string{"xxx", "serial", "rename"}},
@@ -241,7 +241,7 @@ func TestFolderThatCannotBeOpened(t *testing.T) {
 		{FolderConfig{Dir: file}, inspection.ErrInvalid, []string{file, "not a folder"}},
 		{FolderConfig{Dir: t.TempDir()}, inspection.ErrNotFound, []string{"no images", "--recursive"}},
 		{FolderConfig{Dir: filepath.Dir(file), CSV: "no.csv"}, fs.ErrNotExist, []string{"no.csv"}},
-		{FolderConfig{Dir: filepath.Dir(file), MaxBytes: -1}, inspection.ErrInvalid, []string{"MaxBytes"}},
+		{FolderConfig{Dir: filepath.Dir(file), MaxBytes: -1}, inspection.ErrInvalid, []string{"max_bytes"}},
 	} {
 		_, err := NewFolder(c.cfg)
 		wantError(t, err, c.kind, c.words...)
@@ -365,9 +365,10 @@ func TestFolderLosesNoImage(t *testing.T) {
 	if got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
-	levels := formats.Levels{White: 4095}
-	if _, bad = drain(t, openFolder(t, FolderConfig{Dir: dir, Levels: levels})); len(bad) != 1 {
-		t.Errorf("with levels: bad acquisitions %v, want one", bad)
+	warnings := 0
+	wide := FolderConfig{Dir: dir, Levels: formats.Levels{White: 65535}, Warn: func(string) { warnings++ }}
+	if _, bad = drain(t, openFolder(t, wide)); len(bad) != 1 || warnings != 1 {
+		t.Errorf("with levels: bad acquisitions %v and %d warnings, want one of each", bad, warnings)
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})

@@ -73,7 +73,9 @@ func (w *Watch) decode(
 		return inspection.Image{}, readErr
 	}
 	image, err := w.parseImage(data, row)
-	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
+	// Zeros that are yet to be overwritten may count as too many missing heights.
+	parsed := err == nil || errors.Is(err, errPermanent)
+	if parsed && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
 		return inspection.Image{}, errTrailingZeros
 	}
 	return image, err
@@ -220,7 +222,7 @@ func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) 
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
 	}
 	image, err := formats.Read(data,
-		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes})
+		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes, Warn: w.warnLevels})
 	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
 		err = &permanentError{err}
 	}
