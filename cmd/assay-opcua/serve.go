@@ -16,7 +16,6 @@ import (
 
 	"github.com/assay-vision/assay/internal/line/opcua"
 	"github.com/assay-vision/assay/internal/line/opcua/pki"
-	"github.com/assay-vision/assay/internal/line/opcua/ua"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -69,10 +68,12 @@ func serve(ctx context.Context, o options, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
+	clients := &pki.Clients{Folder: o.folder, Log: log}
 	cfg := opcua.Config{
 		NodeTimeout:      o.nodeTimeout,
 		Anonymous:        o.insecure,
-		CheckCertificate: func(chain []byte) ua.Status { return o.folder.Check(chain, log) },
+		CheckCertificate: clients.Check,
+		Expiring:         clients.Expiring,
 		Log:              log,
 	}
 	var conns []*grpc.ClientConn

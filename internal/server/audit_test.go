@@ -232,7 +232,7 @@ var unauditedRoutes = map[string][]string{
 		"RecordBulkDecision", "RemoveBulkDecision",
 	},
 	"it holds for minutes at most, and decides nothing": {
-		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction",
+		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction", "ReportExpiry",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"a study keeps each sample, with its author": {"AddStudySample"},

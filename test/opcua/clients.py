@@ -57,6 +57,8 @@ def as_bad():
 
 
 def variant(value):
+    if isinstance(value, ua.Variant):
+        return value
     return ua.Variant(value, ua.VariantType.String if isinstance(value, str) else ua.VariantType.UInt16)
 
 

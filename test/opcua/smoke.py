@@ -4,10 +4,12 @@ import asyncio
 import os
 import signal
 import types
+from unittest import mock
 
 import asyncua
 from asyncua import ua
-from asyncua.crypto import security_policies
+from asyncua.crypto import security_policies, uacrypto
+from cryptography.hazmat.primitives import serialization
 from plant import CLIENT_URI, PATIENCE, Failure, Plant, check, until
 
 from clients import Asyncua, Bad, as_bad, variant
@@ -15,6 +17,8 @@ from clients import Asyncua, Bad, as_bad, variant
 STATION = "station-1"
 MAX_SESSIONS = 100
 PASSWORD = "correct horse"
+UTF8_NAME = b"\x0c\x05PLC_1"
+PRINTABLE_NAME = b"\x13\x05PLC_1"
 
 
 async def refused(status, attempt):
@@ -48,13 +52,25 @@ async def check_logins(plant, login):
         await refused("BadUserAccessDenied", connect(client))
     await refused("", connect(asyncua.Client(plant.url, timeout=PATIENCE)))  # without security
 
-    plant.create_certificate("stranger")
-    stranger = Asyncua(plant, STATION, login, "stranger")
-    await refused("", stranger.connect())
-    (rejected,) = (plant.folder / "pki/rejected").iterdir()
-    plant.run("assay-opcua", "trust", "--pki", plant.folder / "pki", rejected.name[:8])
-    await stranger.connect_when_served()
+    plant.create_certificate("PLC_1")
+    stranger = Asyncua(plant, STATION, login, "PLC_1")
+    key = await uacrypto.load_private_key(stranger.key)
+    with mock.patch.object(uacrypto, "der_from_x509", lambda certificate: with_printable_name(certificate, key)):
+        await refused("", stranger.connect())
+        (rejected,) = (plant.folder / "pki/rejected").iterdir()
+        check(PRINTABLE_NAME in rejected.read_bytes(), "the rejected certificate is not the one that was sent")
+        plant.run("assay-opcua", "trust", "--pki", plant.folder / "pki", rejected.name[:8])
+        await stranger.connect_when_served()
     await stranger.close()
+
+
+def with_printable_name(certificate, key):
+    """Returns DER in which PLC_1 is a PrintableString, as some makers write it. asyncua would not load such a file."""
+    der = certificate.public_bytes(serialization.Encoding.DER) if certificate else b""
+    if UTF8_NAME not in der:
+        return der
+    signed = certificate.tbs_certificate_bytes.replace(UTF8_NAME, PRINTABLE_NAME)
+    return der.replace(UTF8_NAME, PRINTABLE_NAME).replace(certificate.signature, uacrypto.sign_sha256(key, signed))
 
 
 async def connect(client):
@@ -131,11 +147,22 @@ async def check_writes(plant, login):
     check(await plc.read("Part/Serial") == ["B"], "the serial is not kept")
     await request(3, "B")
     await write(("Part/Number", 4, "BadInvalidState"), ("Part/Serial", 7, "BadTypeMismatch"))
+    for path, kind in (("Part/Number", ua.VariantType.Int16), ("Query/Number", ua.VariantType.UInt32)):
+        await write((path, ua.Variant(4, kind), "BadTypeMismatch"))
+        (why,) = await plc.read("LastError")
+        check(why.startswith(path) and "uint16" in why, f"after a write of {kind.name}, LastError is {why!r}")
     twice = [("Part/Serial", serial, "BadInvalidArgument") for serial in "CD"]
     await write(twice[0], ("Part/Number", 4, "BadInvalidState"), twice[1])
     await write(("Selection/RecipeNumber", 1, "Good"), ("Selection/Number", 1, "BadInvalidState"))
     await write(("Selection/Number", 1, "Good"), ("Selection/Lot", "", "Good"))
     await plc.close()
+
+
+async def check_expiry(plant):
+    async def named():
+        return '"CN=PLC_1" (thumbprint' in plant.assay("status", may_fail=True)
+
+    await until("the status warns of a certificate that ends within 30 days", named)
 
 
 async def check_session_limit(plant):
@@ -253,6 +280,7 @@ async def main():
         plant.gateway.command.append("--insecure-loopback")
         await plant.node.start()
         await plant.gateway.start()
+        await check_expiry(plant)
         await check_session_limit(plant)
     print("ok: assay-opcua with asyncua")
 

@@ -29,8 +29,8 @@ type Handshakes interface {
 	) (*assayv1.ProductSelection, error)
 	// Describe returns the station's controller and its last selection, without the requests.
 	Describe(station *arming.Station) *assayv1.Handshake
-	// WarnOfEviction shows in the node's status that a server has closed one of the sessions that a caller held.
-	WarnOfEviction(server, caller string, held int)
+	// Warn shows a problem in the node's status for ten minutes. It replaces the subject's last one.
+	Warn(subject, text string)
 }
 
 // Watch sends the states of a station's handshake until ctx or the holder's term ends.

@@ -4,6 +4,7 @@ package opcua
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,6 +39,8 @@ type Config struct {
 	Anonymous bool
 	// CheckCertificate is that of ua.Guard.
 	CheckCertificate func(chain []byte) ua.Status
+	// Expiring returns the certificates of which the nodes shall warn. It may be nil.
+	Expiring func() []*x509.Certificate
 	// Faces add to the nodes of each station.
 	Faces []Face
 	Log   *slog.Logger
@@ -97,6 +100,9 @@ func New(ctx context.Context, cfg Config, server ua.Server) (*Gateway, error) {
 	g.tasks.Go(g.findStations)
 	for _, node := range cfg.Nodes {
 		g.tasks.Go(func() { g.reportEvictions(ctx, assayv1.NewHandshakeServiceClient(node)) })
+		if cfg.Expiring != nil {
+			g.tasks.Go(func() { g.reportExpiry(ctx, assayv1.NewHandshakeServiceClient(node)) })
+		}
 	}
 	return g, nil
 }

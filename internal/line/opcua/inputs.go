@@ -159,8 +159,8 @@ func (s *Station) writeInput(session ua.Session, v input, value any) error {
 		if v.path == "Query/Serial" {
 			in.stopAsking()
 		}
-		return fmt.Errorf("the value is not valid: write one value of the variable's type, "+
-			"and a text in at most %d bytes of UTF-8 (%w)", maxInputBytes, ua.BadInvalidArgument)
+		return fmt.Errorf("the value is not valid: write one value of the type %T, "+
+			"and a text in at most %d bytes of UTF-8 (%w)", v.value, maxInputBytes, ua.BadInvalidArgument)
 	}
 	if v.act != nil {
 		if err := v.act(write{in, session, u, v.path, value}); err != nil {

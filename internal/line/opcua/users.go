@@ -9,11 +9,13 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/eviction"
+	"github.com/assay-vision/assay/internal/line/opcua/pki"
 	"github.com/assay-vision/assay/internal/line/opcua/ua"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -178,6 +180,31 @@ func (g *Gateway) reportEvictions(ctx context.Context, node assayv1.HandshakeSer
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		if _, err := node.ReportEviction(ctx, latest); statusOf(err) != ua.BadNoCommunication {
 			reported = latest
+		}
+		cancel()
+	}
+}
+
+// reportExpiry tells one node of the expiring certificates, for its status. It repeats that, because a node forgets.
+func (g *Gateway) reportExpiry(ctx context.Context, node assayv1.HandshakeServiceClient) {
+	var trouble troubleLog
+	for pause := time.Duration(0); syncutil.Sleep(ctx, pause); {
+		pause = time.Minute
+		report := &assayv1.ReportExpiryRequest{}
+		for _, c := range g.cfg.Expiring() {
+			report.Certificates = append(report.Certificates, &assayv1.ExpiringCertificate{
+				Subject:    strings.ToValidUTF8(c.Subject.String(), "?"),
+				Thumbprint: pki.Thumbprint(c),
+				NotAfter:   timestamppb.New(c.NotAfter),
+			})
+		}
+		if report.Certificates == nil {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, callTimeout)
+		if _, err := node.ReportExpiry(call, report); err != nil && ctx.Err() == nil {
+			trouble.report(g.cfg.Log, "a node cannot be told of expiring certificates: see 'assay-opcua certs'", err)
+			pause = callTimeout
 		}
 		cancel()
 	}

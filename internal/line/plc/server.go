@@ -152,7 +152,7 @@ func (s *Server) listen(protocol, address string, serve func(context.Context, *c
 		ctx, cancel := context.WithCancel(s.ctx)
 		c := &connection{Conn: conn, port: p, host: host, cancel: cancel, lastUsed: time.Now()}
 		if evicted, held := p.add(c); held > 0 {
-			s.WarnOfEviction(fmt.Sprintf("%s port %s", protocol, listener.Addr()), evicted, held)
+			s.warn(fmt.Sprintf("%s port %s", protocol, listener.Addr()), eviction.Warning(evicted, held))
 		}
 		return s.spawn(func() {
 			defer p.remove(c)
@@ -211,10 +211,8 @@ func (s *Server) admit(client string) (netip.Addr, bool) {
 	return host, allowed
 }
 
-// WarnOfEviction implements control.Handshakes.
-func (s *Server) WarnOfEviction(server, caller string, held int) {
-	s.warn(server, eviction.Warning(caller, held))
-}
+// Warn implements control.Handshakes.
+func (s *Server) Warn(subject, text string) { s.warn(subject, text) }
 
 // warn keeps a problem for Warnings, and logs at most one per subject and second.
 func (s *Server) warn(subject, text string) {

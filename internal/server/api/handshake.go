@@ -3,12 +3,16 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/eviction"
 	"github.com/assay-vision/assay/internal/server/transport"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -112,13 +116,41 @@ func (s *StationService) ReportEviction(
 		if err := inspection.ValidName("caller", r.GetCaller()); err != nil {
 			return err
 		}
-		server := "OPC UA server"
-		if key := AuthorName(ctx, ""); key != "" {
-			server += " with the key " + key
-		}
-		s.Router.Handshakes().WarnOfEviction(server, r.GetCaller(), int(r.GetSessions()))
+		s.Router.Handshakes().Warn(gatewayName(ctx), eviction.Warning(r.GetCaller(), int(r.GetSessions())))
 		return nil
 	})
+}
+
+// ReportExpiry implements assayv1.HandshakeServiceServer.
+func (s *StationService) ReportExpiry(
+	ctx context.Context,
+	r *assayv1.ReportExpiryRequest,
+) (*assayv1.ReportExpiryResponse, error) {
+	const maxNamed = 10
+	return &assayv1.ReportExpiryResponse{}, s.serve(ctx, func(context.Context) error {
+		var named []string
+		for i, c := range r.GetCertificates() {
+			if i == maxNamed {
+				named = append(named, fmt.Sprintf("%d more", len(r.GetCertificates())-i))
+				break
+			}
+			named = append(named, fmt.Sprintf("%.80q (thumbprint %.8q) is valid until %s",
+				c.GetSubject(), c.GetThumbprint(), c.GetNotAfter().AsTime().Format(time.DateOnly)))
+		}
+		if named != nil {
+			s.Router.Handshakes().Warn("client certificates of the "+gatewayName(ctx), strings.Join(named, ", ")+
+				": renew each at its client, trust the new one, and remove the old one with 'assay-opcua distrust'")
+		}
+		return nil
+	})
+}
+
+// gatewayName names the calling OPC UA server in a warning.
+func gatewayName(ctx context.Context) string {
+	if key := AuthorName(ctx, ""); key != "" {
+		return "OPC UA server with the key " + key
+	}
+	return "OPC UA server"
 }
 
 // ForwardWatch implements assayv1.HandshakeHolderServiceServer.

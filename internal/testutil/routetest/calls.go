@@ -59,6 +59,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.StudyService/AddStudySample", // and one image, written in pieces as for a test set
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",
 	"/assay.v1.HandshakeService/ReportEviction",
+	"/assay.v1.HandshakeService/ReportExpiry",
 	"/assay.v1.SetupService/CreateStation",
 	"/assay.v1.SetupService/SetStationMode",
 	"/assay.v1.SetupService/RemoveStation",

@@ -99,6 +99,149 @@ func (SelectionStatus) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
 }
 
+type ReportExpiryRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The status names the first ten, and counts the others.
+	Certificates  []*ExpiringCertificate `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportExpiryRequest) Reset() {
+	*x = ReportExpiryRequest{}
+	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportExpiryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportExpiryRequest) ProtoMessage() {}
+
+func (x *ReportExpiryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportExpiryRequest.ProtoReflect.Descriptor instead.
+func (*ReportExpiryRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ReportExpiryRequest) GetCertificates() []*ExpiringCertificate {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+// A certificate that an OPC UA server trusts.
+type ExpiringCertificate struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Subject string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Its SHA-1, in hexadecimal.
+	Thumbprint    string                 `protobuf:"bytes,2,opt,name=thumbprint,proto3" json:"thumbprint,omitempty"`
+	NotAfter      *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=not_after,json=notAfter,proto3" json:"not_after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiringCertificate) Reset() {
+	*x = ExpiringCertificate{}
+	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringCertificate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringCertificate) ProtoMessage() {}
+
+func (x *ExpiringCertificate) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringCertificate.ProtoReflect.Descriptor instead.
+func (*ExpiringCertificate) Descriptor() ([]byte, []int) {
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ExpiringCertificate) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *ExpiringCertificate) GetThumbprint() string {
+	if x != nil {
+		return x.Thumbprint
+	}
+	return ""
+}
+
+func (x *ExpiringCertificate) GetNotAfter() *timestamppb.Timestamp {
+	if x != nil {
+		return x.NotAfter
+	}
+	return nil
+}
+
+type ReportExpiryResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportExpiryResponse) Reset() {
+	*x = ReportExpiryResponse{}
+	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportExpiryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportExpiryResponse) ProtoMessage() {}
+
+func (x *ReportExpiryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportExpiryResponse.ProtoReflect.Descriptor instead.
+func (*ReportExpiryResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{2}
+}
+
 type ReportEvictionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// User and address of the client that has lost the session.
@@ -111,7 +254,7 @@ type ReportEvictionRequest struct {
 
 func (x *ReportEvictionRequest) Reset() {
 	*x = ReportEvictionRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	mi := &file_assay_v1_handshake_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -123,7 +266,7 @@ func (x *ReportEvictionRequest) String() string {
 func (*ReportEvictionRequest) ProtoMessage() {}
 
 func (x *ReportEvictionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	mi := &file_assay_v1_handshake_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -136,7 +279,7 @@ func (x *ReportEvictionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportEvictionRequest.ProtoReflect.Descriptor instead.
 func (*ReportEvictionRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReportEvictionRequest) GetCaller() string {
@@ -161,7 +304,7 @@ type ReportEvictionResponse struct {
 
 func (x *ReportEvictionResponse) Reset() {
 	*x = ReportEvictionResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	mi := &file_assay_v1_handshake_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -173,7 +316,7 @@ func (x *ReportEvictionResponse) String() string {
 func (*ReportEvictionResponse) ProtoMessage() {}
 
 func (x *ReportEvictionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	mi := &file_assay_v1_handshake_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -186,7 +329,7 @@ func (x *ReportEvictionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportEvictionResponse.ProtoReflect.Descriptor instead.
 func (*ReportEvictionResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{4}
 }
 
 type ListArmedStationsRequest struct {
@@ -197,7 +340,7 @@ type ListArmedStationsRequest struct {
 
 func (x *ListArmedStationsRequest) Reset() {
 	*x = ListArmedStationsRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	mi := &file_assay_v1_handshake_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -209,7 +352,7 @@ func (x *ListArmedStationsRequest) String() string {
 func (*ListArmedStationsRequest) ProtoMessage() {}
 
 func (x *ListArmedStationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	mi := &file_assay_v1_handshake_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -222,7 +365,7 @@ func (x *ListArmedStationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArmedStationsRequest.ProtoReflect.Descriptor instead.
 func (*ListArmedStationsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{5}
 }
 
 type ListArmedStationsResponse struct {
@@ -235,7 +378,7 @@ type ListArmedStationsResponse struct {
 
 func (x *ListArmedStationsResponse) Reset() {
 	*x = ListArmedStationsResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[3]
+	mi := &file_assay_v1_handshake_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +390,7 @@ func (x *ListArmedStationsResponse) String() string {
 func (*ListArmedStationsResponse) ProtoMessage() {}
 
 func (x *ListArmedStationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[3]
+	mi := &file_assay_v1_handshake_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +403,7 @@ func (x *ListArmedStationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArmedStationsResponse.ProtoReflect.Descriptor instead.
 func (*ListArmedStationsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListArmedStationsResponse) GetStations() []*ArmedStation {
@@ -281,7 +424,7 @@ type ArmedStation struct {
 
 func (x *ArmedStation) Reset() {
 	*x = ArmedStation{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[4]
+	mi := &file_assay_v1_handshake_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -293,7 +436,7 @@ func (x *ArmedStation) String() string {
 func (*ArmedStation) ProtoMessage() {}
 
 func (x *ArmedStation) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[4]
+	mi := &file_assay_v1_handshake_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -306,7 +449,7 @@ func (x *ArmedStation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArmedStation.ProtoReflect.Descriptor instead.
 func (*ArmedStation) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ArmedStation) GetLine() string {
@@ -334,7 +477,7 @@ type WatchHandshakeRequest struct {
 
 func (x *WatchHandshakeRequest) Reset() {
 	*x = WatchHandshakeRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[5]
+	mi := &file_assay_v1_handshake_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -346,7 +489,7 @@ func (x *WatchHandshakeRequest) String() string {
 func (*WatchHandshakeRequest) ProtoMessage() {}
 
 func (x *WatchHandshakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[5]
+	mi := &file_assay_v1_handshake_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -359,7 +502,7 @@ func (x *WatchHandshakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchHandshakeRequest.ProtoReflect.Descriptor instead.
 func (*WatchHandshakeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatchHandshakeRequest) GetLine() string {
@@ -385,7 +528,7 @@ type WatchHandshakeResponse struct {
 
 func (x *WatchHandshakeResponse) Reset() {
 	*x = WatchHandshakeResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[6]
+	mi := &file_assay_v1_handshake_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -397,7 +540,7 @@ func (x *WatchHandshakeResponse) String() string {
 func (*WatchHandshakeResponse) ProtoMessage() {}
 
 func (x *WatchHandshakeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[6]
+	mi := &file_assay_v1_handshake_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -410,7 +553,7 @@ func (x *WatchHandshakeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchHandshakeResponse.ProtoReflect.Descriptor instead.
 func (*WatchHandshakeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchHandshakeResponse) GetState() *HandshakeState {
@@ -461,7 +604,7 @@ type HandshakeState struct {
 
 func (x *HandshakeState) Reset() {
 	*x = HandshakeState{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[7]
+	mi := &file_assay_v1_handshake_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -473,7 +616,7 @@ func (x *HandshakeState) String() string {
 func (*HandshakeState) ProtoMessage() {}
 
 func (x *HandshakeState) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[7]
+	mi := &file_assay_v1_handshake_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -486,7 +629,7 @@ func (x *HandshakeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandshakeState.ProtoReflect.Descriptor instead.
 func (*HandshakeState) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *HandshakeState) GetTerm() string {
@@ -635,7 +778,7 @@ type HandshakeSlot struct {
 
 func (x *HandshakeSlot) Reset() {
 	*x = HandshakeSlot{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[8]
+	mi := &file_assay_v1_handshake_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -647,7 +790,7 @@ func (x *HandshakeSlot) String() string {
 func (*HandshakeSlot) ProtoMessage() {}
 
 func (x *HandshakeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[8]
+	mi := &file_assay_v1_handshake_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -660,7 +803,7 @@ func (x *HandshakeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandshakeSlot.ProtoReflect.Descriptor instead.
 func (*HandshakeSlot) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HandshakeSlot) GetNumber() uint32 {
@@ -781,7 +924,7 @@ type WriteHandshakeRequest struct {
 
 func (x *WriteHandshakeRequest) Reset() {
 	*x = WriteHandshakeRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[9]
+	mi := &file_assay_v1_handshake_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +936,7 @@ func (x *WriteHandshakeRequest) String() string {
 func (*WriteHandshakeRequest) ProtoMessage() {}
 
 func (x *WriteHandshakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[9]
+	mi := &file_assay_v1_handshake_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +949,7 @@ func (x *WriteHandshakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHandshakeRequest.ProtoReflect.Descriptor instead.
 func (*WriteHandshakeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WriteHandshakeRequest) GetLine() string {
@@ -922,7 +1065,7 @@ type PartRequest struct {
 
 func (x *PartRequest) Reset() {
 	*x = PartRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[10]
+	mi := &file_assay_v1_handshake_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -934,7 +1077,7 @@ func (x *PartRequest) String() string {
 func (*PartRequest) ProtoMessage() {}
 
 func (x *PartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[10]
+	mi := &file_assay_v1_handshake_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -947,7 +1090,7 @@ func (x *PartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartRequest.ProtoReflect.Descriptor instead.
 func (*PartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PartRequest) GetNumber() uint32 {
@@ -983,7 +1126,7 @@ type WriteHandshakeResponse struct {
 
 func (x *WriteHandshakeResponse) Reset() {
 	*x = WriteHandshakeResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[11]
+	mi := &file_assay_v1_handshake_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -995,7 +1138,7 @@ func (x *WriteHandshakeResponse) String() string {
 func (*WriteHandshakeResponse) ProtoMessage() {}
 
 func (x *WriteHandshakeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[11]
+	mi := &file_assay_v1_handshake_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1008,7 +1151,7 @@ func (x *WriteHandshakeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHandshakeResponse.ProtoReflect.Descriptor instead.
 func (*WriteHandshakeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WriteHandshakeResponse) GetSlot() *HandshakeSlot {
@@ -1048,7 +1191,7 @@ type SelectProductRequest struct {
 
 func (x *SelectProductRequest) Reset() {
 	*x = SelectProductRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[12]
+	mi := &file_assay_v1_handshake_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1060,7 +1203,7 @@ func (x *SelectProductRequest) String() string {
 func (*SelectProductRequest) ProtoMessage() {}
 
 func (x *SelectProductRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[12]
+	mi := &file_assay_v1_handshake_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1073,7 +1216,7 @@ func (x *SelectProductRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelectProductRequest.ProtoReflect.Descriptor instead.
 func (*SelectProductRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SelectProductRequest) GetLine() string {
@@ -1141,7 +1284,7 @@ type SelectProductResponse struct {
 
 func (x *SelectProductResponse) Reset() {
 	*x = SelectProductResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[13]
+	mi := &file_assay_v1_handshake_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1153,7 +1296,7 @@ func (x *SelectProductResponse) String() string {
 func (*SelectProductResponse) ProtoMessage() {}
 
 func (x *SelectProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[13]
+	mi := &file_assay_v1_handshake_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1166,7 +1309,7 @@ func (x *SelectProductResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelectProductResponse.ProtoReflect.Descriptor instead.
 func (*SelectProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SelectProductResponse) GetSelection() *ProductSelection {
@@ -1193,7 +1336,7 @@ type ProductSelection struct {
 
 func (x *ProductSelection) Reset() {
 	*x = ProductSelection{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[14]
+	mi := &file_assay_v1_handshake_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1348,7 @@ func (x *ProductSelection) String() string {
 func (*ProductSelection) ProtoMessage() {}
 
 func (x *ProductSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[14]
+	mi := &file_assay_v1_handshake_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1361,7 @@ func (x *ProductSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProductSelection.ProtoReflect.Descriptor instead.
 func (*ProductSelection) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ProductSelection) GetNumber() uint32 {
@@ -1267,7 +1410,16 @@ var File_assay_v1_handshake_proto protoreflect.FileDescriptor
 
 const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"K\n" +
+	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"X\n" +
+	"\x13ReportExpiryRequest\x12A\n" +
+	"\fcertificates\x18\x01 \x03(\v2\x1d.assay.v1.ExpiringCertificateR\fcertificates\"\x88\x01\n" +
+	"\x13ExpiringCertificate\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x1e\n" +
+	"\n" +
+	"thumbprint\x18\x02 \x01(\tR\n" +
+	"thumbprint\x127\n" +
+	"\tnot_after\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\bnotAfter\"\x16\n" +
+	"\x14ReportExpiryResponse\"K\n" +
 	"\x15ReportEvictionRequest\x12\x16\n" +
 	"\x06caller\x18\x01 \x01(\tR\x06caller\x12\x1a\n" +
 	"\bsessions\x18\x02 \x01(\rR\bsessions\"\x18\n" +
@@ -1365,13 +1517,14 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\x18SELECTION_STATUS_REFUSED\x10\f\x12 \n" +
 	"\x1cSELECTION_STATUS_UNAVAILABLE\x10\r\x12!\n" +
 	"\x1dSELECTION_STATUS_MODEL_FAILED\x10\x0e\x12\x1d\n" +
-	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xf2\x04\n" +
+	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xf9\x05\n" +
 	"\x10HandshakeService\x12\x80\x01\n" +
 	"\x11ListArmedStations\x12\".assay.v1.ListArmedStationsRequest\x1a#.assay.v1.ListArmedStationsResponse\"\"\x8a\xb5\x18\x04\b\x03\x10\x01\x82\xd3\xe4\x93\x02\x14\x12\x12/v1/stations/armed\x12_\n" +
 	"\x0eWatchHandshake\x12\x1f.assay.v1.WatchHandshakeRequest\x1a .assay.v1.WatchHandshakeResponse\"\b\x8a\xb5\x18\x04\b\x04\x10\x010\x01\x12~\n" +
 	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\")\x8a\xb5\x18\x04\b\a\x10\x01\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/handshake\x12z\n" +
 	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\"(\x8a\xb5\x18\x06\b\b\x10\x01 \x01\x82\xd3\xe4\x93\x02\x18:\x01*\"\x13/v1/stations/select\x12~\n" +
-	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponse\")\x8a\xb5\x18\x04\b\a\x10\x02\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/evictionsB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponse\")\x8a\xb5\x18\x04\b\a\x10\x02\x82\xd3\xe4\x93\x02\x1b:\x01*\"\x16/v1/stations/evictions\x12\x84\x01\n" +
+	"\fReportExpiry\x12\x1d.assay.v1.ReportExpiryRequest\x1a\x1e.assay.v1.ReportExpiryResponse\"5\x8a\xb5\x18\x04\b\a\x10\x02\x82\xd3\xe4\x93\x02':\x01*\"\"/v1/stations/expiring-certificatesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_handshake_proto_rawDescOnce sync.Once
@@ -1386,57 +1539,64 @@ func file_assay_v1_handshake_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_handshake_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_assay_v1_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_assay_v1_handshake_proto_goTypes = []any{
 	(SelectionStatus)(0),              // 0: assay.v1.SelectionStatus
-	(*ReportEvictionRequest)(nil),     // 1: assay.v1.ReportEvictionRequest
-	(*ReportEvictionResponse)(nil),    // 2: assay.v1.ReportEvictionResponse
-	(*ListArmedStationsRequest)(nil),  // 3: assay.v1.ListArmedStationsRequest
-	(*ListArmedStationsResponse)(nil), // 4: assay.v1.ListArmedStationsResponse
-	(*ArmedStation)(nil),              // 5: assay.v1.ArmedStation
-	(*WatchHandshakeRequest)(nil),     // 6: assay.v1.WatchHandshakeRequest
-	(*WatchHandshakeResponse)(nil),    // 7: assay.v1.WatchHandshakeResponse
-	(*HandshakeState)(nil),            // 8: assay.v1.HandshakeState
-	(*HandshakeSlot)(nil),             // 9: assay.v1.HandshakeSlot
-	(*WriteHandshakeRequest)(nil),     // 10: assay.v1.WriteHandshakeRequest
-	(*PartRequest)(nil),               // 11: assay.v1.PartRequest
-	(*WriteHandshakeResponse)(nil),    // 12: assay.v1.WriteHandshakeResponse
-	(*SelectProductRequest)(nil),      // 13: assay.v1.SelectProductRequest
-	(*SelectProductResponse)(nil),     // 14: assay.v1.SelectProductResponse
-	(*ProductSelection)(nil),          // 15: assay.v1.ProductSelection
-	(*timestamppb.Timestamp)(nil),     // 16: google.protobuf.Timestamp
-	(ArmPhase)(0),                     // 17: assay.v1.ArmPhase
-	(Verdict)(0),                      // 18: assay.v1.Verdict
-	(*PartFindings)(nil),              // 19: assay.v1.PartFindings
+	(*ReportExpiryRequest)(nil),       // 1: assay.v1.ReportExpiryRequest
+	(*ExpiringCertificate)(nil),       // 2: assay.v1.ExpiringCertificate
+	(*ReportExpiryResponse)(nil),      // 3: assay.v1.ReportExpiryResponse
+	(*ReportEvictionRequest)(nil),     // 4: assay.v1.ReportEvictionRequest
+	(*ReportEvictionResponse)(nil),    // 5: assay.v1.ReportEvictionResponse
+	(*ListArmedStationsRequest)(nil),  // 6: assay.v1.ListArmedStationsRequest
+	(*ListArmedStationsResponse)(nil), // 7: assay.v1.ListArmedStationsResponse
+	(*ArmedStation)(nil),              // 8: assay.v1.ArmedStation
+	(*WatchHandshakeRequest)(nil),     // 9: assay.v1.WatchHandshakeRequest
+	(*WatchHandshakeResponse)(nil),    // 10: assay.v1.WatchHandshakeResponse
+	(*HandshakeState)(nil),            // 11: assay.v1.HandshakeState
+	(*HandshakeSlot)(nil),             // 12: assay.v1.HandshakeSlot
+	(*WriteHandshakeRequest)(nil),     // 13: assay.v1.WriteHandshakeRequest
+	(*PartRequest)(nil),               // 14: assay.v1.PartRequest
+	(*WriteHandshakeResponse)(nil),    // 15: assay.v1.WriteHandshakeResponse
+	(*SelectProductRequest)(nil),      // 16: assay.v1.SelectProductRequest
+	(*SelectProductResponse)(nil),     // 17: assay.v1.SelectProductResponse
+	(*ProductSelection)(nil),          // 18: assay.v1.ProductSelection
+	(*timestamppb.Timestamp)(nil),     // 19: google.protobuf.Timestamp
+	(ArmPhase)(0),                     // 20: assay.v1.ArmPhase
+	(Verdict)(0),                      // 21: assay.v1.Verdict
+	(*PartFindings)(nil),              // 22: assay.v1.PartFindings
 }
 var file_assay_v1_handshake_proto_depIdxs = []int32{
-	5,  // 0: assay.v1.ListArmedStationsResponse.stations:type_name -> assay.v1.ArmedStation
-	8,  // 1: assay.v1.WatchHandshakeResponse.state:type_name -> assay.v1.HandshakeState
-	15, // 2: assay.v1.HandshakeState.selection:type_name -> assay.v1.ProductSelection
-	9,  // 3: assay.v1.HandshakeState.slots:type_name -> assay.v1.HandshakeSlot
-	16, // 4: assay.v1.HandshakeSlot.time:type_name -> google.protobuf.Timestamp
-	17, // 5: assay.v1.HandshakeSlot.phase:type_name -> assay.v1.ArmPhase
-	18, // 6: assay.v1.HandshakeSlot.verdict:type_name -> assay.v1.Verdict
-	19, // 7: assay.v1.HandshakeSlot.findings:type_name -> assay.v1.PartFindings
-	11, // 8: assay.v1.WriteHandshakeRequest.request:type_name -> assay.v1.PartRequest
-	9,  // 9: assay.v1.WriteHandshakeResponse.slot:type_name -> assay.v1.HandshakeSlot
-	15, // 10: assay.v1.SelectProductResponse.selection:type_name -> assay.v1.ProductSelection
-	0,  // 11: assay.v1.ProductSelection.status:type_name -> assay.v1.SelectionStatus
-	3,  // 12: assay.v1.HandshakeService.ListArmedStations:input_type -> assay.v1.ListArmedStationsRequest
-	6,  // 13: assay.v1.HandshakeService.WatchHandshake:input_type -> assay.v1.WatchHandshakeRequest
-	10, // 14: assay.v1.HandshakeService.WriteHandshake:input_type -> assay.v1.WriteHandshakeRequest
-	13, // 15: assay.v1.HandshakeService.SelectProduct:input_type -> assay.v1.SelectProductRequest
-	1,  // 16: assay.v1.HandshakeService.ReportEviction:input_type -> assay.v1.ReportEvictionRequest
-	4,  // 17: assay.v1.HandshakeService.ListArmedStations:output_type -> assay.v1.ListArmedStationsResponse
-	7,  // 18: assay.v1.HandshakeService.WatchHandshake:output_type -> assay.v1.WatchHandshakeResponse
-	12, // 19: assay.v1.HandshakeService.WriteHandshake:output_type -> assay.v1.WriteHandshakeResponse
-	14, // 20: assay.v1.HandshakeService.SelectProduct:output_type -> assay.v1.SelectProductResponse
-	2,  // 21: assay.v1.HandshakeService.ReportEviction:output_type -> assay.v1.ReportEvictionResponse
-	17, // [17:22] is the sub-list for method output_type
-	12, // [12:17] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	2,  // 0: assay.v1.ReportExpiryRequest.certificates:type_name -> assay.v1.ExpiringCertificate
+	19, // 1: assay.v1.ExpiringCertificate.not_after:type_name -> google.protobuf.Timestamp
+	8,  // 2: assay.v1.ListArmedStationsResponse.stations:type_name -> assay.v1.ArmedStation
+	11, // 3: assay.v1.WatchHandshakeResponse.state:type_name -> assay.v1.HandshakeState
+	18, // 4: assay.v1.HandshakeState.selection:type_name -> assay.v1.ProductSelection
+	12, // 5: assay.v1.HandshakeState.slots:type_name -> assay.v1.HandshakeSlot
+	19, // 6: assay.v1.HandshakeSlot.time:type_name -> google.protobuf.Timestamp
+	20, // 7: assay.v1.HandshakeSlot.phase:type_name -> assay.v1.ArmPhase
+	21, // 8: assay.v1.HandshakeSlot.verdict:type_name -> assay.v1.Verdict
+	22, // 9: assay.v1.HandshakeSlot.findings:type_name -> assay.v1.PartFindings
+	14, // 10: assay.v1.WriteHandshakeRequest.request:type_name -> assay.v1.PartRequest
+	12, // 11: assay.v1.WriteHandshakeResponse.slot:type_name -> assay.v1.HandshakeSlot
+	18, // 12: assay.v1.SelectProductResponse.selection:type_name -> assay.v1.ProductSelection
+	0,  // 13: assay.v1.ProductSelection.status:type_name -> assay.v1.SelectionStatus
+	6,  // 14: assay.v1.HandshakeService.ListArmedStations:input_type -> assay.v1.ListArmedStationsRequest
+	9,  // 15: assay.v1.HandshakeService.WatchHandshake:input_type -> assay.v1.WatchHandshakeRequest
+	13, // 16: assay.v1.HandshakeService.WriteHandshake:input_type -> assay.v1.WriteHandshakeRequest
+	16, // 17: assay.v1.HandshakeService.SelectProduct:input_type -> assay.v1.SelectProductRequest
+	4,  // 18: assay.v1.HandshakeService.ReportEviction:input_type -> assay.v1.ReportEvictionRequest
+	1,  // 19: assay.v1.HandshakeService.ReportExpiry:input_type -> assay.v1.ReportExpiryRequest
+	7,  // 20: assay.v1.HandshakeService.ListArmedStations:output_type -> assay.v1.ListArmedStationsResponse
+	10, // 21: assay.v1.HandshakeService.WatchHandshake:output_type -> assay.v1.WatchHandshakeResponse
+	15, // 22: assay.v1.HandshakeService.WriteHandshake:output_type -> assay.v1.WriteHandshakeResponse
+	17, // 23: assay.v1.HandshakeService.SelectProduct:output_type -> assay.v1.SelectProductResponse
+	5,  // 24: assay.v1.HandshakeService.ReportEviction:output_type -> assay.v1.ReportEvictionResponse
+	3,  // 25: assay.v1.HandshakeService.ReportExpiry:output_type -> assay.v1.ReportExpiryResponse
+	20, // [20:26] is the sub-list for method output_type
+	14, // [14:20] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_handshake_proto_init() }
@@ -1448,7 +1608,7 @@ func file_assay_v1_handshake_proto_init() {
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_handshake_proto_msgTypes[9].OneofWrappers = []any{
+	file_assay_v1_handshake_proto_msgTypes[12].OneofWrappers = []any{
 		(*WriteHandshakeRequest_Request)(nil),
 		(*WriteHandshakeRequest_Withdraw)(nil),
 		(*WriteHandshakeRequest_WithdrawSerial)(nil),
@@ -1460,7 +1620,7 @@ func file_assay_v1_handshake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_handshake_proto_rawDesc), len(file_assay_v1_handshake_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	HandshakeService_WriteHandshake_FullMethodName    = "/assay.v1.HandshakeService/WriteHandshake"
 	HandshakeService_SelectProduct_FullMethodName     = "/assay.v1.HandshakeService/SelectProduct"
 	HandshakeService_ReportEviction_FullMethodName    = "/assay.v1.HandshakeService/ReportEviction"
+	HandshakeService_ReportExpiry_FullMethodName      = "/assay.v1.HandshakeService/ReportExpiry"
 )
 
 // HandshakeServiceClient is the client API for HandshakeService service.
@@ -47,6 +48,9 @@ type HandshakeServiceClient interface {
 	SelectProduct(ctx context.Context, in *SelectProductRequest, opts ...grpc.CallOption) (*SelectProductResponse, error)
 	// Says that an OPC UA server has closed a session at its limit. This node's status warns of it for ten minutes.
 	ReportEviction(ctx context.Context, in *ReportEvictionRequest, opts ...grpc.CallOption) (*ReportEvictionResponse, error)
+	// Names the certificates of an OPC UA server's clients that end within 30 days, or have ended. This node's status
+	// warns of them for ten minutes.
+	ReportExpiry(ctx context.Context, in *ReportExpiryRequest, opts ...grpc.CallOption) (*ReportExpiryResponse, error)
 }
 
 type handshakeServiceClient struct {
@@ -116,6 +120,16 @@ func (c *handshakeServiceClient) ReportEviction(ctx context.Context, in *ReportE
 	return out, nil
 }
 
+func (c *handshakeServiceClient) ReportExpiry(ctx context.Context, in *ReportExpiryRequest, opts ...grpc.CallOption) (*ReportExpiryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportExpiryResponse)
+	err := c.cc.Invoke(ctx, HandshakeService_ReportExpiry_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HandshakeServiceServer is the server API for HandshakeService service.
 // All implementations must embed UnimplementedHandshakeServiceServer
 // for forward compatibility.
@@ -137,6 +151,9 @@ type HandshakeServiceServer interface {
 	SelectProduct(context.Context, *SelectProductRequest) (*SelectProductResponse, error)
 	// Says that an OPC UA server has closed a session at its limit. This node's status warns of it for ten minutes.
 	ReportEviction(context.Context, *ReportEvictionRequest) (*ReportEvictionResponse, error)
+	// Names the certificates of an OPC UA server's clients that end within 30 days, or have ended. This node's status
+	// warns of them for ten minutes.
+	ReportExpiry(context.Context, *ReportExpiryRequest) (*ReportExpiryResponse, error)
 	mustEmbedUnimplementedHandshakeServiceServer()
 }
 
@@ -161,6 +178,9 @@ func (UnimplementedHandshakeServiceServer) SelectProduct(context.Context, *Selec
 }
 func (UnimplementedHandshakeServiceServer) ReportEviction(context.Context, *ReportEvictionRequest) (*ReportEvictionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReportEviction not implemented")
+}
+func (UnimplementedHandshakeServiceServer) ReportExpiry(context.Context, *ReportExpiryRequest) (*ReportExpiryResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportExpiry not implemented")
 }
 func (UnimplementedHandshakeServiceServer) mustEmbedUnimplementedHandshakeServiceServer() {}
 func (UnimplementedHandshakeServiceServer) testEmbeddedByValue()                          {}
@@ -266,6 +286,24 @@ func _HandshakeService_ReportEviction_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HandshakeService_ReportExpiry_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportExpiryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandshakeServiceServer).ReportExpiry(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HandshakeService_ReportExpiry_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandshakeServiceServer).ReportExpiry(ctx, req.(*ReportExpiryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HandshakeService_ServiceDesc is the grpc.ServiceDesc for HandshakeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -288,6 +326,10 @@ var HandshakeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReportEviction",
 			Handler:    _HandshakeService_ReportEviction_Handler,
+		},
+		{
+			MethodName: "ReportExpiry",
+			Handler:    _HandshakeService_ReportExpiry_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

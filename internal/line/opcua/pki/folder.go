@@ -3,21 +3,17 @@
 package pki
 
 import (
-	"crypto/rsa"
 	"crypto/sha1"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/assay-vision/assay/internal/line/opcua/ua"
 )
 
 // The folders of clients' certificates.
@@ -70,7 +66,7 @@ func readCertificate(path string) (*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	certificate, err := x509.ParseCertificate(derOf(text))
+	certificate, err := parse(derOf(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s is no certificate in DER or PEM: %w", path, err)
 	}
@@ -150,40 +146,6 @@ func (f Folder) Distrust(thumbprint string) (*x509.Certificate, error) {
 		err = errors.Join(err, os.Remove(e.Path))
 	}
 	return found[0].Certificate, err
-}
-
-// Check judges a client's chain in DER. It is good if its first certificate is trusted, or issued by one that is. An
-// unknown one is kept in Rejected.
-func (f Folder) Check(chain []byte, log *slog.Logger) ua.Status {
-	certificates, err := x509.ParseCertificates(chain)
-	if err != nil || len(certificates) == 0 {
-		log.Warn("a client's certificate cannot be read: make a new one at the client", "err", err)
-		return ua.BadCertificateInvalid
-	}
-	client := certificates[0]
-	log = log.With("subject", client.Subject.String())
-	if key, ok := client.PublicKey.(*rsa.PublicKey); !ok || key.N.BitLen() < keyBits {
-		log.Warn("a client's key is refused: make a certificate with an RSA key of 2048 bits or more")
-		return ua.BadCertificatePolicyMismatch
-	}
-	if now := time.Now(); now.Before(client.NotBefore) || now.After(client.NotAfter) {
-		log.Warn("a client's certificate is not valid now: check the clocks, or make a new one",
-			"from", client.NotBefore, "until", client.NotAfter)
-		return ua.BadCertificateTimeInvalid
-	}
-	trusted, err := f.List(Trusted)
-	if err != nil {
-		log.Warn("a trusted certificate cannot be read", "err", err)
-	}
-	if isTrusted(certificates, trusted) {
-		return ua.Good
-	}
-	log.Warn("a client's certificate is not trusted: compare its thumbprint at the client, then trust it",
-		"command", fmt.Sprintf("assay-opcua trust --pki %s %s", f, Thumbprint(client)))
-	if err := f.reject(client); err != nil {
-		log.Warn("a rejected certificate cannot be kept", "err", err)
-	}
-	return ua.BadCertificateUntrusted
 }
 
 func isTrusted(chain []*x509.Certificate, trusted []Entry) bool {

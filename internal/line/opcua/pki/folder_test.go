@@ -8,12 +8,15 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/internal/line/opcua/pki"
 	"github.com/assay-vision/assay/internal/line/opcua/ua"
 )
+
+const day = 24 * time.Hour
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -45,17 +48,31 @@ func TestOnlyTrustedCertificatesAreGood(t *testing.T) {
 		}
 		return must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, c, issuer, &key.PublicKey, key))))
 	}
+	clients := &pki.Clients{Folder: folder, Log: slog.New(slog.DiscardHandler)}
 	expect := func(c *x509.Certificate, want ua.Status) {
 		t.Helper()
-		if got := folder.Check(c.Raw, slog.New(slog.DiscardHandler)); got != want {
+		if got := clients.Check(c.Raw); got != want {
 			t.Errorf("%s: got %v, want %v", c.Subject, got, want)
+		}
+	}
+
+	expiring := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, c := range clients.Expiring() {
+			got = append(got, c.Subject.CommonName)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("expiring: got %q, want %q", got, want)
 		}
 	}
 
 	plc := issue("plc", nil, time.Hour, own.Certificate.URIs...)
 	expect(plc, ua.BadCertificateUntrusted)
 	must(folder.Trust(pki.Thumbprint(plc)[:8]))
+	expiring("plc")
 	expect(plc, ua.Good)
+	expiring("plc")
 	if left := must(folder.List(pki.Rejected)); len(left) > 0 {
 		t.Errorf("got %d rejected certificates, want none", len(left))
 	}
@@ -63,10 +80,13 @@ func TestOnlyTrustedCertificatesAreGood(t *testing.T) {
 	must(folder.Distrust(pki.Thumbprint(plc)))
 	expect(plc, ua.BadCertificateUntrusted)
 
-	ca := issue("ca", nil, time.Hour)
+	ca := issue("ca", nil, 31*day)
 	file := filepath.Join(t.TempDir(), "ca.der")
 	os.WriteFile(file, ca.Raw, 0o600)
 	must(folder.Trust(file))
-	expect(issue("signed by a CA", ca, time.Hour), ua.Good)
+	expect(issue("signed by a CA", ca, 29*day), ua.Good)
 	expect(issue("expired", ca, -time.Hour), ua.BadCertificateTimeInvalid)
+	expiring("signed by a CA")
+	expect(issue("signed by a CA", ca, 31*day), ua.Good)
+	expiring()
 }
