@@ -3,7 +3,7 @@ package benchmarks
 import (
 	"errors"
 	"os"
-	"slices"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +16,7 @@ func TestParseCandidatesReadsWhatMosecAnswers(t *testing.T) {
 	labels := []string{"a", "b"}
 	want := []inspection.Candidate{{Class: "b", Score: 0.5, Box: inspection.Box{X1: 1, Y1: 2, X2: 3, Y2: 4}}}
 	got, err := parseCandidates([]byte("[1.0, 0.5, 1, 2, 3, 4]"), labels)
-	if err != nil || !slices.Equal(got, want) {
+	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	for _, answer := range []string{"", `{"error":"no"}`, "[1,0.5]", "[2,0.5,1,2,3,4]"} {

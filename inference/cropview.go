@@ -35,6 +35,10 @@ func (v cropView) toFrame(candidates []inspection.Candidate, floor float64) (_ [
 			k.TemplateBox = new(origin.BoxToFrame(k.Box))
 		}
 		k.Box = v.clip(pose.BoxToFrame(k.Box))
+		if k.Polygon != nil {
+			k.Polygon = k.Polygon.Map(pose.ToFrame)
+			k.Box = v.clip(k.Polygon.Bounds())
+		}
 		if k.Mask == nil {
 			continue
 		}

@@ -129,6 +129,9 @@ func (s *TensorModel) describeClasses(m models.Manifest) {
 	if m.Output.Decoder == models.DecoderSegmentation {
 		s.Task = "semantic"
 	}
+	if m.Output.Rotated {
+		s.Task = "obb"
+	}
 	s.Classes = slices.Clone(m.Labels)
 	if at := m.Output.Background; at != nil {
 		s.Classes = slices.Insert(s.Classes, *at, "background")

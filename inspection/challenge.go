@@ -229,7 +229,7 @@ func (g Region) holdsDefect(view string, d Defect, j *Judgement) bool {
 	if j.IsAuxiliary(d) && d.Tool != "" {
 		return d.Region == g.Name
 	}
-	return g.Name == "" || d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(j.Facts.templateBox(d))
+	return g.Name == "" || d.Region == g.Name || g.Tool == "" && g.applies(view) && j.Facts.templateShape(d).touches(&g)
 }
 
 func describeCall(d Defect) string {

@@ -21,7 +21,8 @@ func (d Disposition) OfContainment() bool {
 
 // Same reports whether two judgements of an image mean the same defect by d and o.
 func (d Defect) Same(o Defect) bool {
-	return d.Class == o.Class && (d.Box == o.Box || d.Box.Overlap(o.Box) >= SameDefectIoU)
+	equal := d.Box == o.Box && slices.Equal(d.Polygon, o.Polygon)
+	return d.Class == o.Class && (equal || Shape{d.Box, d.Polygon}.Overlap(Shape{o.Box, o.Polygon}) >= SameDefectIoU)
 }
 
 // StandingHolds returns the Contained dispositions that are neither withdrawn nor decided. Only later dispositions

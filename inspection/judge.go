@@ -216,7 +216,7 @@ func (c *evaluation) completeOutput(o Observation) {
 // evaluateCandidate validates one candidate and applies its class rule.
 func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	switch {
-	case !finite(k.Score, k.Box.X1, k.Box.Y1, k.Box.X2, k.Box.Y2):
+	case !finite(k.Score, k.Box.X1, k.Box.Y1, k.Box.X2, k.Box.Y2, k.Polygon.Area()):
 		c.refuse(ReasonModelOutput, "candidate %d (%s): score %v or box %v is not finite", i, k.Class, k.Score, k.Box)
 		return
 	case k.Score < 0 || k.Score > 1:
@@ -296,6 +296,9 @@ func (c *evaluation) classVerdict(rule ClassRule, d Defect, callable bool) Verdi
 func (c *evaluation) largeEnough(rule ClassRule, d Defect) bool {
 	b := *cmp.Or(d.TemplateBox, &d.Box)
 	size := max(b.W(), b.H()) + sizeEpsilon
+	if d.Polygon != nil {
+		size = d.Polygon.length() + sizeEpsilon
+	}
 	// not by BoxMM, whose edges are rounded separately
 	return !(size < rule.MinSizePx || d.BoxMM != nil && size/c.scale < rule.MinSizeMM)
 }
@@ -315,12 +318,7 @@ func (c *evaluation) suppressOverlaps(limit float64) {
 	if limit <= 0 {
 		return
 	}
-	all := SuppressAcrossClasses(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) {
-		if d.TemplateBox != nil { // the boxes of neighbours overlap when the part is turned
-			return d.Class, *d.TemplateBox
-		}
-		return d.Class, d.Box
-	})
+	all := suppressAcrossClasses(slices.Concat(c.called, c.kept), limit)
 	n := 0
 	for n < len(all) && all[n].Called {
 		n++

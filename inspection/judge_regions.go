@@ -17,6 +17,7 @@ func (c *evaluation) newDefect(k Candidate) Defect {
 		Box:         k.Box,
 		TemplateBox: k.TemplateBox,
 		Mask:        k.Mask,
+		Polygon:     k.Polygon,
 		Verdict:     Pass,
 		Unit:        c.recipe.ViewUnits[c.view],
 	}
@@ -40,12 +41,12 @@ func (c *evaluation) newDefect(k Candidate) Defect {
 // assignRegion sets a defect's region and unit, and reports whether it may be called there. An exclude region that
 // covers it takes precedence. A tool's defect always names the tool's region.
 func (c *evaluation) assignRegion(d *Defect) bool {
-	box := c.facts.templateBox(*d)
-	if c.region != nil && !c.region.touches(box) {
+	shape := c.facts.templateShape(*d)
+	if c.region != nil && !shape.touches(c.region) {
 		return false
 	}
 	for i := range c.recipe.Regions {
-		if g := &c.recipe.Regions[i]; g.Exclude && g.Tool == "" && g.applies(c.view) && g.covers(box) {
+		if g := &c.recipe.Regions[i]; g.Exclude && g.Tool == "" && g.applies(c.view) && shape.inside(g) {
 			c.place(d, g)
 			return false
 		}
@@ -58,8 +59,8 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 func (c *evaluation) assignIncluded(d *Defect) bool {
 	var region *Region
 	centred, includes := false, false
-	box := c.facts.templateBox(*d)
-	if c.region != nil && !c.region.touches(box) {
+	shape := c.facts.templateShape(*d)
+	if c.region != nil && !shape.touches(c.region) {
 		return false
 	}
 	for i := range c.recipe.Regions {
@@ -68,8 +69,8 @@ func (c *evaluation) assignIncluded(d *Defect) bool {
 		case g.Exclude || g.Tool != "" || !g.applies(c.view):
 		case c.region == nil || g.Overlaps(*c.region):
 			includes = true
-			if !centred && g.touches(box) {
-				at := g.touches(box.centre())
+			if !centred && shape.touches(g) {
+				at := g.touches(shape.Box.centre())
 				if region == nil || at {
 					region, centred = g, at
 				}
@@ -90,19 +91,35 @@ func (c *evaluation) place(d *Defect, g *Region) {
 	}
 }
 
-// templateBox returns a defect's box in the coordinates of the recipe's regions.
-func (f *ImageFacts) templateBox(d Defect) Box {
+// templateShape returns a defect's shape in the coordinates of the recipe's regions.
+func (f *ImageFacts) templateShape(d Defect) Shape {
+	s := Shape{Polygon: f.polygonToTemplate(d.Polygon)}
 	if d.TemplateBox != nil {
-		return *d.TemplateBox
+		s.Box = *d.TemplateBox
+	} else {
+		s.Box = f.toTemplate(d.Box)
 	}
-	return f.toTemplate(d.Box)
+	return s
+}
+
+// polygonToTemplate is toTemplate for a polygon. It returns nil if a shift moves it over the template's border, so
+// that the clamped box decides.
+func (f *ImageFacts) polygonToTemplate(p Polygon) Polygon {
+	if f == nil || p == nil {
+		return p
+	}
+	if f.Pose != nil {
+		return p.Map(f.Pose.ToTemplate)
+	}
+	shift := f.toFrame(Point{})
+	p = p.Map(Pose{X: shift.X, Y: shift.Y}.ToTemplate)
+	if shift != (Point{}) && !(Box{X2: float64(f.Width), Y2: float64(f.Height)}).encloses(p.Bounds()) {
+		return nil
+	}
+	return p
 }
 
 // aroundInFrame returns the box, in pixels of the frame, around points in the coordinates of the recipe's regions.
 func (f *ImageFacts) aroundInFrame(points []Point) Box {
-	moved := make([]Point, len(points))
-	for i, p := range points {
-		moved[i] = f.toFrame(p)
-	}
-	return Area{Polygon: moved}.Bounds()
+	return Polygon(points).Map(f.toFrame).Bounds()
 }

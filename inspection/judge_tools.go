@@ -258,7 +258,7 @@ func (c *evaluation) admits(d Defect, rule ClassRule) bool {
 // holdsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too. A
 // classifier's box is the whole crop, whose centre may lie beside a polygon.
 func (c *evaluation) holdsCentre(d Defect) bool {
-	b := c.facts.templateBox(d)
+	b := c.facts.templateShape(d).Box
 	return c.region == nil || c.region.touches(b.centre()) || b.encloses(c.region.Box())
 }
 

@@ -151,8 +151,9 @@ type Candidate struct {
 	Score float64 `json:"score"`
 	Box   Box     `json:"box"`
 	Mask  *Mask   `json:"mask,omitempty"` // segmentation mask; nil if the model has none
-	// TemplateBox is as in Defect.
-	TemplateBox *Box `json:"template_box,omitempty"`
+	// TemplateBox and Polygon are as in Defect.
+	TemplateBox *Box    `json:"template_box,omitempty"`
+	Polygon     Polygon `json:"polygon,omitempty"`
 }
 
 // Defect is a candidate after the recipe was applied. Uncalled candidates at or above report_at are kept as evidence,
@@ -175,6 +176,9 @@ type Defect struct {
 	// refer to it, because Box grows when the part is turned.
 	TemplateBox *Box        `json:"template_box,omitempty"`
 	Count       *WrongCount `json:"count,omitempty"` // set if the defect is a wrong count, and not a model's candidate
+	// Polygon is a rotated box in pixels of the frame, cut at the border of what the model saw; nil if the model gives
+	// upright boxes. Box encloses it. Sizes, regions and suppression use it instead of a box.
+	Polygon Polygon `json:"polygon,omitempty"`
 }
 
 // ImageFacts are measurements of the decoded image. Width and Height are in pixels. Mean and Contrast (the standard

@@ -1,22 +1,20 @@
 package inspection
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// SuppressAcrossClasses is cross-class non-maximum suppression. It drops each item whose IoU with an earlier kept item
-// of another class exceeds limit. A limit of 0 keeps all. all must be sorted by priority, and is modified in place.
-func SuppressAcrossClasses[T any](all []T, limit float64, classAndBox func(T) (class string, box Box)) []T {
-	if limit <= 0 {
-		return all
-	}
+// suppressAcrossClasses is cross-class non-maximum suppression. It drops each defect whose IoU with an earlier kept one
+// of another class exceeds limit. all must be sorted by priority, and is modified in place.
+func suppressAcrossClasses(all []Defect, limit float64) []Defect {
+	// The boxes of neighbours overlap when the part is turned. The IoU of polygons does not change.
+	shape := func(d Defect) Shape { return Shape{*cmp.Or(d.TemplateBox, &d.Box), d.Polygon} }
 	kept := all[:0]
-	for _, x := range all {
-		class, box := classAndBox(x)
-		suppresses := func(k T) bool {
-			other, otherBox := classAndBox(k)
-			return other != class && otherBox.Overlap(box) > limit
-		}
+	for _, d := range all {
+		suppresses := func(k Defect) bool { return k.Class != d.Class && shape(k).Overlap(shape(d)) > limit }
 		if !slices.ContainsFunc(kept, suppresses) {
-			kept = append(kept, x)
+			kept = append(kept, d)
 		}
 	}
 	return kept

@@ -18,6 +18,23 @@ func (p Placement) ToFrame(b Box) Box {
 	}
 }
 
+// PointToFrame maps a point from input pixels to frame pixels.
+func (p Placement) PointToFrame(q Point) Point {
+	return Point{X: (q.X - p.OffsetX) / p.ScaleX, Y: (q.Y - p.OffsetY) / p.ScaleY}
+}
+
+// ClipShape is Clip for a shape. With a polygon, the box becomes the bounds of what is left of that.
+func (p Placement) ClipShape(s Shape) Shape {
+	if s.Polygon == nil {
+		return Shape{Box: p.Clip(s.Box)}
+	}
+	left := Box{X2: float64(p.Width), Y2: float64(p.Height)}.Polygon().Clip(s.Polygon)
+	if left.Area() == 0 {
+		return Shape{}
+	}
+	return Shape{Box: p.Clip(left.Bounds()), Polygon: left}
+}
+
 // Clip clips a box in frame pixels to the frame. A box entirely outside becomes empty (W or H is 0).
 func (p Placement) Clip(b Box) Box {
 	w := float64(p.Width)

@@ -39,18 +39,10 @@ func (p Pose) AreaToFrame(polygon []Point) (a Area) {
 }
 
 // BoxToFrame returns the smallest box of the frame around a box of the template. It is not clipped.
-func (p Pose) BoxToFrame(b Box) Box { return mapBox(b, p.ToFrame) }
+func (p Pose) BoxToFrame(b Box) Box { return b.Polygon().Map(p.ToFrame).Bounds() }
 
 // BoxToTemplate returns the smallest box of the template around a box of the frame. It is not clipped.
-func (p Pose) BoxToTemplate(b Box) Box { return mapBox(b, p.ToTemplate) }
-
-func mapBox(b Box, to func(Point) Point) Box {
-	corners := BoxArea(b).Polygon
-	for i, c := range corners {
-		corners[i] = to(c)
-	}
-	return Area{Polygon: corners}.Bounds()
-}
+func (p Pose) BoxToTemplate(b Box) Box { return b.Polygon().Map(p.ToTemplate).Bounds() }
 
 // MaxAreas is the most entries of each list of areas in a Search.
 const MaxAreas = 64

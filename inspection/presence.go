@@ -17,7 +17,7 @@ func (c *evaluation) countGoodAppearance(o Observation, rule ClassRule) int {
 	for _, k := range o.Candidates {
 		d := c.newDefect(k)
 		// An include region that covers only some of a tool's region must not hide an empty seat.
-		inTool := c.region != nil && c.region.touches(c.facts.templateBox(d))
+		inTool := c.region != nil && c.facts.templateShape(d).touches(c.region)
 		if (inTool || c.assignIncluded(&d)) && !(Presence(k.Score) >= rule.PresentAt) {
 			return 0
 		}

@@ -74,10 +74,10 @@ func (r *Recipe) showsUnit(view, unit string) bool {
 		})
 }
 
-// inOtherUnitsOnly reports whether a box, in template coordinates, touches only regions of other units.
-func (r *Recipe) inOtherUnitsOnly(view, unit string, b Box) (other bool) {
+// inOtherUnitsOnly reports whether a shape, in template coordinates, touches only regions of other units.
+func (r *Recipe) inOtherUnitsOnly(view, unit string, s Shape) (other bool) {
 	for _, g := range r.Regions {
-		if !g.Exclude && g.Unit != "" && g.applies(view) && g.touches(b) {
+		if !g.Exclude && g.Unit != "" && g.applies(view) && s.touches(&g) {
 			if g.Unit == unit {
 				return false
 			}
@@ -99,7 +99,7 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
 			isLocal := j.Role.Counts() && !r.concernsAllUnits(d)
-			if isLocal && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
+			if isLocal && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateShape(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

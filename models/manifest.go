@@ -236,7 +236,7 @@ type Constant struct {
 // Output says how the graph's outputs become candidates.
 type Output struct {
 	// The layout of the outputs. Values: `peak-grid`, `yolox`, `ssd`, `yolov5`, `yolov8`, `yolo-end2end`, `rtdetr`,
-	// `rfdetr`, `detections`, `mmdeploy`, `classifier`, `segmentation`, `anomaly`. Required.
+	// `rfdetr`, `detections`, `mmdeploy`, `paddle`, `classifier`, `segmentation`, `anomaly`. Required.
 	Decoder string `yaml:"decoder"`
 	// The graph's output for each role of the decoder, such as `scores` and `boxes`, or `output`. Values: name by role.
 	// Required.
@@ -250,6 +250,10 @@ type Output struct {
 	// `ssd`, `detections` and `yolo-end2end`: 0 to 1 of the input's size, or pixels of it. Values: `normalized`,
 	// `pixel`. Default: `normalized`; `pixel` for `yolo-end2end`.
 	BoxUnit string `yaml:"box_unit"`
+	// `yolov8` and `yolo-end2end`: each detection ends with an angle in radians, clockwise, as in Ultralytics' oriented
+	// bounding boxes (OBB). The defect then has a polygon, which regions, minimum sizes and suppression use. Suppression
+	// takes the exact IoU, where Ultralytics estimates it by ProbIoU.
+	Rotated bool `yaml:"rotated"`
 	// `ssd`, `rfdetr` and `segmentation`: the background class, if the graph has one. `labels` does not name it.
 	// Values: index, from 0.
 	Background *int `yaml:"background"`

@@ -24,6 +24,8 @@ const (
 	// boxes [N,K,4]; scores [N,K]; labels [N,K]; count [N] of the rows that count. N may be missing
 	DecoderDetections = "detections"
 	DecoderMMDeploy   = "mmdeploy" // dets [N,K,5]: x1 y1 x2 y2 in px, score; labels [N,K]
+	// output [K,6]: class, score, x1 y1 x2 y2 in px; count [N] of the rows that count
+	DecoderPaddle = "paddle"
 )
 
 // The roles that a decoder's tensors have.
@@ -77,6 +79,7 @@ const (
 	fieldBackground  = "output.background"
 	fieldActivation  = "output.activation"
 	fieldLabelOffset = "output.label_offset"
+	fieldRotated     = "output.rotated"
 )
 
 // decoders returns the names of all decoders.
@@ -92,6 +95,7 @@ func decoders() []string {
 		DecoderRFDETR,
 		DecoderDetections,
 		DecoderMMDeploy,
+		DecoderPaddle,
 		DecoderClassifier,
 		DecoderSegmentation,
 		DecoderAnomaly,
@@ -110,13 +114,21 @@ func layoutOf(out Output) decoderLayout {
 			roles:  []string{RoleScores, RoleBoxes},
 			fields: []string{fieldBoxFormat, fieldBoxUnit, fieldBackground},
 		}
-	case DecoderYOLOv5, DecoderYOLOv8:
+	case DecoderPaddle:
+		return decoderLayout{roles: []string{RoleOutput}, optional: []string{RoleCount}}
+	case DecoderYOLOv8:
+		return decoderLayout{
+			roles:    []string{RoleOutput},
+			optional: []string{RolePrototypes},
+			fields:   []string{fieldRotated},
+		}
+	case DecoderYOLOv5:
 		return decoderLayout{roles: []string{RoleOutput}, optional: []string{RolePrototypes}}
 	case DecoderEnd2End:
 		return decoderLayout{
 			roles:    []string{RoleOutput},
 			optional: []string{RolePrototypes},
-			fields:   []string{fieldBoxFormat, fieldBoxUnit},
+			fields:   []string{fieldBoxFormat, fieldBoxUnit, fieldRotated},
 		}
 	case DecoderRTDETR:
 		return decoderLayout{roles: []string{RoleOutput}}
@@ -173,6 +185,8 @@ func (m Manifest) OutputAxes() map[string][]Axis {
 func (m Manifest) allAxes() map[string][]Axis {
 	const tensors = "output.tensors."
 	batch := Axis{Size: -1, Field: "batch_sizes"}
+	single := Axis{Size: -1, Field: batch.Field, Optional: true}
+	count := []Axis{batch, {Size: 1, Field: tensors + RoleCount, Optional: true}}
 	classes := Axis{Size: int64(len(m.Labels)), Field: "labels"}
 	if m.Output.Background != nil {
 		classes.Size++
@@ -198,17 +212,17 @@ func (m Manifest) allAxes() map[string][]Axis {
 		return map[string][]Axis{RoleScores: {batch, open, classes}, RoleBoxes: {batch, open, fixed(4, RoleBoxes)}}
 	case DecoderYOLOv5:
 		return map[string][]Axis{
-			RoleOutput:     {batch, anchors(RoleOutput), m.withMask(classes.plus(5))},
+			RoleOutput:     {batch, anchors(RoleOutput), m.withExtras(classes.plus(5))},
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderYOLOv8:
 		return map[string][]Axis{
-			RoleOutput:     {batch, m.withMask(classes.plus(4)), anchors(RoleOutput)},
+			RoleOutput:     {batch, m.withExtras(classes.plus(4)), anchors(RoleOutput)},
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderEnd2End:
 		return map[string][]Axis{
-			RoleOutput:     {batch, found(RoleOutput), m.withMask(fixed(6, RoleOutput))},
+			RoleOutput:     {batch, found(RoleOutput), m.withExtras(fixed(6, RoleOutput))},
 			RolePrototypes: prototypes(batch),
 		}
 	case DecoderRTDETR:
@@ -219,14 +233,14 @@ func (m Manifest) allAxes() map[string][]Axis {
 			RoleBoxes:  {batch, found(RoleBoxes), fixed(4, RoleBoxes)},
 		}
 	case DecoderDetections:
-		single := batch
-		single.Optional = true
 		return map[string][]Axis{
 			RoleBoxes:  {single, found(RoleBoxes), fixed(4, RoleBoxes)},
 			RoleScores: {single, found(RoleScores)},
 			RoleLabels: {single, found(RoleLabels)},
-			RoleCount:  {batch, {Size: 1, Field: tensors + RoleCount, Optional: true}},
+			RoleCount:  count,
 		}
+	case DecoderPaddle:
+		return map[string][]Axis{RoleOutput: {single, found(RoleOutput), fixed(6, RoleOutput)}, RoleCount: count}
 	case DecoderMMDeploy:
 		return map[string][]Axis{
 			RoleDets:   {batch, found(RoleDets), fixed(5, RoleDets)},
@@ -242,8 +256,11 @@ func (a Axis) plus(n int64) Axis {
 	return a
 }
 
-// withMask is the axis of a row's numbers: open where mask coefficients, as many as there are prototypes, follow.
-func (m Manifest) withMask(row Axis) Axis {
+// withExtras is the axis of a row's numbers with what follows them: an angle, or a coefficient for each prototype.
+func (m Manifest) withExtras(row Axis) Axis {
+	if m.Output.Rotated {
+		row.Size++
+	}
 	if m.Output.Tensors[RolePrototypes] != "" {
 		row.Size = -1
 	}
@@ -381,6 +398,11 @@ func (d *manifestParser) validateLayoutFields(m *Manifest, fields []string) {
 		}},
 		{fieldActivation, func(f string) {
 			oneOf(d, f, out.Activation, ActivationNone, ActivationSoftmax, ActivationSigmoid)
+		}},
+		{fieldRotated, func(f string) {
+			if out.Rotated && out.Tensors[RolePrototypes] != "" {
+				d.errorf(f, "a rotated box has no mask: remove this or the prototypes")
+			}
 		}},
 		{fieldLabelOffset, func(f string) {
 			if out.LabelOffset < 0 || out.LabelOffset > 1 {

@@ -85,6 +85,7 @@ func FromDefect(d inspection.Defect) *assayv1.Defect {
 		Tool:        d.Tool,
 		TemplateBox: fromOptional(d.TemplateBox, FromBox),
 		Count:       fromOptional(d.Count, fromWrongCount),
+		Polygon:     MapSlice(d.Polygon, FromPoint),
 	}
 }
 
@@ -106,6 +107,7 @@ func ToDefect(m *assayv1.Defect) inspection.Defect {
 		Tool:        m.GetTool(),
 		TemplateBox: toOptional(m.GetTemplateBox(), ToBox),
 		Count:       toOptional(m.GetCount(), toWrongCount),
+		Polygon:     MapSlice(m.GetPolygon(), toPoint),
 	}
 }
 

@@ -3235,6 +3235,44 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Report eviction
+  /v1/stations/expiring-certificates:
+    post:
+      tags:
+        - Stations
+      description: Names the certificates of an OPC UA server's clients that end within 30 days, or have ended. This node's status warns of them for ten minutes.
+      operationId: reportExpiry
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReportExpiryRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReportExpiryResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Report expiry
   /v1/stations:
     get:
       tags:
@@ -9946,6 +9984,11 @@ components:
             - $ref: '#/components/schemas/WrongCount'
           description: Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's.
           nullable: true
+        polygon:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: The corners of a rotated box, clockwise, in pixels of the frame. It is convex. It can have more or fewer than four corners where a border cuts it, or tiles were joined. Empty if the model gives upright boxes.
       description: A model's candidate after the recipe was applied.
       required:
         - id
@@ -9963,6 +10006,7 @@ components:
         - tool
         - templateBox
         - count
+        - polygon
     DefectCounts:
       type: object
       properties:
@@ -10408,6 +10452,18 @@ components:
       required:
         - falseCalls
         - escapes
+    ExpiringCertificate:
+      type: object
+      properties:
+        subject:
+          type: string
+        thumbprint:
+          type: string
+          description: Its SHA-1, in hexadecimal.
+        notAfter:
+          type: string
+          format: date-time
+      description: A certificate that an OPC UA server trusts.
     FindingKind:
       description: |-
         A reason against a part that a later run does not end by itself.
@@ -14448,6 +14504,17 @@ components:
           description: How many it held.
           format: int64
     ReportEvictionResponse:
+      type: object
+      properties: {}
+    ReportExpiryRequest:
+      type: object
+      properties:
+        certificates:
+          type: array
+          items:
+            $ref: '#/components/schemas/ExpiringCertificate'
+          description: The status names the first ten, and counts the others.
+    ReportExpiryResponse:
       type: object
       properties: {}
     ReportWaitingRequest:

@@ -87,6 +87,7 @@ func New(m models.Manifest) (Decoder, error) {
 		labels:     m.Labels,
 		floor:      float32Threshold(m.Output.ScoreFloor),
 		nms:        m.NMS,
+		rotated:    m.Output.Rotated,
 		activation: m.Output.Activation,
 		names:      m.Output.Tensors,
 		axes:       axes,
@@ -113,6 +114,8 @@ func New(m models.Manifest) (Decoder, error) {
 		return newRFDETR(b, m), nil
 	case models.DecoderDetections:
 		return newDetections(b, m)
+	case models.DecoderPaddle:
+		return &paddle{baseDecoder: b}, nil
 	case models.DecoderClassifier:
 		return &classifier{baseDecoder: b, binary: m.Output.Binary}, nil
 	case models.DecoderSegmentation:
@@ -129,6 +132,7 @@ type baseDecoder struct {
 	labels        []string
 	floor         float64
 	nms           models.NMS
+	rotated       bool // a row ends with an angle
 	activation    string
 	names         map[string]string        // role to output name
 	axes          map[string][]models.Axis // role to the shape that is asked for
@@ -218,6 +222,23 @@ func (b *baseDecoder) scoresAndBoxes(outs []Output, sample int, what string) (sc
 		return tensor{}, tensor{}, err
 	}
 	return scores, boxes, checkSameRows(scores, boxes, what)
+}
+
+// count returns how many of the rows count.
+func (b *baseDecoder) count(outs []Output, sample, rows int) (int, error) {
+	if b.names[models.RoleCount] == "" {
+		return rows, nil
+	}
+	t, err := b.tensor(outs, models.RoleCount, sample)
+	if err != nil {
+		return 0, err
+	}
+	n := int(t.data[0])
+	if float32(n) != t.data[0] || n < 0 || n > rows {
+		return 0, fmt.Errorf("%w: output %q counts %v detections, of %d",
+			inspection.ErrModelOutput, t.name, t.data[0], rows)
+	}
+	return n, nil
 }
 
 // label reads value i of an output as a class number. first is the number of the first label.

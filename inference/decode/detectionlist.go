@@ -13,11 +13,11 @@ import (
 // It is an error, because truncating would silently drop evidence.
 const maxDetections = 10000
 
-// detection is a candidate before non-maximum suppression. Its box is in frame pixels and not clipped.
+// detection is a candidate before non-maximum suppression. Its shape is in frame pixels and not clipped.
 type detection struct {
 	class int
 	score float64
-	box   inspection.Box
+	shape inspection.Shape
 	row   int // output row, for the mask coefficients
 
 	keptInClass, keptOverall bool // survives per-class and class-agnostic suppression
@@ -67,18 +67,22 @@ func (l *detectionList) release() { l.base.lists.Put(l) }
 
 // add is addRow for decoders without masks.
 func (l *detectionList) add(class int, score float64, box inspection.Box) error {
-	return l.addRow(0, class, score, box)
+	return l.addRow(0, class, score, box, 0)
 }
 
 // addRow adds a detection whose box is in input pixels. A box entirely in the letterbox padding is dropped here, so
-// that it cannot suppress one inside the frame.
-func (l *detectionList) addRow(row, class int, score float64, box inspection.Box) error {
+// that it cannot suppress one inside the frame. angle is in radians, and counts only with output.rotated.
+func (l *detectionList) addRow(row, class int, score float64, box inspection.Box, angle float32) error {
 	if !(box.X2 > box.X1 && box.Y2 > box.Y1) || !finite(box.X1+box.Y1+box.X2+box.Y2) {
 		return fmt.Errorf("%w: %s with score %.4f has a box without area or end: %v",
 			inspection.ErrModelOutput, l.base.labels[class], score, box)
 	}
-	box = l.place.ToFrame(box)
-	if c := l.place.Clip(box); c.W() <= 0 || c.H() <= 0 {
+	shape := inspection.Shape{Box: l.place.ToFrame(box)}
+	if l.base.rotated {
+		shape.Polygon = box.Rotated(float64(angle)).Map(l.place.PointToFrame)
+		shape.Box = shape.Polygon.Bounds()
+	}
+	if c := l.place.ClipShape(shape).Box; c.W() <= 0 || c.H() <= 0 {
 		return nil
 	}
 	if len(l.detections) == maxDetections {
@@ -90,7 +94,7 @@ func (l *detectionList) addRow(row, class int, score float64, box inspection.Box
 			float32(l.base.floor),
 		)
 	}
-	l.detections = append(l.detections, detection{class: class, score: score, box: box, row: row})
+	l.detections = append(l.detections, detection{class: class, score: score, shape: shape, row: row})
 	return nil
 }
 
@@ -123,10 +127,12 @@ func (l *detectionList) finish() Answer {
 	}
 	for i, f := range l.detections {
 		out.Suppressed[i] = l.base.nms.ClassAgnostic && !f.keptOverall
+		shape := l.place.ClipShape(f.shape)
 		out.Candidates[i] = inspection.Candidate{
-			Class: l.base.labels[f.class],
-			Score: roundScoreUp(f.score),
-			Box:   l.place.Clip(f.box),
+			Class:   l.base.labels[f.class],
+			Score:   roundScoreUp(f.score),
+			Box:     shape.Box,
+			Polygon: shape.Polygon,
 		}
 	}
 	return out
@@ -145,7 +151,7 @@ func nonMaxSuppression(fs []detection, limit float64, agnostic bool) []detection
 		ofClass := true
 		for _, k := range kept {
 			sameClass := k.class == f.class && k.keptInClass
-			if (sameClass || k.keptOverall) && k.box.Overlap(f.box) > limit {
+			if (sameClass || k.keptOverall) && k.shape.Overlap(f.shape) > limit {
 				ofClass = ofClass && !sameClass
 				f.keptOverall = f.keptOverall && !k.keptOverall
 			}

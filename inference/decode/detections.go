@@ -1,8 +1,6 @@
 package decode
 
 import (
-	"fmt"
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -72,21 +70,4 @@ func (d *detections) Decode(outs []Output, sample int, p inspection.Placement) (
 		l.observeRow(0) // unused rows: the list is not truncated
 	}
 	return l.finishRows(scores), nil
-}
-
-// count returns how many of the rows count.
-func (d *detections) count(outs []Output, sample, rows int) (int, error) {
-	if d.names[models.RoleCount] == "" {
-		return rows, nil
-	}
-	t, err := d.tensor(outs, models.RoleCount, sample)
-	if err != nil {
-		return 0, err
-	}
-	n := int(t.data[0])
-	if float32(n) != t.data[0] || n < 0 || n > rows {
-		return 0, fmt.Errorf("%w: output %q counts %v detections, of %d",
-			inspection.ErrModelOutput, t.name, t.data[0], rows)
-	}
-	return n, nil
 }

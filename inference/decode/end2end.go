@@ -6,7 +6,7 @@ import (
 )
 
 // end2end decodes Ultralytics' NMS-free exports: YOLOv10, YOLO26, and RT-DETR from 8.4.48 on. Each row holds a box, a
-// score, a class and optional mask coefficients. Rows below the score floor are padding.
+// score, a class and optional mask coefficients or an angle. Rows below the score floor are padding.
 type end2end struct {
 	baseDecoder
 	boxes boxReader
@@ -51,7 +51,7 @@ func (d *end2end) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 		if err != nil {
 			return Answer{}, err
 		}
-		if err := l.addRow(r, class, s, d.boxes.box(row)); err != nil {
+		if err := l.addRow(r, class, s, d.boxes.box(row), row[width-1]); err != nil {
 			return Answer{}, err
 		}
 	}

@@ -27,9 +27,9 @@ func (p prototypes) count() int {
 }
 
 // checkRowWidth checks that the rows of an output, width numbers each, hold size numbers and a coefficient for each
-// prototype.
+// prototype. Without prototypes, the width was checked with the shape.
 func (p prototypes) checkRowWidth(out tensor, width, size int) error {
-	if want := size + p.count(); width != want {
+	if want := size + p.count(); p.count() > 0 && width != want {
 		return fmt.Errorf(
 			"%w: output %q has %d numbers for each box, want %d and one for each of %d prototypes: correct labels",
 			inspection.ErrModelOutput, out.name, width, size, p.count(),

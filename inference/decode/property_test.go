@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -289,9 +290,9 @@ func referenceNMS(fs []detection, limit float64, agnostic bool) (kept []detectio
 		kept = append(kept, k)
 		left = slices.Delete(left, best, best+1)
 		left = slices.DeleteFunc(left, func(f detection) bool {
-			ix := math.Max(0, math.Min(k.box.X2, f.box.X2)-math.Max(k.box.X1, f.box.X1))
-			iy := math.Max(0, math.Min(k.box.Y2, f.box.Y2)-math.Max(k.box.Y1, f.box.Y1))
-			union := (k.box.X2-k.box.X1)*(k.box.Y2-k.box.Y1) + (f.box.X2-f.box.X1)*(f.box.Y2-f.box.Y1) - ix*iy
+			ix := math.Max(0, math.Min(k.shape.Box.X2, f.shape.Box.X2)-math.Max(k.shape.Box.X1, f.shape.Box.X1))
+			iy := math.Max(0, math.Min(k.shape.Box.Y2, f.shape.Box.Y2)-math.Max(k.shape.Box.Y1, f.shape.Box.Y1))
+			union := (k.shape.Box.X2-k.shape.Box.X1)*(k.shape.Box.Y2-k.shape.Box.Y1) + (f.shape.Box.X2-f.shape.Box.X1)*(f.shape.Box.Y2-f.shape.Box.Y1) - ix*iy
 			return (agnostic || k.class == f.class) && ix*iy/union > limit
 		})
 	}
@@ -308,14 +309,16 @@ func TestNMSMatchesReference(t *testing.T) {
 			return detection{
 				class: rapid.IntRange(0, 2).Draw(t, "class"),
 				score: rapid.Float64Range(0, 1).Draw(t, "score"),
-				box:   box(x, y, x+rapid.Float64Range(1, 40).Draw(t, "w"), y+rapid.Float64Range(1, 40).Draw(t, "h")),
+				shape: inspection.Shape{
+					Box: box(x, y, x+rapid.Float64Range(1, 40).Draw(t, "w"), y+rapid.Float64Range(1, 40).Draw(t, "h")),
+				},
 			}
 		}), 0, 40).Draw(t, "found")
 		slices.SortStableFunc(fs, func(a, b detection) int { return cmp.Compare(b.score, a.score) })
 		want := referenceNMS(fs, limit, false)
 		if agnostic { // the rules hear the best of each class too
 			for _, f := range referenceNMS(fs, limit, true) {
-				if !slices.Contains(want, f) {
+				if !slices.ContainsFunc(want, func(w detection) bool { return deepEqual(w, f) }) {
 					want = append(want, f)
 				}
 			}
@@ -326,10 +329,10 @@ func TestNMSMatchesReference(t *testing.T) {
 			got[i].keptInClass = false
 			got[i].keptOverall = false
 		}
-		if !slices.Equal(got, want) {
+		if !slices.EqualFunc(got, want, deepEqual) {
 			t.Fatalf("limit %v, agnostic %v:\ngot  %v\nwant %v", limit, agnostic, got, want)
 		}
-		if got := nonMaxSuppression(slices.Clone(fs), 0, agnostic); !slices.Equal(got, fs) {
+		if got := nonMaxSuppression(slices.Clone(fs), 0, agnostic); !slices.EqualFunc(got, fs, deepEqual) {
 			t.Fatalf("limit 0: got %v, want all of %v", got, fs)
 		}
 	})
@@ -363,7 +366,7 @@ func TestTiesAreDeterministic(t *testing.T) {
 		}
 	}
 	again, err := d.Decode(outs, 0, identityPlacement)
-	if err != nil || !slices.Equal(got, again) {
+	if err != nil || !slices.EqualFunc(got, again, deepEqual) {
 		t.Errorf("second time: got %v, %v, want the same as the first", again, err)
 	}
 }
@@ -427,3 +430,5 @@ func BenchmarkYOLOX8400x80(b *testing.B) {
 		}
 	}
 }
+
+func deepEqual[T any](a, b T) bool { return reflect.DeepEqual(a, b) }

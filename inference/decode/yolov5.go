@@ -58,7 +58,7 @@ func (l *detectionList) addObject(out tensor, row, at int, values []float32, box
 		if s < l.base.floor {
 			continue
 		}
-		if err := l.addRow(row, class, s, box); err != nil {
+		if err := l.addRow(row, class, s, box, 0); err != nil {
 			return err
 		}
 	}

@@ -3,7 +3,7 @@ package decode
 import "github.com/assay-vision/assay/inspection"
 
 // yolov8 decodes Ultralytics' YOLOv8, v9, 11, 12 and 26 without built-in NMS. Each column holds a box in input pixels,
-// class scores and optional mask coefficients. One column can yield several classes.
+// class scores and optional mask coefficients or an angle. One column can yield several classes.
 type yolov8 struct{ baseDecoder }
 
 var _ Decoder = (*yolov8)(nil)
@@ -34,7 +34,8 @@ func (d *yolov8) Decode(outs []Output, sample int, p inspection.Placement) (Answ
 			continue
 		}
 		class, a := i/anchors, i%anchors
-		if err := l.addRow(a, class, s, boxFromCenter(at(0, a), at(1, a), at(2, a), at(3, a))); err != nil {
+		box := boxFromCenter(at(0, a), at(1, a), at(2, a), at(3, a))
+		if err := l.addRow(a, class, s, box, at(int(out.shape[0])-1, a)); err != nil {
 			return Answer{}, err
 		}
 	}

@@ -145,7 +145,7 @@ func (s *survey) upright(outlines []inspection.Area) (turn inspection.Pose, box 
 	const worthwhile = 0.95 // of the area as the seed lies
 	var hull inspection.Area
 	for _, a := range outlines {
-		hull.Polygon = convexHull(append(hull.Polygon, a.Polygon...))
+		hull.Polygon = inspection.ConvexHull(append(hull.Polygon, a.Polygon...))
 	}
 	boxAt := func(p inspection.Pose) inspection.Box {
 		b := mapped(hull, p.ToTemplate).Bounds()

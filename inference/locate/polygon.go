@@ -1,7 +1,6 @@
 package locate
 
 import (
-	"cmp"
 	"image"
 	"math"
 	"slices"
@@ -24,7 +23,7 @@ func simplify(polygon []inspection.Point, tolerance float64) []inspection.Point 
 	if out := append(thin(ring[:half+1], tolerance), thin(ring[half:], tolerance)...); isSimple(out) {
 		return out
 	}
-	return convexHull(ring)
+	return inspection.ConvexHull(ring)
 }
 
 // thin is the Ramer-Douglas-Peucker algorithm. It leaves out the line's last point.
@@ -68,26 +67,6 @@ func isSimple(polygon []inspection.Point) bool {
 func apartOnALine(a, b, c, d inspection.Point) bool {
 	return max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
 		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y)
-}
-
-// convexHull is Andrew's monotone chain.
-func convexHull(points []inspection.Point) []inspection.Point {
-	sorted := slices.SortedFunc(slices.Values(points), func(a, b inspection.Point) int {
-		return cmp.Or(cmp.Compare(a.X, b.X), cmp.Compare(a.Y, b.Y))
-	})
-	var hull []inspection.Point
-	for range 2 {
-		base := len(hull)
-		for _, p := range sorted {
-			for len(hull) >= base+2 && side(hull[len(hull)-2], hull[len(hull)-1], p) <= 0 {
-				hull = hull[:len(hull)-1]
-			}
-			hull = append(hull, p)
-		}
-		hull = hull[:len(hull)-1]
-		slices.Reverse(sorted)
-	}
-	return hull
 }
 
 // mapped returns an area with each corner mapped.

@@ -93,7 +93,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 		}
 		s.patterns = append(s.patterns, p)
 	}
-	s.hull.Polygon = convexHull(points.Polygon)
+	s.hull.Polygon = inspection.ConvexHull(points.Polygon)
 	s.pivot = centreOf(points.Bounds())
 	for _, p := range points.Polygon {
 		s.radius = max(s.radius, distance(p, s.pivot))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -91,7 +92,7 @@ func TestDynamicRowCount(t *testing.T) {
 				Score: 1 - float64(pixels[at]),
 				Box:   inspection.Box{X1: x, Y1: y, X2: x + 1, Y2: y + 1},
 			}
-			if got.Candidates[i] != want {
+			if !reflect.DeepEqual(got.Candidates[i], want) {
 				t.Errorf("%v: got %+v, want %+v", dark, got.Candidates[i], want)
 			}
 		}

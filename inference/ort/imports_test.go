@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
@@ -154,6 +157,87 @@ func TestImportedExportsFindTheSpot(t *testing.T) {
 			crop := inspection.Box{X1: 20, Y1: 20, X2: 300, Y2: 300}
 			if answer.Heatmap != nil && answer.Heatmap.Area != crop {
 				t.Errorf("the heatmap lies at %v, want %v", answer.Heatmap.Area, crop)
+			}
+		})
+	}
+}
+
+func TestImportedDetectorsKeepClassAndShape(t *testing.T) {
+	type output struct {
+		name   string
+		shape  []int64
+		values []float32
+	}
+	otx := map[string]string{
+		"model_info model_type":   "ssd",
+		"model_info labels":       "scratch dent",
+		"model_info resize_type":  "standard",
+		"model_info mean_values":  "0.0 0.0 0.0",
+		"model_info scale_values": "255.0 255.0 255.0",
+	}
+	obb := func(endToEnd string) map[string]string {
+		return map[string]string{"task": "obb", "names": "{0: 'scratch', 1: 'dent'}", "end2end": endToEnd}
+	}
+	upright := []inspection.Candidate{
+		{Class: "scratch", Score: 0.9, Box: inspection.Box{X1: 80, Y1: 40, X2: 160, Y2: 240}},
+	}
+	angle := float32(math.Atan2(3, 4))
+	around := inspection.Box{X1: 65, Y1: 80, X2: 255, Y2: 240}
+	crossing := []inspection.Candidate{
+		{
+			Class:   "dent",
+			Score:   0.9,
+			Box:     around,
+			Polygon: inspection.Polygon{{X: 95, Y: 80}, {X: 255, Y: 200}, {X: 225, Y: 240}, {X: 65, Y: 120}},
+		},
+		{
+			Class:   "dent",
+			Score:   0.8,
+			Box:     around,
+			Polygon: inspection.Polygon{{X: 65, Y: 200}, {X: 225, Y: 80}, {X: 255, Y: 120}, {X: 95, Y: 240}},
+		},
+	}
+	for name, c := range map[string]struct {
+		metadata map[string]string
+		inputs   []string
+		outputs  []output
+		want     []inspection.Candidate
+	}{
+		"OTX's RT-DETR": {otx, nil, []output{
+			{"bboxes", []int64{1, 1, 4}, []float32{0.25, 0.125, 0.5, 0.75}},
+			{"labels", []int64{1, 1}, []float32{0}},
+			{"scores", []int64{1, 1}, []float32{0.9}},
+		}, upright},
+		"OTX's ATSS": {otx, nil, []output{
+			{"boxes", []int64{1, 1, 5}, []float32{8, 4, 16, 24, 0.9}},
+			{"labels", []int64{1, 1}, []float32{0}},
+		}, upright},
+		"PaddleDetection": {nil, []string{"im_shape", "scale_factor"}, []output{
+			{"fetch_name_0", []int64{-1, 6}, []float32{-1, -1, 0, 0, 0, 0, 0, 0.9, 8, 4, 16, 24}},
+		}, upright},
+		"rotated boxes, of which the third repeats the first": {obb("False"), nil, []output{
+			{"output0", []int64{1, 7, 3}, []float32{
+				16, 16, 16, 16, 16, 16, 20, 20, 20, 5, 5, 5, 0, 0, 0, 0.9, 0.8, 0.7, angle, -angle, angle + 0.1,
+			}},
+		}, crossing},
+		"rotated boxes, end to end": {obb("True"), nil, []output{
+			{"output0", []int64{1, 2, 7}, []float32{16, 16, 20, 5, 0.9, 1, angle, 16, 16, 20, 5, 0.8, 1, -angle}},
+		}, crossing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var g onnxtest.Graph
+			g.Metadata = c.metadata
+			g.Input("image", "float32", 1, 3, 32, 32)
+			for _, name := range c.inputs {
+				g.Input(name, "float32", 1, 2)
+			}
+			for _, o := range c.outputs {
+				g.Output(o.name, g.Op("Reshape", nil, g.Floats(o.values...), g.Ints(o.shape...)), o.shape...)
+			}
+			manifest := proposed(t, &g, modelimport.Options{Labels: []string{"scratch", "dent"}})
+			got := seeSpot(t, modelOf(t, &g, manifest), 0, 0).Candidates
+			if d := cmp.Diff(c.want, got, cmpopts.EquateApprox(0, 1e-3)); d != "" {
+				t.Errorf("(-want +got):\n%s", d)
 			}
 		})
 	}

@@ -94,8 +94,11 @@ func compareMasks(a, b detection) (same, conclusive bool) {
 	return same, larger > 0
 }
 
-// masksDiffer reports whether the masks prove that two detections are different objects.
-func masksDiffer(a, b detection) bool {
+// shapesDiffer reports whether masks or polygons prove that two detections are different objects.
+func shapesDiffer(a, b detection) bool {
+	if a.Polygon != nil && b.Polygon != nil {
+		return a.Polygon.Clip(b.Polygon).Area() < minContainment*min(a.Polygon.Area(), b.Polygon.Area())
+	}
 	same, conclusive := compareMasks(a, b)
 	return conclusive && !same
 }

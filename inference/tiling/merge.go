@@ -44,7 +44,8 @@ type detection struct {
 //   - A cut candidate that is at least half inside a whole one of another tile is a partial view. It is dropped, and
 //     the whole one takes the higher score.
 //   - The remaining cut candidates are joined across seams by maximum bipartite matching (see seamMatcher). Boxes and
-//     masks are united, and the highest score stays. If a piece has no mask, the result has none.
+//     masks are united, and the highest score stays. If a piece has no mask, the result has none. Polygons become
+//     their convex hull.
 //
 // parts[i], which may be nil, holds tile i's fragments below output.min_region. A merged group is kept if it reaches
 // that size, or if one of its pieces did.
@@ -117,6 +118,7 @@ func (g Grid) detections(candidates [][]inspection.Candidate, parts [][]decode.F
 				X2: c.Box.X2 + dx,
 				Y2: c.Box.Y2 + dy,
 			}
+			s.Polygon = c.Polygon.Map(inspection.Pose{X: dx, Y: dy}.ToFrame)
 			s.cutBorders = g.cutBordersOf(tile, s.Box)
 			s.wholeTile = c.Mask == nil && touchedBorders(tile, s.Box) == left|above|right|below
 			out = append(out, s)
@@ -193,7 +195,7 @@ func (g Grid) mergeClass(all []detection, pairs *int) ([]inspection.Candidate, e
 		for _, j := range overlaps[i] {
 			w := all[j]
 			bothWhole := s.cutBorders|w.cutBorders == 0
-			if j < i && !dropped[j] && bothWhole && iou(s.Box, w.Box) >= duplicateIoU && !masksDiffer(s, w) {
+			if j < i && !dropped[j] && bothWhole && iou(s.Box, w.Box) >= duplicateIoU && !shapesDiffer(s, w) {
 				dropped[i] = true
 				resolved[endpointKey{j, s.tileIndex}] = true
 				all[j].absorb(s)
@@ -231,7 +233,7 @@ func findContainer(s detection, all []detection, overlaps []int, dropped []bool)
 // tile.
 func isPartialView(s, whole detection) bool {
 	return intersectionArea(s.Box, whole.Box) >= minContainment*area(s.Box) && insideTile(s.Box, whole.tile) &&
-		!masksDiffer(s, whole)
+		!shapesDiffer(s, whole)
 }
 
 // mergeGroups makes one candidate of each group.
@@ -255,6 +257,9 @@ func (g Grid) mergeGroups(all []detection, dropped []bool, score []float64, grou
 		for _, i := range members[first] {
 			c.Score = max(c.Score, score[i])
 			c.Box = boundingBox(c.Box, all[i].Box)
+			if c.Polygon != nil && i != members[first][0] {
+				c.Polygon = inspection.ConvexHull(slices.Concat(c.Polygon, all[i].Polygon))
+			}
 			if all[i].Mask != nil {
 				masks = append(masks, all[i].mask)
 			}

@@ -364,3 +364,38 @@ func TestTooManyOverlappingPairs(t *testing.T) {
 		t.Errorf("two classes of 640,000 pairs: got %v, want ErrModelOutput", err)
 	}
 }
+
+func TestRotatedBoxesAcrossTiles(t *testing.T) {
+	g := Grid{
+		Width:  300,
+		Height: 200,
+		Tiles:  []image.Rectangle{image.Rect(0, 0, 200, 200), image.Rect(100, 0, 300, 200)},
+	}
+	short := inspection.Box{X1: 110, Y1: 97, X2: 190, Y2: 103}
+	long := inspection.Box{X1: 20, Y1: 97, X2: 280, Y2: 103}
+	for name, want := range map[string][]inspection.Polygon{
+		"one through both":         {long.Rotated(0.4)},
+		"two cross in the overlap": {short.Rotated(0.7), short.Rotated(-0.7)},
+	} {
+		seen := make([][]inspection.Candidate, len(g.Tiles))
+		for i, tile := range g.Tiles {
+			for k, whole := range want {
+				p := box(tile).Polygon().Clip(whole).Map(inspection.Pose{X: float64(tile.Min.X)}.ToTemplate)
+				score := 0.9 - 0.1*float64((i+k)%2) // each tile is surer of another one
+				seen[i] = append(seen[i], inspection.Candidate{Class: "a", Score: score, Box: p.Bounds(), Polygon: p})
+			}
+		}
+		got, err := Merge(g, seen, nil)
+		if err != nil || len(got) != len(want) {
+			t.Fatalf("%s: got %v, %v; want %v", name, got, err, want)
+		}
+		for _, p := range want {
+			whole := inspection.Shape{Box: p.Bounds(), Polygon: p}
+			if !slices.ContainsFunc(got, func(c inspection.Candidate) bool {
+				return c.Score == 0.9 && whole.Overlap(inspection.Shape{Box: c.Box, Polygon: c.Polygon}) > 0.999
+			}) {
+				t.Errorf("%s: got %v, want %v with its higher score", name, got, p)
+			}
+		}
+	}
+}

@@ -171,7 +171,8 @@ type classKeys struct {
 	// Minimum score for FAIL. With `review_at` alone, nothing fails without an operator. Values: score, 0 to 1.
 	// Required without `review_at`, `ignore` or `expect`.
 	RejectAt float64 `yaml:"reject_at"`
-	// Called only if the longer side of the box is at least this long. Values: px of the frame. Default: any size.
+	// Called only if the longer side of the box, upright or rotated, is at least this long. Values: px of the frame.
+	// Default: any size.
 	MinSizePx float64 `yaml:"min_size_px"`
 	// The same in millimetres. Needs `px_per_mm` for every view of `views`. Not together with `min_size_px`. Values:
 	// mm. Default: any size.

@@ -93,3 +93,82 @@ func TestUntracedCropIsWarnedAbout(t *testing.T) {
 		t.Errorf("got %q, want a warning of the smaller map", warnings)
 	}
 }
+
+func TestModelInfoIsFollowed(t *testing.T) {
+	graph := func(stated string) *onnxtest.Graph {
+		g := &onnxtest.Graph{}
+		g.Metadata = map[string]string{}
+		for pair := range strings.SplitSeq(stated, ",") {
+			key, value, _ := strings.Cut(pair, "=")
+			g.Metadata["model_info "+key] = value
+		}
+		x := g.Input("images", "float32", 1, 3, 64, 64)
+		g.Output("bboxes", x, 1, 9, 4)
+		g.Output("labels", x, 1, 9)
+		g.Output("scores", x, 1, 9)
+		return g
+	}
+	for _, c := range [][3]string{
+		{"model_type=ssd", "output.label_offset", "0"},
+		{"model_type=other", "output.label_offset", "UNKNOWN"},
+		{"model_type=ssd", "inputs[0].mean", "UNKNOWN"},
+		{"mean_values=1.5 2 3", "inputs[0].mean", "[1.5, 2, 3]"},
+		{"mean_values=", "inputs[0].mean", ""},
+		{"mean_values=a]", "inputs[0].mean", "UNKNOWN"},
+		{"mean_values=123.675,scale_values=58.395", "inputs[0].mean", "[0.485]"},
+		{"mean_values=123.675,scale_values=58.395", "inputs[0].std", "[0.229]"},
+		{"mean_values=123.675,scale_values=58.395", "inputs[0].scale", byteScale},
+		{"scale_values=255.0", "inputs[0].scale", "1"},
+		{"intensity_mode=scale_to_unit,intensity_max_value=255.0", "inputs[0].scale", byteScale},
+		{"intensity_mode=percentile", "inputs[0].scale", "UNKNOWN"},
+		{"input_dtype=u16", "inputs[0].scale", "UNKNOWN"},
+		{"task_type=detection,reverse_input_channels=True", "inputs[0].color", "bgr"},
+		{"reverse_input_channels=True", "inputs[0].color", "UNKNOWN"},
+		{"resize_type=fit_to_window", "inputs[0].anchor", "top-left"},
+		{"resize_type=fit_to_window_letterbox,pad_value=114", "inputs[0].pad", "114"},
+		{"resize_type=other", "inputs[0].resize", "UNKNOWN"},
+		{"nms_execute=True,iou_threshold=0.6", "nms.iou", "0.6"},
+		{"labels=scratch dent", "labels", "[scratch, dent]"},
+		{"model_type=MaskRCNN,labels=otx_empty_lbl dent", "labels", "[dent]"},
+	} {
+		if got, _ := values(t, graph(c[0]), Options{}); got[c[1]] != c[2] {
+			t.Errorf("%s: got %s %q, want %q", c[0], c[1], got[c[1]], c[2])
+		}
+	}
+	_, err := Propose(graph("labels=scratch dent").Read(t), Options{Labels: []string{"dent", "scratch"}})
+	if !errors.Is(err, inspection.ErrInvalid) {
+		t.Errorf("labels in another order than the file's: got %v, want ErrInvalid", err)
+	}
+}
+
+func TestSegmenterWithAuxiliaryHead(t *testing.T) {
+	for _, c := range []struct {
+		classes    int64
+		head, want string
+	}{{1, "Gemm", segmentation}, {3, "Gemm", segmentation}, {1, "ReduceMax", "UNKNOWN"}} {
+		var g onnxtest.Graph
+		x := g.Input("input", "float32", 1, 3, 64, 64)
+		g.Output("output", g.Op("Conv", nil, x), 1, c.classes, 64, 64)
+		g.Output("321", g.Op(c.head, nil, x), 1, c.classes)
+		got, warnings := values(t, &g, Options{})
+		if got["output.decoder"] != c.want || c.want == segmentation && !strings.Contains(warnings, `"321"`) {
+			t.Errorf("%+v: got %q and the warnings %q", c, got["output.decoder"], warnings)
+		}
+	}
+}
+
+func TestPaddleKeepsBoxesInTheInput(t *testing.T) {
+	var g onnxtest.Graph
+	g.Input("im_shape", "float32", -1, 2)
+	g.Output("rows", g.Input("image", "float32", -1, 3, 32, 64), -1, 6)
+	g.Output("n", g.Input("scale_factor", "float32", -1, 2), -1)
+	g.Outputs[1].Type = "int32"
+	got, _ := values(t, &g, Options{})
+	for path, want := range map[string]string{
+		"constants[0]": "[32, 64]", "constants[1]": "[1, 1]", "output.tensors": "count:", "batch_sizes": "[1]",
+	} {
+		if !strings.Contains(got[path], want) {
+			t.Errorf("%s: got %q, want %q in it", path, got[path], want)
+		}
+	}
+}

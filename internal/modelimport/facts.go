@@ -32,6 +32,7 @@ type graphFacts struct {
 	extras  []onnx.Tensor // inputs that are no images
 	outputs []onnx.Tensor
 	ultra   ultralyticsMetadata
+	info    modelInfo
 }
 
 // imageInput is an image input of the graph. An unknown side is 0.
@@ -69,6 +70,12 @@ func gatherFacts(m *onnx.Model, o Options) (*graphFacts, error) {
 		options: o,
 		outputs: m.Outputs,
 		ultra:   readUltralytics(m.Metadata),
+		info:    readModelInfo(m.Metadata),
+	}
+	if len(f.info) > 0 { // OTX adds these to any model on request
+		f.outputs = slices.DeleteFunc(slices.Clone(f.outputs), func(t onnx.Tensor) bool {
+			return t.Name == "saliency_map" || t.Name == "feature_vector"
+		})
 	}
 	for _, t := range m.Inputs {
 		if !models.IsImageInput(t) {

@@ -26,14 +26,12 @@ type filter struct {
 //     (_rescale_image), mmcv (imresize).
 //   - filterArea: MMYOLO (YOLOv5KeepRatioResize), and models/training for boards.
 //   - filterPillow: Pillow, and torchvision's Resize with antialiasing. Used by Ultralytics' classifiers, the original
-//     RT-DETR and D-FINE, RF-DETR, anomalib, and the ONNX model zoo's SSD.
-//   - filterTorch: torchvision's detectors (GeneralizedRCNNTransform), without antialiasing.
+//     RT-DETR and D-FINE, RF-DETR and anomalib.
 //   - filterTensorFlow: the Object Detection API (resize_image, fixed_shape_resizer).
 var (
 	filterOpenCV     = filter{models.Linear, "as cv2.resize"}
 	filterArea       = filter{models.Area, "as cv2.resize with INTER_AREA"}
 	filterPillow     = filter{models.Antialias, "as Pillow and torchvision"}
-	filterTorch      = filter{models.Linear, "as torch.nn.functional.interpolate"}
 	filterTensorFlow = filter{models.Linear, "as tf.image.resize"}
 )
 

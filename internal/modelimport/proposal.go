@@ -1,6 +1,7 @@
 package modelimport
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,9 +138,12 @@ var rules = []func(*graphFacts) []hypothesis{
 	gridRule,
 	detectionsRule,
 	superGradientsRule,
+	paddleRule,
 	listRule,
+	mmdeployRule,
 	twoOutputRule,
 	anomalibRule,
+	auxiliaryHeadRule,
 	rowsRule,
 	singleOutputRule,
 }
@@ -211,6 +215,7 @@ func (f *graphFacts) unrecognised() hypothesis {
 
 // proposal converts a hypothesis to a Proposal.
 func (f *graphFacts) proposal(c hypothesis) (*Proposal, error) {
+	f.info.apply(&c)
 	p := &Proposal{
 		Family:  c.family,
 		Decoder: c.decoder,
@@ -224,7 +229,7 @@ func (f *graphFacts) proposal(c hypothesis) (*Proposal, error) {
 		return nil, err
 	}
 	c.resolveBackground(n)
-	p.Warnings = c.resolveBinary(n)
+	p.Warnings = append(c.resolveBinary(n), f.unreadWarning(c)...)
 	p.Fields = append(p.Fields, f.headerFields(c)...)
 	for i, in := range f.images {
 		in, pixels := in.resizedByNode(c)
@@ -245,6 +250,17 @@ func (f *graphFacts) proposal(c hypothesis) (*Proposal, error) {
 	}
 	p.Fields = append(p.Fields, f.batches(c))
 	return p, nil
+}
+
+// unreadWarning names the outputs that the decoder leaves out.
+func (f *graphFacts) unreadWarning(c hypothesis) []string {
+	unread := slices.DeleteFunc(slices.Clone(f.model.Outputs), func(o onnx.Tensor) bool {
+		return slices.ContainsFunc(c.tensors, func(t tensor) bool { return t.Name == o.Name })
+	})
+	if c.decoder == "" || len(unread) == 0 {
+		return nil
+	}
+	return []string{"these outputs are not read, and change no verdict: " + formatTensors(unread)}
 }
 
 func (f *graphFacts) headerFields(c hypothesis) []field {
@@ -360,13 +376,14 @@ func (f *graphFacts) batches(c hypothesis) field {
 func (f *graphFacts) labels(c hypothesis) (labels field, n int, err error) {
 	given := f.options.Labels
 	from := "from --labels"
-	if given == nil && f.ultra.found && c.decoder != "" {
-		given = f.ultra.names
-		from = "from metadata names"
+	stated, source := f.statedLabels(c)
+	if given == nil {
+		given = stated
+		from = "from " + source
 	}
 	misfit := c.labelCountProblem(len(given))
 	asked := f.options.Labels != nil
-	faults := models.CheckLabels("--labels", given)
+	faults := cmp.Or(models.CheckLabels("--labels", given), c.checkLabelOrder(given, stated, source))
 	switch {
 	case given == nil && c.labels.Path != "":
 		return c.labels, 1, nil
@@ -375,13 +392,39 @@ func (f *graphFacts) labels(c hypothesis) (labels field, n int, err error) {
 	case asked && misfit != "":
 		return field{}, 0, fmt.Errorf("%w: labels: %s", inspection.ErrInvalid, misfit)
 	case misfit != "":
-		return unknown("labels", c.labelsHint()+"; metadata names has "+misfit), 0, nil
+		return unknown("labels", c.labelsHint()+"; "+source+" has "+misfit), 0, nil
 	case asked && faults != nil:
 		return field{}, 0, faults
 	case faults != nil:
-		return unknown("labels", c.labelsHint()+"; metadata names are no labels as they are"), 0, nil
+		return unknown("labels", c.labelsHint()+"; "+source+" are no labels as they are"), 0, nil
 	}
 	return known("labels", flowList(given), from), len(given), nil
+}
+
+// checkLabelOrder refuses labels that give a class the name which the file has for another. Renaming is allowed, and
+// so is leaving out a background.
+func (c hypothesis) checkLabelOrder(given, stated []string, source string) error {
+	if c.background && len(given) != len(stated) {
+		return nil
+	}
+	for i, name := range given {
+		if at := slices.Index(stated, name); at >= 0 && (i >= len(stated) || stated[i] != name) {
+			return fmt.Errorf("%w: --labels has %q as class %d, %s as class %d: keep the file's order",
+				inspection.ErrInvalid, name, i, source, at)
+		}
+	}
+	return nil
+}
+
+// statedLabels returns the class names in the file's metadata, or nil, and their key.
+func (f *graphFacts) statedLabels(c hypothesis) (names []string, source string) {
+	switch {
+	case c.decoder == "" || c.decoder == anomaly:
+		return nil, ""
+	case f.ultra.found:
+		return f.ultra.names, "metadata names"
+	}
+	return f.info.labels(), "metadata model_info labels"
 }
 
 // resolveBackground leaves the background out where every class of the graph has a label.

@@ -41,6 +41,12 @@ func propose(t testing.TB, name string, o Options) *Proposal {
 
 var three = []string{"scratch", "dent", "it's"}
 
+// ofCommonNames is what the names boxes, scores and labels leave to state.
+var ofCommonNames = []string{
+	"inputs[0].color", "inputs[0].resize", "inputs[0].scale", "inputs[0].mean", "inputs[0].std",
+	"output.box_format", "output.box_unit", "output.label_offset",
+}
+
 // graphs are the fixtures with what each is read as. Those with a nil left are complete: ParseManifest takes them.
 var graphs = []struct {
 	name    string
@@ -88,7 +94,7 @@ var graphs = []struct {
 	{"rfdetr", Options{Labels: three}, rfdetr, []string{"output.background"}},
 	{"tf-detection", Options{}, detections, []string{"inputs[0].width", "inputs[0].height", "labels"}},
 	{"tf-detection", Options{Labels: three, Width: 320, Height: 240}, detections, nil},
-	{"ssd-zoo", Options{Labels: three}, detections, nil},
+	{"ssd-zoo", Options{Labels: three}, detections, ofCommonNames},
 	{
 		"ssd",
 		Options{Labels: []string{"face"}},
@@ -104,7 +110,7 @@ var graphs = []struct {
 			"output.background",
 		},
 	},
-	{"torchvision", Options{Labels: three}, detections, nil},
+	{"torchvision", Options{Labels: three}, detections, ofCommonNames},
 	{
 		"mmdeploy",
 		Options{Labels: three},
@@ -131,21 +137,7 @@ var graphs = []struct {
 			"labels",
 		},
 	},
-	{
-		"unnamed-list",
-		Options{Decoder: detections, Labels: three},
-		detections,
-		[]string{
-			"inputs[0].color",
-			"inputs[0].resize",
-			"inputs[0].scale",
-			"inputs[0].mean",
-			"inputs[0].std",
-			"output.box_format",
-			"output.box_unit",
-			"output.label_offset",
-		},
-	},
+	{"unnamed-list", Options{Decoder: detections, Labels: three}, detections, ofCommonNames},
 	{
 		"softmax",
 		Options{},

@@ -72,8 +72,12 @@ func anomalibRule(f *graphFacts) []hypothesis {
 	switch {
 	case len(others) == 1 && isScore(others[0]):
 		return []hypothesis{
-			anomalib1(rankName, "the outputs are the map "+formatTensor(out)+" and the score "+formatTensor(others[0]),
-				tensor{roleMap, out}, tensor{roleScore, others[0]}),
+			anomalib1(
+				f.rankOfAnomalyScore(others[0]),
+				"the outputs are the map "+formatTensor(out)+" and the score "+formatTensor(others[0]),
+				tensor{roleMap, out},
+				tensor{roleScore, others[0]},
+			),
 		}
 	case len(others) == 2 && isFloat(out) && isMapLike(others[0], out) && isMapLike(others[1], out):
 		return []hypothesis{
@@ -87,6 +91,31 @@ func anomalibRule(f *graphFacts) []hypothesis {
 		}
 	}
 	return nil
+}
+
+// rankOfAnomalyScore says how well a score beside a map suits anomalib 1, which writes [N]. A linear layer that gives
+// [N,C] is a classification head.
+func (f *graphFacts) rankOfAnomalyScore(t onnx.Tensor) int {
+	switch {
+	case len(t.Shape) != 2:
+		return rankName
+	case f.model.Uses("Gemm"):
+		return rankRequested
+	}
+	return rankShape
+}
+
+// auxiliaryHeadRule knows a segmenter that also classifies the image, as segmentation_models_pytorch with aux_params.
+// Its map has the input's size, unlike the feature map of a classifier.
+func auxiliaryHeadRule(f *graphFacts) []hypothesis {
+	in := f.firstImage()
+	if len(f.outputs) != 2 || !isFloat(f.outputs[0]) || !hasShape(f.outputs[0], 0, 0, int64(in.h), int64(in.w)) ||
+		!hasShape(f.outputs[1], 0, 0) {
+		return nil
+	}
+	c := pixelScoreHypotheses(f, f.outputs[0])[0]
+	c.reason = "the outputs " + formatTensors(f.outputs) + " have scores for each pixel, and for the image"
+	return []hypothesis{c}
 }
 
 // isScore reports whether an output may be the score that anomalib 1 leaves without a name.

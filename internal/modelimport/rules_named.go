@@ -2,6 +2,7 @@ package modelimport
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/onnx"
@@ -88,11 +89,9 @@ func detectionsRule(f *graphFacts) []hypothesis {
 		return []hypothesis{c}
 	}
 	if ts, ok := f.outputsNamed("bboxes", "scores", "labels"); ok {
-		const family = "SSD of the ONNX model zoo"
-		c := detectionsHypothesis(family, "the outputs are "+formatTensors(ts), ts[0], ts[1], ts[2],
-			boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxNormalized, family),
-			labelOffsetField(1, "its class 0 is the background"))
-		c.preprocessing = stretched(family, filterPillow).normalised(family)
+		c := genericDetector("the outputs are "+formatTensors(ts), ts[0], ts[1], ts[2])
+		c.reason += "; the SSD of the ONNX model zoo would have rgb, stretch, ImageNet's mean and std, " +
+			"normalized xyxy and label_offset 1"
 		return []hypothesis{c}
 	}
 	ts, ok := f.outputsNamed("boxes", "scores", "labels")
@@ -123,16 +122,9 @@ func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
 		)
 		c.preprocessing = stretched(family, filterPillow)
 		in := f.firstImage()
-		values := fmt.Sprintf("[%d, %d]", in.w, in.h)
-		why := "width and height of the input, in which boxes then are"
-		name := f.extras[i].Name
-		constant := assumed(name, fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, values),
-			why+", check")
-		if in.w == 0 || in.h == 0 {
-			constant = unknown(name, why)
-			constant.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", name, f.extras[i].Type, models.Placeholder)
+		c.constants = []field{
+			constantField(f.extras[i], in.w, in.h, "width and height of the input, in which boxes then are"),
 		}
-		c.constants = []field{constant}
 		return c
 	}
 	if n, ok := f.output("num_dets"); ok {
@@ -145,24 +137,63 @@ func boxesScoresLabels(f *graphFacts, ts []onnx.Tensor) hypothesis {
 		return c
 	}
 	if hasShape(ts[0], 0, 4) {
-		const family = "torchvision"
-		c := detectionsHypothesis(family, reason+" without a batch axis", ts[0], ts[1], ts[2],
-			boxFormatField(models.BoxXYXY, family), boxUnitField(models.BoxPixel, family),
-			labelOffsetField(1, "its class 0 is the background"))
-		c.singleSample = true
-		c.preprocessing = stretched(family, filterTorch)
-		c.preprocessing.scale = assumed("scale", byteScale, "values of 0..1: it normalises in the graph, check")
-		return c
+		reason += "; torchvision would have rgb, stretch, linear, values of 0..1 without mean and std, " +
+			"xyxy in pixels and label_offset 1"
 	}
 	return genericDetector(reason, ts[0], ts[1], ts[2])
 }
 
-// genericDetector returns a hypothesis that knows only the roles of the outputs.
+// constantField proposes the values of an input that is no image. A value of 0 is not known.
+func constantField(t onnx.Tensor, a, b int, why string) field {
+	fd := assumed(t.Name, fmt.Sprintf("[%d, %d]", a, b), why+", check")
+	if a == 0 || b == 0 {
+		fd = unknown(t.Name, why)
+	}
+	fd.Value = fmt.Sprintf("{name: %s, type: %s, values: %s}", t.Name, t.Type, fd.Value)
+	return fd
+}
+
+// paddleRule knows PaddleDetection's rows by the input scale_factor. The names of its outputs differ by version.
+func paddleRule(f *graphFacts) []hypothesis {
+	at := slices.IndexFunc(f.outputs, func(t onnx.Tensor) bool { return isFloat(t) && hasShape(t, 0, 6) })
+	if at < 0 {
+		return nil
+	}
+	const family = "PaddleDetection"
+	c := hypothesis{
+		rank:    rankRequested,
+		family:  family,
+		decoder: models.DecoderPaddle,
+		task:    models.TaskDetect,
+		reason: "the output " + formatTensor(f.outputs[at]) + " has rows of class, score and box; " +
+			"infer_cfg.yml of the export states the preprocessing and the labels",
+		tensors:       []tensor{{models.RoleOutput, f.outputs[at]}},
+		preprocessing: unknownPreprocessing(),
+		singleSample:  true,
+	}
+	c.preprocessing.interpolation = filterOpenCV.field(family)
+	if i := slices.IndexFunc(f.outputs, func(t onnx.Tensor) bool { return isInteger(t) && hasShape(t, 0) }); i >= 0 {
+		c.tensors = append(c.tensors, tensor{roleCount, f.outputs[i]})
+	}
+	if i := indexOf(f.extras, "scale_factor"); i >= 0 {
+		c.rank = rankName
+		c.constants = append(c.constants, constantField(f.extras[i], 1, 1, "boxes then stay in px of the input"))
+	}
+	if i := indexOf(f.extras, "im_shape"); i >= 0 {
+		in := f.firstImage()
+		c.constants = append(c.constants, constantField(f.extras[i], in.h, in.w, "height and width of the input"))
+	}
+	return []hypothesis{c}
+}
+
+// genericDetector returns a hypothesis that knows only the roles of the outputs. Many exporters share such names, so
+// they say nothing of pixel values or classes.
 func genericDetector(reason string, boxes, scores, labels onnx.Tensor) hypothesis {
 	c := detectionsHypothesis("a detector with decoded boxes", reason, boxes, scores, labels,
 		unknown("box_format", "xyxy, yxyx or cxcywh"), unknown("box_unit", "normalized (0..1) or pixel"),
 		unknown("label_offset", "0, or 1 if the first class is number 1"))
 	c.preprocessing = unknownPreprocessing()
+	c.singleSample = hasShape(boxes, 0, 4)
 	return c
 }
 
@@ -224,15 +255,10 @@ func indexOf(ts []onnx.Tensor, name string) int {
 	return -1
 }
 
-// twoOutputRule knows graphs with two outputs: MMDeploy's, RF-DETR's and SSD heads.
+// twoOutputRule knows graphs with two outputs: RF-DETR's and SSD heads.
 func twoOutputRule(f *graphFacts) []hypothesis {
-	if ts, ok := f.outputsNamed("dets", "labels"); ok {
-		switch {
-		case hasShape(ts[0], 0, 0, 5) && len(ts[1].Shape) == 2:
-			return []hypothesis{mmdeployHypothesis(ts)}
-		case hasShape(ts[0], 0, 0, 4) && len(ts[1].Shape) == 3:
-			return []hypothesis{rfdetrHypothesis(rankName, ts[0], ts[1])}
-		}
+	if ts, ok := f.outputsNamed("dets", "labels"); ok && hasShape(ts[0], 0, 0, 4) && len(ts[1].Shape) == 3 {
+		return []hypothesis{rfdetrHypothesis(rankName, ts[0], ts[1])}
 	}
 	ts, ok := f.outputsNamed("scores", "boxes")
 	if ok && len(f.outputs) == 2 && len(ts[0].Shape) == 3 && hasShape(ts[1], 0, 0, 4) {
@@ -251,6 +277,19 @@ func twoOutputRule(f *graphFacts) []hypothesis {
 	return []hypothesis{ssdHypothesis(f, rankShape, b, a), rfdetrHypothesis(rankShape, a, b)}
 }
 
+// mmdeployRule knows rows of box and score beside their labels. OTX has this layout under other names.
+func mmdeployRule(f *graphFacts) []hypothesis {
+	if _, apart := f.output("scores"); apart {
+		return nil
+	}
+	for _, name := range []string{"dets", "boxes", "bboxes"} {
+		if ts, ok := f.outputsNamed(name, "labels"); ok && hasShape(ts[0], 0, 0, 5) && len(ts[1].Shape) == 2 {
+			return []hypothesis{mmdeployHypothesis(ts)}
+		}
+	}
+	return nil
+}
+
 func mmdeployHypothesis(ts []onnx.Tensor) hypothesis {
 	p := unknownPreprocessing()
 	p.interpolation = filterOpenCV.field("MMDeploy")
@@ -259,7 +298,7 @@ func mmdeployHypothesis(ts []onnx.Tensor) hypothesis {
 	p.color.Why = "rgb or bgr, as data_preprocessor of the training configuration says" + either
 	return hypothesis{
 		rank:          rankName,
-		family:        "MMDeploy",
+		family:        "MMDeploy or OTX",
 		decoder:       mmdeploy,
 		task:          models.TaskDetect,
 		reason:        "the outputs are " + formatTensors(ts),
@@ -288,6 +327,7 @@ func rfdetrHypothesis(rank int, boxes, logits onnx.Tensor) hypothesis {
 	}
 	if rank == rankShape {
 		c.output[0] = unknown("activation", "sigmoid for RF-DETR, softmax for DETR")
+		c.preprocessing = unknownPreprocessing()
 	}
 	c.output = append(c.output, c.backgroundField())
 	return c

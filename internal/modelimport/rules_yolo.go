@@ -41,11 +41,12 @@ type rowsOutput struct {
 	onnx.Tensor
 	a, b         int64        // its second and third axis, 0 for an open one
 	prototypes   *onnx.Tensor // the output of four axes beside it, nil for none
-	m            int64        // the mask coefficients that each row then has
-	grid         string       // the strides whose cells number a, as YAML; "" for none
-	columns      bool         // there are cells that number b
-	threeAnchors bool         // a is three for each cell: anchors
-	few          bool         // a is no more than an end-to-end export has
+	m            int64        // the numbers that end each row: mask coefficients, or an angle
+	rotated      bool
+	grid         string // the strides whose cells number a, as YAML; "" for none
+	columns      bool   // there are cells that number b
+	threeAnchors bool   // a is three for each cell: anchors
+	few          bool   // a is no more than an end-to-end export has
 }
 
 // isDynamic reports whether neither axis has a length.
@@ -64,6 +65,10 @@ func (f *graphFacts) rowsOutput() (r rowsOutput, ok bool) {
 		}
 		r.prototypes = &f.outputs[1]
 		r.m = f.outputs[1].Shape[1]
+	}
+	if f.ultra.task == "obb" {
+		r.rotated = true
+		r.m++
 	}
 	r.a = max(r.Shape[1], 0)
 	r.b = max(r.Shape[2], 0)
@@ -91,9 +96,16 @@ func yolo(rank int, family, decoder, reason string, classes int64, r rowsOutput)
 		c.tensors = append(c.tensors, tensor{rolePrototypes, *r.prototypes})
 		c.task = models.TaskSegment
 	}
+	const fromTask = `from metadata task "obb"`
+	if r.rotated {
+		c.output = []field{known("rotated", "true", fromTask)}
+	}
 	switch decoder {
 	case yoloEndToEnd: // gives each object once
 		c.iou = field{}
+		if r.rotated {
+			c.output = append(c.output, known("box_format", models.BoxCXCYWH, fromTask))
+		}
 	case rtdetr:
 		c.iou = field{}
 		c.preprocessing = stretched(family, filterOpenCV)
@@ -107,10 +119,10 @@ func (f *graphFacts) checkSupported() error {
 	switch {
 	case !u.found || f.options.Decoder != "":
 		return nil
-	case u.task == "pose" || u.task == "obb" || u.task == "depth":
+	case u.task == "pose" || u.task == "depth":
 		return fmt.Errorf(
-			"%w: metadata task %q: no decoder reads key points, turned boxes or distances: "+
-				"export a detect, segment, semantic or classify model",
+			"%w: metadata task %q: no decoder reads key points or distances: "+
+				"export a detect, obb, segment, semantic or classify model",
 			inspection.ErrInvalid,
 			u.task,
 		)
@@ -223,7 +235,8 @@ func (u ultralyticsMetadata) isFewQueries(r rowsOutput) bool {
 
 // isYOLO reports whether the metadata say that it is no transformer.
 func (u ultralyticsMetadata) isYOLO() bool {
-	return u.head != headRTDETR && (u.head != "" || strings.Contains(strings.ToLower(u.description), "yolo"))
+	return u.head != headRTDETR &&
+		(u.head != "" || u.task == "obb" || strings.Contains(strings.ToLower(u.description), "yolo"))
 }
 
 // yoloxRule knows YOLOX by its names: input images, output output, and one row for each cell.

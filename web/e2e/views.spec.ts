@@ -158,17 +158,27 @@ const views: View[] = [
     texts: [['The code is not the announced one', '读到的码与预告的不符']],
   },
   {
-    name: 'masks and a heatmap',
+    name: 'masks, rotated boxes and a heatmap',
     mock(page, results) {
       for (const { image, judgements } of results) {
         const mask = { width: image.width, height: image.height, counts: '0?' }
-        for (const defect of judgements[0].defects) Object.assign(defect, { mask })
+        for (const defect of judgements[0].defects) {
+          const { x1, y1, x2, y2 } = defect.box!
+          const polygon = [
+            { x: x1 + 4, y: y1 },
+            { x: x2, y: y2 - 4 },
+            { x: x2 - 4, y: y2 },
+            { x: x1, y: y1 + 4 },
+          ]
+          Object.assign(defect, { mask, polygon })
+        }
       }
       return mockHeatmaps(page, results)
     },
     async act(review) {
       await review.press('Digit0', 'KeyH', 'KeyL')
       await expect(review.page.getByTestId('mask').first()).toBeAttached()
+      await expect(review.page.getByTestId('rotated-box').first()).toBeVisible()
       await expect(review.page.getByTestId('heatmap')).toBeVisible()
     },
     texts: [['Heatmap', '热图']],

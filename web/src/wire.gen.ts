@@ -1126,6 +1126,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/stations/expiring-certificates": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report expiry
+         * @description Names the certificates of an OPC UA server's clients that end within 30 days, or have ended. This node's status warns of them for ten minutes.
+         */
+        post: operations["reportExpiry"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stations": {
         parameters: {
             query?: never;
@@ -4177,6 +4197,8 @@ export interface components {
             templateBox: components["schemas"]["Box"] | null;
             /** @description Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's. */
             count: components["schemas"]["WrongCount"] | null;
+            /** @description The corners of a rotated box, clockwise, in pixels of the frame. It is convex. It can have more or fewer than four corners where a border cuts it, or tiles were joined. Empty if the model gives upright boxes. */
+            polygon: components["schemas"]["Point"][];
         };
         /** @description Defects, by what operators decided. */
         DefectCounts: {
@@ -4415,6 +4437,14 @@ export interface components {
             falseCalls: components["schemas"]["Rate"];
             /** @description The share of the defective frames that passes. */
             escapes: components["schemas"]["Rate"];
+        };
+        /** @description A certificate that an OPC UA server trusts. */
+        ExpiringCertificate: {
+            subject?: string;
+            /** @description Its SHA-1, in hexadecimal. */
+            thumbprint?: string;
+            /** Format: date-time */
+            notAfter?: string;
         };
         /**
          * @description A reason against a part that a later run does not end by itself.
@@ -6553,6 +6583,11 @@ export interface components {
             sessions?: number;
         };
         ReportEvictionResponse: Record<string, never>;
+        ReportExpiryRequest: {
+            /** @description The status names the first ten, and counts the others. */
+            certificates?: components["schemas"]["ExpiringCertificate"][];
+        };
+        ReportExpiryResponse: Record<string, never>;
         ReportWaitingRequest: {
             /** @description Replaces the station's previous report. An empty reason clears it. */
             board?: components["schemas"]["WaitingBoard"];
@@ -8179,6 +8214,7 @@ export type EditedRecipe = components['schemas']['EditedRecipe'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
+export type ExpiringCertificate = components['schemas']['ExpiringCertificate'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
@@ -8354,6 +8390,8 @@ export type ReplaySide = components['schemas']['ReplaySide'];
 export type ReplayState = components['schemas']['ReplayState'];
 export type ReportEvictionRequest = components['schemas']['ReportEvictionRequest'];
 export type ReportEvictionResponse = components['schemas']['ReportEvictionResponse'];
+export type ReportExpiryRequest = components['schemas']['ReportExpiryRequest'];
+export type ReportExpiryResponse = components['schemas']['ReportExpiryResponse'];
 export type ReportWaitingRequest = components['schemas']['ReportWaitingRequest'];
 export type ReportWaitingResponse = components['schemas']['ReportWaitingResponse'];
 export type Result = components['schemas']['Result'];
@@ -10938,6 +10976,39 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ReportEvictionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    reportExpiry: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportExpiryRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReportExpiryResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

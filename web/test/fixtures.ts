@@ -16,6 +16,7 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   called: true,
   verdict: 'VERDICT_FAIL',
   mask: null,
+  polygon: [],
   tool: '',
   templateBox: null,
   count: null,

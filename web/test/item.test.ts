@@ -101,6 +101,21 @@ test('a defect that a second judgement finds again is merged, and needs a dispos
   ).toBe(false)
 })
 
+test('rotated boxes that cross are not merged, though they share their upright box', () => {
+  const slanted = (left: number, right: number) => {
+    const polygon = [
+      { x: 10, y: left },
+      { x: 18, y: right },
+      { x: 18, y: right + 1 },
+      { x: 10, y: left + 1 },
+    ]
+    return judgement([defect(1, { polygon })])
+  }
+  const judgements = [slanted(0, 7), slanted(7, 0), slanted(0, 7)]
+  const item = toReviewItem(result('a', 0, 1, { judgements }))
+  expect(item.defects.map((it) => it.refs.length)).toEqual([2, 1])
+})
+
 test('false calls alone do not pass an item that failed for another reason too', () => {
   const late = {
     verdict: 'VERDICT_UNDETERMINED',

@@ -110,26 +110,15 @@ func imagePending(resp *assayv1.GetResultResponse) bool {
 func annotations(j *assayv1.Judgement) []chart.Annotation {
 	var found []chart.Annotation
 	for _, d := range j.GetDefects() {
-		b := d.GetBox()
-		f := chart.Annotation{
-			Box: inspection.Box{
-				X1: b.GetX1(),
-				Y1: b.GetY1(),
-				X2: b.GetX2(),
-				Y2: b.GetY2(),
-			},
-			Called: d.GetCalled(),
-			Fails:  d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
-			Text:   fmt.Sprintf("%d %s %.2f", d.GetId(), defectName(d), d.GetScore()),
-		}
-		if m := d.GetMask(); m != nil {
-			f.Mask = &inspection.Mask{
-				Width:  int(m.GetWidth()),
-				Height: int(m.GetHeight()),
-				Counts: m.GetCounts(),
-			}
-		}
-		found = append(found, f)
+		defect := proto.ToDefect(d)
+		found = append(found, chart.Annotation{
+			Box:     defect.Box,
+			Polygon: defect.Polygon,
+			Mask:    defect.Mask,
+			Called:  defect.Called,
+			Fails:   defect.Verdict == inspection.Fail,
+			Text:    fmt.Sprintf("%d %s %.2f", defect.ID, defectName(d), defect.Score),
+		})
 	}
 	return found
 }

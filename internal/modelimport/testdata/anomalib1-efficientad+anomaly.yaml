@@ -1,6 +1,7 @@
 # Proposed from anomalib1-efficientad.onnx.
 # Recognised as anomalib 1:
 # the outputs are the map "output" [?,1,64,64] and two more, "1234" [?,1,64,64], "1235" [?,1,64,64], as of EfficientAD, whose student and autoencoder have one each; which is which the file does not say, and only the first is read
+# WARNING: these outputs are not read, and change no verdict: "1234" [?,1,64,64], "1235" [?,1,64,64]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 

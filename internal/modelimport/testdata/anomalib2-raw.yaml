@@ -1,6 +1,7 @@
 # Proposed from anomalib2-raw.onnx.
 # Recognised as anomalib 2:
 # the outputs have anomalib 2's names, and scores are raw: it was exported without having been validated
+# WARNING: these outputs are not read, and change no verdict: "pred_label" [1,1], "pred_mask" [1,1,64,64]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 

@@ -1,5 +1,5 @@
 # Proposed from mmdeploy.onnx.
-# Recognised as MMDeploy:
+# Recognised as MMDeploy or OTX:
 # the outputs are "dets" [1,?,5], "labels" [1,?]
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.

@@ -1,6 +1,6 @@
 # Proposed from ssd-zoo.onnx.
-# Recognised as SSD of the ONNX model zoo:
-# the outputs are "bboxes" [1,?,4], "scores" [1,?], "labels" [1,?]
+# Recognised as a detector with decoded boxes:
+# the outputs are "bboxes" [1,?,4], "scores" [1,?], "labels" [1,?]; the SSD of the ONNX model zoo would have rgb, stretch, ImageNet's mean and std, normalized xyxy and label_offset 1
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -10,17 +10,17 @@ inputs:
     layout: NCHW # known: from the 3 channels of the graph's input
     width: 96 # known: from the graph's input
     height: 96 # known: from the graph's input
-    color: rgb # assumed: usual for SSD of the ONNX model zoo, check
-    resize: stretch # assumed: usual for SSD of the ONNX model zoo, check
-    interpolation: antialias # assumed: as Pillow and torchvision, usual for SSD of the ONNX model zoo, check
-    scale: 0.00392156862745098 # assumed: values of 0..1, usual for SSD of the ONNX model zoo, check
-    mean: [0.485, 0.456, 0.406] # assumed: ImageNet's, usual for SSD of the ONNX model zoo, check
-    std: [0.229, 0.224, 0.225] # assumed: ImageNet's, usual for SSD of the ONNX model zoo, check
+    color: UNKNOWN # UNKNOWN: rgb or bgr, as in training
+    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training
+    interpolation: antialias # assumed: as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check
+    scale: UNKNOWN # UNKNOWN: 1 for values of 0..255, 0.00392156862745098 (1/255) for 0..1
+    mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255
+    std: UNKNOWN # UNKNOWN: [1] for none, [0.229, 0.224, 0.225] for ImageNet's after 1/255
 output:
-  decoder: detections # assumed: the outputs are "bboxes" [1,?,4], "scores" [1,?], "labels" [1,?], check
+  decoder: detections # assumed: the outputs are "bboxes" [1,?,4], "scores" [1,?], "labels" [1,?]; the SSD of the ONNX model zoo would have rgb, stretch, ImageNet's mean and std, normalized xyxy and label_offset 1, check
   tensors: {boxes: bboxes, scores: scores, labels: labels} # known: from the graph's outputs "bboxes" [1,?,4], "scores" [1,?], "labels" [1,?]
-  box_format: xyxy # assumed: usual for SSD of the ONNX model zoo, check
-  box_unit: normalized # assumed: usual for SSD of the ONNX model zoo, check
-  label_offset: 1 # assumed: its class 0 is the background, check
+  box_format: UNKNOWN # UNKNOWN: xyxy, yxyx or cxcywh
+  box_unit: UNKNOWN # UNKNOWN: normalized (0..1) or pixel
+  label_offset: UNKNOWN # UNKNOWN: 0, or 1 if the first class is number 1
 labels: [scratch, dent, it's] # known: from --labels
 batch_sizes: [1] # known: the batch of the graph's input "image" [1,3,96,96] is fixed

@@ -1,6 +1,6 @@
 # Proposed from torchvision.onnx.
-# Recognised as torchvision:
-# the outputs are "boxes" [?,4], "scores" [?], "labels" [?] without a batch axis
+# Recognised as a detector with decoded boxes:
+# the outputs are "boxes" [?,4], "scores" [?], "labels" [?]; torchvision would have rgb, stretch, linear, values of 0..1 without mean and std, xyxy in pixels and label_offset 1
 #
 # known: the file says it. assumed: check it. UNKNOWN: state it; the manifest is refused until then.
 
@@ -10,15 +10,17 @@ inputs:
     layout: NCHW # known: from the 3 channels of the graph's input
     width: 64 # known: from the graph's input
     height: 64 # known: from the graph's input
-    color: rgb # assumed: usual for torchvision, check
-    resize: stretch # assumed: usual for torchvision, check
-    interpolation: linear # assumed: as torch.nn.functional.interpolate, which leaves pixels out of images more than twice as large: antialias does not; usual for torchvision, check
-    scale: 0.00392156862745098 # assumed: values of 0..1: it normalises in the graph, check
+    color: UNKNOWN # UNKNOWN: rgb or bgr, as in training
+    resize: UNKNOWN # UNKNOWN: stretch, letterbox (with pad and anchor), crop (for a classifier) or none, as in training
+    interpolation: antialias # assumed: as Pillow and torchvision, and near to timm's bicubic; linear where training used cv2.resize, check
+    scale: UNKNOWN # UNKNOWN: 1 for values of 0..255, 0.00392156862745098 (1/255) for 0..1
+    mean: UNKNOWN # UNKNOWN: [0] for none, [0.485, 0.456, 0.406] for ImageNet's after 1/255
+    std: UNKNOWN # UNKNOWN: [1] for none, [0.229, 0.224, 0.225] for ImageNet's after 1/255
 output:
-  decoder: detections # assumed: the outputs are "boxes" [?,4], "scores" [?], "labels" [?] without a batch axis, check
+  decoder: detections # assumed: the outputs are "boxes" [?,4], "scores" [?], "labels" [?]; torchvision would have rgb, stretch, linear, values of 0..1 without mean and std, xyxy in pixels and label_offset 1, check
   tensors: {boxes: boxes, scores: scores, labels: labels} # known: from the graph's outputs "boxes" [?,4], "scores" [?], "labels" [?]
-  box_format: xyxy # assumed: usual for torchvision, check
-  box_unit: pixel # assumed: usual for torchvision, check
-  label_offset: 1 # assumed: its class 0 is the background, check
+  box_format: UNKNOWN # UNKNOWN: xyxy, yxyx or cxcywh
+  box_unit: UNKNOWN # UNKNOWN: normalized (0..1) or pixel
+  label_offset: UNKNOWN # UNKNOWN: 0, or 1 if the first class is number 1
 labels: [scratch, dent, it's] # known: from --labels
 batch_sizes: [1] # known: the batch of the graph's input "images" [3,64,64] is fixed

@@ -122,7 +122,13 @@ func (r *rescorer) observation(view string, j inspection.Judgement) inspection.O
 		if d.Tool != "" {
 			region = d.Region
 		}
-		k := inspection.Candidate{Class: d.Class, Score: d.Score, Box: d.Box, TemplateBox: d.TemplateBox}
+		k := inspection.Candidate{
+			Class:       d.Class,
+			Score:       d.Score,
+			Box:         d.Box,
+			TemplateBox: d.TemplateBox,
+			Polygon:     d.Polygon,
+		}
 		byRegion[region] = append(byRegion[region], k)
 	}
 	o := inspection.Observation{

@@ -13,6 +13,7 @@ import (
 func masksAndHeatmaps(t *testing.T, s Store) {
 	e := Entry(1, inspection.Fail)
 	j := e.Judgement
+	j.Defects[0].Polygon = j.Defects[0].Box.Rotated(0.5)
 	j.Defects[0].Mask = inspection.EncodeMask(640, 480, 3, 4, 2, 2, []bool{true, false, true, true})
 	j.Heatmap = &inspection.Heatmap{
 		PNG:  []byte("\x89PNG\x00\xff image"),

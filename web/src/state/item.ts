@@ -38,6 +38,8 @@ export interface CalledDefect {
   values: wire.ToolValue[]
   box: wire.Box
   mask?: wire.Mask
+  /** The corners of a rotated box. Empty for an upright one. */
+  polygon: wire.Point[]
   boxMm?: wire.Box
   /** The box on the upright part, if it was located. */
   templateBox?: wire.Box
@@ -140,6 +142,13 @@ function isExplainedByDefects(result: wire.Result): boolean {
   return judgements.length > 0 && announcedByModel && judgements.every(isExplained)
 }
 
+/** Rotated boxes that cross share their upright box, but their corners are far apart. */
+function hasSameSlant(a: wire.Point[], b: wire.Point[], box: wire.Box): boolean {
+  const isNear = (p: wire.Point, q: wire.Point) =>
+    Math.abs(p.x - q.x) < (box.x2 - box.x1) / 4 && Math.abs(p.y - q.y) < (box.y2 - box.y1) / 4
+  return b.length === 0 || a.every((p) => b.some((q) => isNear(p, q)))
+}
+
 /** Matches the called defects of all judgements greedily, by class and intersection over union. */
 function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledDefect[] {
   const merged: CalledDefect[] = []
@@ -159,7 +168,8 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
           other.class === defect.class &&
           other.tool === defect.tool &&
           other.refs.every((r) => r.judgement !== index) &&
-          intersectionOverUnion(other.box, box) > sameDefectIoU,
+          intersectionOverUnion(other.box, box) > sameDefectIoU &&
+          hasSameSlant(other.polygon, defect.polygon, box),
       )
       if (!match) {
         merged.push(toCalledDefect(defect, judgement, box, ref))
@@ -191,6 +201,7 @@ function toCalledDefect(
     values: judgement.regions.find((it) => it.name === defect.region)?.values ?? [],
     box,
     mask: defect.mask ?? undefined,
+    polygon: defect.polygon,
     boxMm: defect.boxMm ?? undefined,
     templateBox: defect.templateBox ?? undefined,
     region: defect.region,

@@ -17,6 +17,8 @@ interface Marker {
   index: number
   isSelected: boolean
   rect: Rect
+  /** Of a rotated box, in the pane. */
+  polygon: Point[]
 }
 
 interface DefectOverlayProps {
@@ -38,6 +40,9 @@ export function DefectOverlay({ item, defectIndex, viewport, showAll }: DefectOv
       index,
       isSelected: index === defectIndex,
       rect: imageToPane(transform, defect.box, paneSize, outlineMargin),
+      polygon: defect.polygon.map(({ x, y }) =>
+        imageToPane(transform, { x1: x, y1: y, x2: x, y2: y }, paneSize),
+      ),
     }))
     .filter(({ isSelected, rect }) => (showAll || isSelected) && isInPane(rect, paneSize))
   return (
@@ -77,16 +82,26 @@ function DefectMask({
   )
 }
 
-function DefectOutline({ marker: { defect, isSelected, rect } }: { marker: Marker }) {
+function DefectOutline({ marker: { defect, isSelected, rect, polygon } }: { marker: Marker }) {
+  // It lies on the defect's edge, so it stays thin when it is selected.
+  const points = polygon.map(({ x, y }) => `${x},${y}`).join(' ')
+  const rotated = points && (
+    <g data-testid="rotated-box">
+      <polygon points={points} className="halo" />
+      <polygon points={points} className={`box verdict-${defect.verdict}`} />
+    </g>
+  )
   if (isSelected) {
     const corners = cornersPath(rect)
     return (
       <g>
+        {rotated}
         <path d={corners} className="halo selected" />
         <path d={corners} className="box selected" />
       </g>
     )
   }
+  if (rotated) return rotated
   return (
     <g>
       <rect {...rect} rx="3" className="halo" />

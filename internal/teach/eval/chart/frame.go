@@ -12,11 +12,12 @@ import (
 
 // Annotation is one defect of a frame.
 type Annotation struct {
-	Box    inspection.Box // px of the frame
-	Text   string         // the label beside the box
-	Called bool           // drawn thick, with its text; the others are thin and grey
-	Fails  bool           // red; the other called ones are amber
-	Mask   *inspection.Mask
+	Box     inspection.Box // px of the frame
+	Text    string         // the label beside the box
+	Called  bool           // drawn thick, with its text; the others are thin and grey
+	Fails   bool           // red; the other called ones are amber
+	Mask    *inspection.Mask
+	Polygon inspection.Polygon // px of the frame; coloured like a mask
 }
 
 // The colours of a frame's defects.
@@ -72,6 +73,16 @@ func Frame(w io.Writer, frame image.Image, annotations []Annotation, heat []floa
 
 // drawMask colours a defect's pixels.
 func (c *canvas) drawMask(f Annotation, width, height, scale int) error {
+	enlarged := f.Polygon.Map(func(p inspection.Point) inspection.Point {
+		return inspection.Point{X: p.X * float64(scale), Y: p.Y * float64(scale)}
+	})
+	if enlarged != nil {
+		for span := range (inspection.Area{Polygon: enlarged}).Spans(c.Rect) {
+			for x := span.Min.X; x < span.Max.X; x++ {
+				c.SetRGBA(x, span.Min.Y, blend(c.RGBAAt(x, span.Min.Y), f.colour(), 0.4))
+			}
+		}
+	}
 	if f.Mask == nil {
 		return nil
 	}

@@ -1,0 +1,144 @@
+package modelimport
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/models"
+)
+
+// modelInfo is the metadata "model_info KEY" by KEY. OTX, the trainer of Geti, writes it for OpenVINO's Model API,
+// whose source (adapters/utils.py, models/ssd.py) defines the values.
+type modelInfo map[string]string
+
+const fromModelInfo = "from metadata model_info "
+
+func readModelInfo(metadata map[string]string) modelInfo {
+	info := modelInfo{}
+	for key, value := range metadata {
+		if key, ok := strings.CutPrefix(key, "model_info "); ok {
+			info[key] = strings.TrimSpace(value)
+		}
+	}
+	return info
+}
+
+// labels returns the names of the graph's classes, or nil.
+func (m modelInfo) labels() []string {
+	names := slices.Collect(strings.FieldsSeq(m["labels"]))
+	// Model API adds 1 to the classes of instance segmentation, so OTX puts a placeholder first.
+	if len(names) > 1 && strings.EqualFold(m["model_type"], "MaskRCNN") {
+		return names[1:]
+	}
+	return names
+}
+
+// apply replaces what is usual for a family by what the file states.
+func (m modelInfo) apply(c *hypothesis) {
+	if len(m) == 0 {
+		return
+	}
+	c.preprocessing = m.preprocessing()
+	if c.decoder == detections && strings.EqualFold(m["model_type"], "ssd") {
+		const why = fromModelInfo + "model_type"
+		c.family = "a detector of OTX or Geti"
+		c.output = []field{
+			known("box_format", models.BoxXYXY, why),
+			known("box_unit", models.BoxNormalized, why),
+			known("label_offset", "0", why),
+		}
+	}
+	if m["nms_execute"] == "True" {
+		c.iou = m.number("nms.iou", "iou_threshold")
+	}
+}
+
+func (m modelInfo) preprocessing() preprocessing {
+	p := unknownPreprocessing()
+	p.interpolation = filterOpenCV.field("Model API")
+	// The flag is relative to the caller's images. Only OTX, which writes task_type, is known to pass RGB.
+	colors := map[string]string{"False": string(models.RGB), "True": string(models.BGR)}
+	if color := colors[m["reverse_input_channels"]]; color != "" && m["task_type"] != "" {
+		p.color = assumed("color", color, fromModelInfo+"reverse_input_channels, applied to the RGB of OTX, check")
+	}
+	const why = fromModelInfo + "resize_type"
+	switch m["resize_type"] {
+	case "standard":
+		p.resize = known("resize", string(models.Stretch), why)
+	case "crop":
+		p.resize = known("resize", string(models.Crop), why)
+	case "fit_to_window":
+		p.resize = known("resize", string(models.Letterbox), why)
+		p.anchor = known("anchor", string(models.TopLeft), why)
+		p.pad = m.number("pad", "pad_value")
+	case "fit_to_window_letterbox":
+		p.resize = known("resize", string(models.Letterbox), why)
+		p.anchor = known("anchor", string(models.Center), why)
+		p.pad = m.number("pad", "pad_value")
+	default:
+		p.resize = m.unusable("resize", "resize_type")
+	}
+	p.scale = m.scale()
+	unit := 1.0
+	if p.scale.Value == "1" && m["mean_values"] != "" && m["scale_values"] != "" {
+		unit = 255 // as in other manifests, where ImageNet's values are easy to recognise
+		p.scale = known("scale", byteScale, "values of 0..1: mean and std are those of model_info, divided by 255")
+	}
+	p.mean = m.numbers("mean", "mean_values", unit)
+	p.std = m.numbers("std", "scale_values", unit)
+	return p
+}
+
+// scale returns the factor that precedes mean and std. A node's pixels have 8 bits.
+func (m modelInfo) scale() field {
+	mode := m["intensity_mode"]
+	top, _ := strconv.ParseFloat(m["intensity_max_value"], 64) // 0 if it is no number
+	switch {
+	case m["input_dtype"] != "" && m["input_dtype"] != "u8":
+		return m.unusable("scale", "input_dtype")
+	case mode == "" || mode == "none":
+		return known("scale", "1", "metadata model_info states mean and std for values of 0..255")
+	case mode == "scale_to_unit" && top > 0:
+		return known("scale", fmt.Sprint(1/top), fromModelInfo+"intensity_max_value")
+	}
+	return m.unusable("scale", "intensity_mode")
+}
+
+func (m modelInfo) number(path, key string) field {
+	if _, err := strconv.ParseFloat(m[key], 64); err != nil {
+		return m.unusable(path, key)
+	}
+	return known(path, m[key], fromModelInfo+key)
+}
+
+// numbers divides a list by unit. It returns the zero field for an empty list, which means that the step is left out.
+func (m modelInfo) numbers(path, key string, unit float64) field {
+	text, stated := m[key]
+	if !stated {
+		return m.unusable(path, key)
+	}
+	var values []string
+	for word := range strings.FieldsSeq(text) {
+		v, err := strconv.ParseFloat(word, 64)
+		if err != nil {
+			return m.unusable(path, key)
+		}
+		values = append(values, fmt.Sprint(float32(v/unit)))
+	}
+	if values == nil {
+		return field{}
+	}
+	return known(path, "["+strings.Join(values, ", ")+"]", fromModelInfo+key)
+}
+
+func (m modelInfo) unusable(path, key string) field {
+	if m[key] == "" {
+		return unknown(path, "metadata model_info has no "+key+": state it as in training")
+	}
+	return unknown(
+		path,
+		fmt.Sprintf("metadata model_info %s %.40q has no counterpart: state it as in training", key, m[key]),
+	)
+}
