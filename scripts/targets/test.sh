@@ -103,6 +103,11 @@ choice_clients() { # Ask a node with tritonclient, kserve and perf_analyzer, als
   scripts/test-clients.sh
 }
 
+choice_exporters() { # Real exports of Ultralytics, anomalib and others: a node must answer as their libraries do
+  make -s build
+  scripts/test-exporters.sh
+}
+
 choice_python() { # The camera wheel on the oldest and newest protobuf: 1,000 frames while the node is killed twice
   make -s setup
   scripts/test-python.sh
