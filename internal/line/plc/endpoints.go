@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/eviction"
 )
 
 // Protocol is what a port speaks.
@@ -155,7 +156,7 @@ func (s *Server) serve(key portKey, p *port, conn net.Conn) bool {
 		return false
 	}
 	if held > 0 {
-		s.WarnOfEviction(fmt.Sprintf("%s port %s", key.protocol, p.listener.Addr()), evicted, held)
+		s.warn(fmt.Sprintf("%s port %s", key.protocol, p.listener.Addr()), eviction.Warning(evicted, held))
 	}
 	return s.spawn(func() {
 		defer p.remove(c)

@@ -13,7 +13,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
-	"github.com/assay-vision/assay/internal/line/eviction"
 )
 
 // Plant is what the handshake needs to know of its node. Only the methods with a context may wait.
@@ -124,10 +123,8 @@ func (s *Server) catchPanic(f func() error) error {
 	return err
 }
 
-// WarnOfEviction implements control.Handshakes.
-func (s *Server) WarnOfEviction(server, caller string, held int) {
-	s.warn(server, eviction.Warning(caller, held))
-}
+// Warn implements control.Handshakes.
+func (s *Server) Warn(subject, text string) { s.warn(subject, text) }
 
 // warn keeps a problem for Warnings, and logs at most one per subject and second.
 func (s *Server) warn(subject, text string) {
