@@ -82,6 +82,8 @@ class Node:
         """An older program gets what it would have taught: no int8 graph in grade fine, and no reduced images."""
         for home in homes:
             shutil.copytree(home / "models", self.home / "models", dirs_exist_ok=True, copy_function=os.link)
+            for template in (home / "recipes").glob("*-template"):
+                shutil.copytree(template, self.home / "recipes" / template.name, dirs_exist_ok=True)
             recipe = (home / f"recipes/{home.name}.yaml").read_text()
             if self.program != ASSAYD:
                 recipe = re.sub(r"(?m)^keep: .*", "keep: {pass: all}", recipe)

@@ -7798,6 +7798,11 @@ paths:
           schema:
             type: string
             format: date-time
+        - name: test_set
+          in: query
+          description: The name of a test set, in place of a filter.
+          schema:
+            type: string
       responses:
         "200":
           description: OK

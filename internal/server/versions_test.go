@@ -51,6 +51,8 @@ func (u *fakeUpload) Commit(context.Context) (inspection.ModelRef, bool, error) 
 	return inspection.ModelRef{Name: u.name, Version: u.version, Digest: "abc"}, true, u.fail
 }
 
+func (*fakeUpload) Check() (inspection.ModelRef, error) { return inspection.ModelRef{}, nil }
+
 func (u *fakeUpload) Close() error {
 	u.closed++
 	return nil

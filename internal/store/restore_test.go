@@ -60,12 +60,12 @@ func TestIntegrationARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testin
 		backup, restore  func(ctx context.Context, from, to string) error
 		stopped, inPlace bool
 	}{
-		"by the commands":           {backup: datadir.Copy, restore: datadir.Copy},
-		"of a stopped node":         {backup: datadir.Copy, restore: copyByHand, stopped: true},
+		"by the commands":           {backup: datadirtest.Copy, restore: datadirtest.Copy},
+		"of a stopped node":         {backup: datadirtest.Copy, restore: copyByHand, stopped: true},
 		"VACUUM INTO, copied over":  {backup: vacuumByHand, restore: copyByHand, inPlace: true},
 		"a folder":                  {backup: copyByHand, restore: copyByHand, stopped: true},
 		"a folder, copied over":     {backup: copyByHand, restore: copyByHand, stopped: true, inPlace: true},
-		"a folder with its journal": {backup: copyByHand, restore: datadir.Copy},
+		"a folder with its journal": {backup: copyByHand, restore: datadirtest.Copy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -63,7 +63,7 @@ test.describe('with a taught product', () => {
         const copy = (files: string[], to: string) =>
           files.forEach((file, i) => cpSync(file, node.path(`${to}-${i}${extname(file)}`)))
         copy(good.slice(0, 20), 'taught/T')
-        copy(moreGood.slice(0, 8), 'mine/good/G')
+        copy(moreGood.slice(0, 6), 'mine/good/G')
         copy(defective.slice(0, 4), 'mine/bad/B')
         writeFileSync(node.path('mine/notes.txt'), 'no image')
         const teach = [
@@ -90,10 +90,10 @@ test.describe('with a taught product', () => {
     await review.open(node, { hash: 'products/cover' })
     await page.getByLabel('Choose a folder').setInputFiles(node.path('mine'))
     const strip = card(page, 'Filmstrip')
-    await expect(strip).toContainText('12 of 12 judged')
+    await expect(strip).toContainText('10 of 10 judged')
     await expect(page.getByText('neither JPEG nor PNG: 1.')).toBeVisible()
     await strip.getByRole('button', { name: /^Review \d/i }).click()
-    await expect(strip.getByRole('button', { name: 'G-' })).not.toHaveCount(8)
+    await expect(strip.getByRole('button', { name: 'G-' })).not.toHaveCount(6)
     await strip.getByRole('button', { name: 'B-' }).last().click()
     await expect(page.getByTestId('try-verdict')).toHaveAttribute('data-verdict', 'REVIEW')
     expect(await node.results('simulated=include')).toEqual([])
@@ -189,7 +189,7 @@ test.describe('with a taught product', () => {
     })
 
     await test.step('the run screen shows the last part', async () => {
-      await expect(screen).toContainText('Total12')
+      await expect(screen).toContainText('Total10')
       await expect(screen.getByRole('link')).not.toHaveCount(0)
       await expect(answer).toHaveText('NG')
       await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded()
@@ -214,7 +214,7 @@ test.describe('with a taught product', () => {
       await auditConsole(review, 'jobs-line', { findFaults: axeViolations })
       await page.getByRole('button', { name: /Job order.*L-2/ }).click()
       await expect(review.dialog.getByRole('row', { name: /anomaly/i })).toContainText('+')
-      await expect(review.dialog).toContainText('the 8 frames before it, and of the 5 after it')
+      await expect(review.dialog).toContainText('the 6 frames before it, and of the 5 after it')
       await auditConsole(review, 'jobs-changes', { quick: true, findFaults: axeViolations })
       await review.button('Close').click()
     })

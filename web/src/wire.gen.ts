@@ -15118,6 +15118,8 @@ export interface operations {
                 from?: string;
                 /** @description Frames received before this time. Default: the start of the replay. */
                 to?: string;
+                /** @description The name of a test set, in place of a filter. */
+                test_set?: string;
             };
             header?: never;
             path?: never;

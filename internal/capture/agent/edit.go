@@ -51,7 +51,7 @@ func (a *Agent) edit(name string, reply *assayv1.AgentReply, change func(cameras
 		return err
 	}
 	s := a.awaitStart(next.text, name)
-	if exists && (s.State == Failed || !existed && s.State != camera.Streaming) {
+	if exists && (s.State == Failed || !existed && s.State != camera.Streaming && s.State != camera.Backlog) {
 		err = fmt.Errorf("camera %s does not stream, so nothing was changed: %s", name, cmp.Or(s.Problem, "no answer"))
 		undoErr := replaceFile(old.File, next.text, old.textOrNew(), false)
 		if undoErr == nil {

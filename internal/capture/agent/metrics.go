@@ -29,7 +29,7 @@ func (a *Agent) Collect(out chan<- prometheus.Metric) {
 	flag("config_applied", "1 unless a change of the configuration file was refused.", status.Problem == "")
 	for _, c := range status.Cameras {
 		labels = prometheus.Labels{"camera": c.Name}
-		flag("up", "1 while the camera streams.", c.State == camera.Streaming)
+		flag("up", "1 while the camera streams.", c.State == camera.Streaming || c.State == camera.Backlog)
 		flag("node_connected", "1 while the camera is connected to a node.", c.Connected)
 		counter("frames_whole_total", "Frames, or line-scan strips, that arrived intact.", c.Whole)
 		counter("frames_incomplete_total", "Frames that arrived cut or damaged.", c.Incomplete)

@@ -150,7 +150,7 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 		return nil, fmt.Errorf("%w: a watch needs a logger", inspection.ErrInvalid)
 	}
 	if cfg.Poll < 0 || cfg.GiveUp < 0 {
-		return nil, fmt.Errorf("%w: Poll is %v and GiveUp %v: use times above 0, or 0 for 200ms and 30s",
+		return nil, fmt.Errorf("%w: a watch cannot scan every %v and give up after %v: use times above 0",
 			inspection.ErrInvalid, cfg.Poll, cfg.GiveUp)
 	}
 	if cfg.Poll == 0 {
@@ -228,7 +228,6 @@ func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 				return acq, err
 			}
 		}
-		w.waitingSince.Store(nil)
 		w.readingSince.Store(nil)
 		if !w.lastScan.IsZero() {
 			if !syncutil.Sleep(ctx, time.Until(w.lastScan.Add(w.cfg.Poll))) {
@@ -247,10 +246,13 @@ func (w *Watch) awaitTurn(ctx context.Context, next *watchedFile) error {
 		idle := len(w.inFlight) == 0
 		w.mu.Unlock()
 		if idle {
+			if w.waitingSince.Load() != nil { // the backlog is as old as its oldest file
+				w.waitingSince.Store(new(next.arrived))
+			}
 			break
 		}
 		w.readingSince.Store(nil)
-		w.waitingSince.Store(new(next.since))
+		w.waitingSince.Store(new(next.arrived))
 		select {
 		case <-settled:
 		case <-ctx.Done():
@@ -288,6 +290,7 @@ func (w *Watch) scan(now time.Time) {
 	}
 	w.table.refresh(now)
 	files := make(map[string]*watchedFile, len(seen))
+	waiting := false
 	w.ready = nil
 	for _, s := range seen {
 		f := w.track(s, now)
@@ -296,11 +299,15 @@ func (w *Watch) scan(now time.Time) {
 			continue
 		}
 		w.retryMove(s.name, f, now)
+		waiting = waiting || f.state == fileNew || f.state == fileStable
 		volatile := f.state == fileNew && f.rewrites >= volatileScans
 		abandoned := f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp
 		if f.state == fileStable || volatile || abandoned {
 			w.ready = append(w.ready, s.name)
 		}
+	}
+	if !waiting {
+		w.waitingSince.Store(nil)
 	}
 	w.files = files
 	w.lastSeen = now

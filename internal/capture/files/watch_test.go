@@ -637,8 +637,8 @@ func TestWatchThatCannotBeOpened(t *testing.T) {
 		{WatchConfig{}, inspection.ErrInvalid, []string{"Dir"}},
 		{WatchConfig{Dir: "no/such/place"}, fs.ErrNotExist, []string{"no/such/place"}},
 		{WatchConfig{Dir: filepath.Dir(file)}, syscall.ENOTDIR, []string{ProcessedDir, "give this user the right"}},
-		{WatchConfig{Dir: t.TempDir(), Poll: -1}, inspection.ErrInvalid, []string{"Poll"}},
-		{WatchConfig{Dir: t.TempDir(), GiveUp: -1}, inspection.ErrInvalid, []string{"GiveUp"}},
+		{WatchConfig{Dir: t.TempDir(), Poll: -1}, inspection.ErrInvalid, []string{"every -1ns"}},
+		{WatchConfig{Dir: t.TempDir(), GiveUp: -1}, inspection.ErrInvalid, []string{"after -1ns"}},
 		{WatchConfig{Dir: t.TempDir(), MaxBytes: -1}, inspection.ErrInvalid, []string{"max_bytes"}},
 	} {
 		_, err := NewWatch(c.cfg, slog.New(slog.DiscardHandler))

@@ -149,6 +149,7 @@ func (s *Server) serve(key portKey, p *port, conn net.Conn) bool {
 	from, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // no prefix contains the zero address
 	ctx, cancel := context.WithCancel(s.ctx)
 	c := &connection{Conn: conn, port: p, host: from.Addr().Unmap().WithZone(""), cancel: cancel, lastUsed: time.Now()}
+	c.number = s.accepted.Add(1)
 	allowed, evicted, held := p.add(c)
 	if !allowed {
 		cancel()

@@ -2,7 +2,6 @@ package plc
 
 import (
 	"errors"
-	"fmt"
 	"net/netip"
 	"testing"
 	"time"
@@ -87,7 +86,7 @@ func TestDelayedWriteByAnOlderConnectionIsIgnored(t *testing.T) {
 	f.beginTerm(false)
 	must(t, f.writeRequest(6, "F"))
 	connect := func() *modbus.ModbusClient {
-		url := fmt.Sprint("tcp://", f.server.modbusAddr)
+		url := "tcp://" + f.modbusAddr
 		client, err := modbus.NewClient(&modbus.ClientConfiguration{URL: url, Timeout: waitTimeout})
 		must(t, err)
 		must(t, client.Open())

@@ -21,7 +21,6 @@ type port struct {
 
 	mu          sync.Mutex
 	endpoints   []Endpoint
-	accepted    uint64
 	open        []*connection
 	controllers map[uint8]*connection // by unit id, which is 0 for text
 }
@@ -31,7 +30,7 @@ type connection struct {
 	net.Conn
 	port   *port
 	host   netip.Addr
-	number uint64             // from 1, in the order in which the port has accepted them
+	number uint64             // from 1, in the order in which the node has accepted them
 	cancel context.CancelFunc // closes it
 
 	// Guarded by port.mu.
@@ -78,8 +77,6 @@ func (p *port) add(c *connection) (allowed bool, evicted string, held int) {
 	if len(p.open) == maxConnections {
 		evicted, held = p.evict()
 	}
-	p.accepted++
-	c.number = p.accepted
 	p.open = append(p.open, c)
 	return true, evicted, held
 }

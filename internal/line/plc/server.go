@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -61,6 +62,8 @@ type Server struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
+	// accepted counts the connections of all ports, because a station may move to another.
+	accepted atomic.Uint64
 
 	configuring sync.Mutex // guards ports
 	ports       map[portKey]*port

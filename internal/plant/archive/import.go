@@ -75,6 +75,15 @@ func (s handlers) add(
 	return &assayv1.ImportProductResponse{Recipe: to.Name, Draft: d.ID, Notes: append(notes, p.advice(moved)...)}, err
 }
 
+// countItems returns the length of an index's test set without allocating it.
+func countItems(index []byte) int {
+	var lengths struct {
+		TestSet []struct{} `json:"test_set"`
+	}
+	_ = json.Unmarshal(index, &lengths) // the caller parses it again
+	return len(lengths.TestSet)
+}
+
 func open(file io.ReaderAt, size int64) (_ *product, err error) {
 	p := &product{digests: map[inspection.ModelSelector]string{}}
 	if p.files, err = newReader(file, size); err != nil {
@@ -86,7 +95,8 @@ func open(file io.ReaderAt, size int64) (_ *product, err error) {
 	}
 	// Each item takes far more memory than the two bytes of an empty one.
 	const maxObjects = 20 * testset.MaxPinnedItems
-	if bytes.Count(text, []byte(",")) > 10*maxObjects || bytes.Count(text, []byte("{")) > maxObjects {
+	objects := bytes.Count(text, []byte("{"))
+	if objects > maxObjects || bytes.Count(text, []byte(",")) > 10*maxObjects || countItems(text) > objects {
 		return nil, damaged("%s lists too much", indexFile)
 	}
 	if err := json.Unmarshal(text, &p.index); err != nil {
@@ -246,6 +256,9 @@ func (s handlers) chooseNames(
 				return namedModels[name] || s.versions.NextVersion(name) != "1"
 			})
 			namedModels[to.Models[m.Name]] = true
+			if as := to.Models[m.Name]; as != m.Name && as != to.Name {
+				notes = append(notes, fmt.Sprintf("The name %s is taken, so the model is named %s.", m.Name, as))
+			}
 		}
 	}
 	return to, notes, nil

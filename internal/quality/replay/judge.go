@@ -250,27 +250,27 @@ func (r *runner) compareImage(
 }
 
 // read returns an image from the test sets' copy, or else from its result. inspection.ErrNotFound: it is gone.
-func (r *runner) read(
+func (s *Service) read(
 	ctx context.Context,
 	im *ReplayImage,
 	away map[string]time.Time,
 ) (inspection.Image, error) {
 	if im.Result == "" || im.Item != "" && im.Image.State == inspection.ImageKept {
-		image, err := r.deps.TestSets.Image(ctx, im.Image)
+		image, err := s.deps.TestSets.Image(ctx, im.Image)
 		if im.Result == "" || !errors.Is(err, inspection.ErrNotFound) {
 			return image, err
 		}
 	}
 	if len(away) == 0 {
-		return r.deps.ResultImage(ctx, im.Result)
+		return s.deps.ResultImage(ctx, im.Result)
 	}
-	info, err := r.deps.Store.ImageIndex().Image(ctx, im.Result)
+	info, err := s.deps.Store.ImageIndex().Image(ctx, im.Result)
 	if _, isAway := away[info.Node]; err != nil || !isAway {
-		return r.deps.ResultImage(ctx, im.Result)
+		return s.deps.ResultImage(ctx, im.Result)
 	}
 	// The bucket may have it. But nobody is writing a pending image, so waiting for that would be in vain.
 	if info.State != inspection.ImagePending {
-		if image, err := r.deps.ResultImage(ctx, im.Result); !errors.Is(err, inspection.ErrNotReady) {
+		if image, err := s.deps.ResultImage(ctx, im.Result); !errors.Is(err, inspection.ErrNotReady) {
 			return image, err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -15,7 +17,7 @@ import (
 // reducedGroup is the frames that were reduced in one way.
 type reducedGroup struct {
 	frames  int64
-	example inspection.ResultID
+	example ReplayImage
 }
 
 func (s SQLStore) reducedGroups(ctx context.Context, recipe string, q inspection.Query) ([]reducedGroup, error) {
@@ -35,13 +37,50 @@ func (s SQLStore) reducedGroups(ctx context.Context, recipe string, q inspection
 	limit("received <", q.To.UnixMicro(), !q.To.IsZero())
 	from += " GROUP BY j.recipe_digest, j.model_digest, r.view, r.reference, r.image_node"
 	return store.ReadAll(ctx, s.DB().Queries, store.SelectRows(func(g *reducedGroup) []store.Column {
-		return []store.Column{{"count(*)", &g.frames}, {"max(r.id)", &g.example}}
+		return []store.Column{{"count(*)", &g.frames}, {"max(r.id)", &g.example.Result}}
 	}, from, args...))
+}
+
+func (s *Service) reducedFrames(ctx context.Context, req Request) ([]reducedGroup, error) {
+	groups, err := s.deps.Store.reducedGroups(ctx, req.Recipe(), *req.Filter)
+	for i, g := range groups {
+		result, err := s.deps.Store.Get(ctx, g.example.Result)
+		if err != nil {
+			return nil, err
+		}
+		groups[i].example = imageOfResult(result, Side{})
+	}
+	return groups, err
+}
+
+// reducedItems groups a test set by the items' results. An item that has outlived its result is a group of its own.
+func (s *Service) reducedItems(ctx context.Context, req Request) ([]reducedGroup, error) {
+	if inspection.TestSetRecipe(req.TestSet) != req.Recipe() {
+		return nil, nil
+	}
+	_, items, err := s.deps.TestSets.Items(ctx, req.TestSet)
+	groups := map[[4]string]reducedGroup{}
+	for _, it := range items {
+		if it.Image.Format != inspection.FormatReduced || it.Image.State == inspection.ImageLost {
+			continue
+		}
+		key := [4]string{it.ID}
+		if result, err := s.deps.Store.Get(ctx, it.Result); err == nil {
+			j := result.Primary()
+			key = [4]string{j.Recipe.Digest, j.Model.Digest, it.Frame.View, it.Frame.Reference}
+		}
+		groups[key] = reducedGroup{frames: groups[key].frames + 1, example: imageOfItem(it)}
+	}
+	return slices.Collect(maps.Values(groups)), err
 }
 
 // countReduced tries the draft on one frame of each group, so that the engine alone knows which pixels a recipe needs.
 func (s *Service) countReduced(ctx context.Context, req Request, sum *assayv1.PreviewReplayResponse) error {
-	groups, err := s.deps.Store.reducedGroups(ctx, req.Recipe(), *req.Filter)
+	list := s.reducedFrames
+	if req.TestSet != "" {
+		list = s.reducedItems
+	}
+	groups, err := list(ctx, req)
 	if err != nil || len(groups) == 0 {
 		return err
 	}
@@ -52,16 +91,12 @@ func (s *Service) countReduced(ctx context.Context, req Request, sum *assayv1.Pr
 	defer unload()
 	for _, g := range groups {
 		sum.Reduced += int32(g.frames)
-		result, err := s.deps.Store.Get(ctx, g.example)
-		if err != nil {
-			return err
-		}
-		image, err := s.deps.ResultImage(ctx, g.example)
+		image, err := s.read(ctx, &g.example, nil)
 		if err != nil { // their node is away
 			sum.Unjudged += int32(g.frames)
 			continue
 		}
-		_, err = s.inspect(ctx, draft, new(imageOfResult(result, Side{})), image)
+		_, err = s.inspect(ctx, draft, &g.example, image)
 		image.Data.Release()
 		if errors.Is(err, inspection.ErrReduced) {
 			sum.Unjudged += int32(g.frames)
@@ -85,6 +120,7 @@ func (s handlers) PreviewReplay(
 		sum := &assayv1.PreviewReplayResponse{}
 		for _, req := range requests {
 			req.Filter = toReplayFilter(filter)
+			req.TestSet = r.GetTestSet()
 			err = cmp.Or(err, s.replays.countReduced(ctx, req, sum))
 		}
 		return sum, err

@@ -73,7 +73,6 @@ func notGood(code inspection.Refusal, detail string) *assayv1.LastPart {
 // answer is OK only if station, interlock and handshake all agree. An old OK must not stand while parts pass a camera
 // that has failed. part and h may be nil.
 func answer(station inspection.StationInfo, part *inspection.Part, h *assayv1.Handshake) *assayv1.LastPart {
-	interlock := inspection.MayPass(part, inspection.InterlockConditions{})
 	request := lastRequest(h)
 	switch {
 	case station.Stopped:
@@ -82,8 +81,14 @@ func answer(station inspection.StationInfo, part *inspection.Part, h *assayv1.Ha
 		return &assayv1.LastPart{Problem: proto.FromProblem(station.Problem), Detail: station.Reason}
 	case h.GetProblem() != "", request.GetFault():
 		return notGood(codeHandshake, cmp.Or(h.GetProblem(), request.GetDetail()))
+	case h.GetModbus().GetHeartbeatStopped(), h.GetModbus() != nil && !h.GetModbus().GetReady():
+		return notGood(codeHandshake, "the PLC's heartbeat has stopped, or its Ready is off")
+	}
+	switch interlock := inspection.MayPass(part, inspection.InterlockConditions{}); {
 	case !interlock.Yes:
 		return notGood(interlock.Refusal, interlock.Why)
+	case h != nil && request == nil, !station.Mode.Created && part.First.Before(station.Mode.At):
+		return notGood(inspection.RefusalNotInspected, "no part has been inspected since the station started")
 	case request != nil && !request.GetDecided():
 		return notGood(inspection.RefusalIncomplete, "the part is being inspected")
 	case request != nil && !request.GetOk():

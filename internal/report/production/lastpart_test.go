@@ -2,6 +2,7 @@ package production
 
 import (
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -15,6 +16,9 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	good := &inspection.Part{Complete: true, Verdict: inspection.Pass}
 	ok := &request{Decided: true, Ok: true}
 	noCamera := inspection.StationInfo{StationStatus: inspection.Station{}.Status()}
+	wentLive := inspection.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
+	notReady := told(ok)
+	notReady.Modbus = &assayv1.ModbusLink{}
 	for name, c := range map[string]struct {
 		station inspection.StationInfo
 		part    *inspection.Part
@@ -30,14 +34,13 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"stopped":                   {station: inspection.StationInfo{Stopped: true}, part: good, want: "STOPPED"},
 		"the next one has arrived":  {part: good, plc: told(&request{ImageAfter: durationpb.New(1)}, ok), want: "INCOMPLETE"},
 		"the PLC was told NG":       {part: good, plc: told(&request{Decided: true}, ok), want: "HANDSHAKE"},
+		"the holder has restarted":  {part: good, plc: told(), want: "NOT_INSPECTED"},
+		"setup mode came after it":  {station: wentLive, part: good, want: "NOT_INSPECTED"},
+		"Ready is off":              {part: good, plc: notReady, want: "HANDSHAKE"},
 		"the holder is silent":      {part: good, plc: &assayv1.Handshake{Problem: "no answer"}, want: "HANDSHAKE"},
 	} {
-		if got := answer(
-			c.station,
-			c.part,
-			c.plc,
-		); got.GetProblem().GetCode() != c.want ||
-			got.GetOk() != (c.want == "") {
+		got := answer(c.station, c.part, c.plc)
+		if got.GetProblem().GetCode() != c.want || got.GetOk() != (c.want == "") {
 			t.Errorf("%s: got %v, want the problem %q", name, got, c.want)
 		}
 	}

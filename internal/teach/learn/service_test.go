@@ -479,3 +479,7 @@ func TestContradictedTrainingImageRaisesWarning(t *testing.T) {
 		t.Errorf("got %q, want a warning that names the learned image", got)
 	}
 }
+
+func (*serviceFixture) RecordGolden(context.Context, worker.GoldenTask) (map[string][]byte, error) {
+	return nil, errors.ErrUnsupported
+}

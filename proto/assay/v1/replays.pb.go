@@ -546,10 +546,12 @@ func (x *StartReplayResponse) GetReplays() []*Replay {
 
 // The fields are as in StartReplayRequest.
 type PreviewReplayRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Draft         string                 `protobuf:"bytes,1,opt,name=draft,proto3" json:"draft,omitempty"`
-	Recipe        string                 `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	Filter        *ReplayFilter          `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Draft  string                 `protobuf:"bytes,1,opt,name=draft,proto3" json:"draft,omitempty"`
+	Recipe string                 `protobuf:"bytes,2,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	Filter *ReplayFilter          `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// The name of a test set, in place of a filter.
+	TestSet       string `protobuf:"bytes,4,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +605,13 @@ func (x *PreviewReplayRequest) GetFilter() *ReplayFilter {
 		return x.Filter
 	}
 	return nil
+}
+
+func (x *PreviewReplayRequest) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
 }
 
 type PreviewReplayResponse struct {
@@ -1928,11 +1937,12 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x05share\x18\x01 \x01(\x01R\x05share\x121\n" +
 	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\"A\n" +
 	"\x13StartReplayResponse\x12*\n" +
-	"\areplays\x18\x01 \x03(\v2\x10.assay.v1.ReplayR\areplays\"t\n" +
+	"\areplays\x18\x01 \x03(\v2\x10.assay.v1.ReplayR\areplays\"\x8f\x01\n" +
 	"\x14PreviewReplayRequest\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12.\n" +
-	"\x06filter\x18\x03 \x01(\v2\x16.assay.v1.ReplayFilterR\x06filter\"M\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.assay.v1.ReplayFilterR\x06filter\x12\x19\n" +
+	"\btest_set\x18\x04 \x01(\tR\atestSet\"M\n" +
 	"\x15PreviewReplayResponse\x12\x18\n" +
 	"\areduced\x18\x01 \x01(\x05R\areduced\x12\x1a\n" +
 	"\bunjudged\x18\x02 \x01(\x05R\bunjudged\"Q\n" +

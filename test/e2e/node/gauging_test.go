@@ -47,7 +47,10 @@ func newGaugeStation(t *testing.T) *gaugeStation {
 	s.b = joinCluster(testutil.NewNode(t), "b", db, s.a).Start()
 	s.b.WaitRecipeReady("disc")
 	waitMembers(t, s.b, "a")
-	s.cam = s.a.NewCamera("top", func(c *camera.StreamConfig) { c.DialOptions = append(c.DialOptions, reachOnly(s.a)) })
+	s.cam = s.a.NewCamera("top", func(c *camera.StreamConfig) {
+		c.Recipe = "disc"
+		c.DialOptions = append(c.DialOptions, reachOnly(s.a))
+	})
 	return s
 }
 

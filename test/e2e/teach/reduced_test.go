@@ -7,6 +7,7 @@ import (
 	"image/draw"
 	"image/jpeg"
 	"image/png"
+	"slices"
 	"strings"
 	"testing"
 
@@ -150,6 +151,20 @@ func TestEveryPassedPartCanBeJudgedAgainAtAnyNode(t *testing.T) {
 		forwarded,
 		&assayv1.NewDisposition{Id: "first", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD},
 	)
+	set := rawCover(0).Recipe + ":kept"
+	pin := fmt.Sprintf(`{"results": [%q], "by": "eve", "reason": "r"}`, forwarded)
+	b.MustCall("POST", "/v1/testsets/"+set+"/results", pin, nil)
+	var drafts assayv1.ListDraftsResponse
+	b.MustCall("GET", "/v1/drafts", "", &drafts)
+	var ofSet []int32
+	for _, d := range drafts.GetDrafts() {
+		b.MustCall("GET", "/v1/replays/preview?test_set="+set+"&draft="+d.GetId(), "", preview)
+		ofSet = append(ofSet, preview.GetUnjudged())
+	}
+	if !slices.Contains(ofSet, 0) || !slices.Contains(ofSet, 1) {
+		t.Errorf("got %v unjudged in the test set, want 1 with tiles and 0 without", ofSet)
+	}
+
 	if r := must(b.client().Learn(b.Context(), learnCover)).GetReport(); r.GetAdded().GetDefective() != 1 {
 		t.Errorf("got %v, want the escape learned from its reduced image", r)
 	}

@@ -408,3 +408,11 @@ class Rate(_message.Message):
     count: int
     of: int
     def __init__(self, value: _Optional[float] = ..., low: _Optional[float] = ..., high: _Optional[float] = ..., count: _Optional[int] = ..., of: _Optional[int] = ...) -> None: ...
+
+class Problem(_message.Message):
+    __slots__ = ("code", "subject")
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    code: str
+    subject: str
+    def __init__(self, code: _Optional[str] = ..., subject: _Optional[str] = ...) -> None: ...

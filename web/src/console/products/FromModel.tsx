@@ -17,6 +17,8 @@ import type { Judged } from './try/Filmstrip.tsx'
 import { ImageChooser } from './try/ImageChooser.tsx'
 import { TrialView, useTrial } from './try/TryPanel.tsx'
 
+/** How far a part may lie from its reference, until the engineer changes the recipe. */
+const maxShiftPx = 32
 const maxGoldenImages = 16
 const maxGoldenBytes = 8 << 20
 /** A first guess, which the form shows. */
@@ -81,7 +83,11 @@ function Form({
     stringify({
       name: product,
       model: model.ref.name,
-      reference: reference && { folder: `${product}-template`, align: 'translation' },
+      reference: reference && {
+        folder: `${product}-template`,
+        align: 'translation',
+        max_shift_px: maxShiftPx,
+      },
       classes: {
         ...Object.fromEntries(good.map((it) => [it, { ignore: true }])),
         '*': { review_at: Number(threshold), reject_at: Number(threshold) },

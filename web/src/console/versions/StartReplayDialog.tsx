@@ -21,8 +21,10 @@ interface Props extends TabProps {
 
 const rarely = 3600_000
 
-/** Says how many recorded images the replay cannot judge. */
-function ReducedImages(query: { draft: string; recipe: string } & ReturnType<typeof toFilter>) {
+type Images = ReturnType<typeof toFilter> | { test_set: string }
+
+/** Says how many images the replay cannot judge. */
+function ReducedImages(query: { draft: string; recipe: string } & Images) {
   const text = useTexts(texts).replays
   const { value, error } = useResource(apiURL('/v1/replays/preview', { query }), rarely)
   if (!value) return error ? <ErrorText error={error} /> : <p className="muted">{text.counting}</p>
@@ -111,6 +113,9 @@ export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }
       )}
       {source !== 'testSet' && (
         <FramesFields value={frames} withoutTimes={source === 'live'} onChange={setFrames} />
+      )}
+      {source === 'testSet' && Boolean(sets?.sets.length) && (
+        <ReducedImages draft={draft} recipe={recipe.name} test_set={testSet} />
       )}
       {source === 'recorded' && (
         <ReducedImages draft={draft} recipe={recipe.name} {...toFilter(frames)} />
