@@ -18,7 +18,7 @@ test.each([
 ])('a refused save is overridden only as accepted: %j', async ({ byRule, accepted, overrides }) => {
   const held = { draft: '0123456789ab', byRule, lost: 1 }
   const sent: boolean[] = []
-  vi.stubGlobal('fetch', (_: string, init: { body: string }) => {
+  vi.stubGlobal('fetch', async (_: string, init: { body: string }) => {
     const { override } = JSON.parse(init.body) as { override: boolean }
     sent.push(override)
     return override

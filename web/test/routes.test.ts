@@ -26,7 +26,7 @@ test('a query follows the filter, keeps its order, repeats arrays and omits abse
 
 test('a call sends an object as JSON, a form as it is, and otherwise no body', async () => {
   const sent: unknown[] = []
-  vi.stubGlobal('fetch', (url: string, { method, body }: RequestInit) => {
+  vi.stubGlobal('fetch', async (url: string, { method, body }: RequestInit) => {
     sent.push([method, url, body])
     return Response.json({})
   })
