@@ -199,7 +199,7 @@ var auditedRoutes = map[string][]string{
 	"containment.undo":       {"UndoContainment"},
 	"calibration.change":     {"CalibrateCamera", "RemoveCalibration"},
 	"plc.change":             {"SetPlcPorts"},
-	"recipe.export":          {"ExportProduct"},
+	"recipe.export":          {}, // it only reads
 	"study.create":           {"CreateStudy"},
 	"study.withdraw":         {"WithdrawStudySample"},
 	"station.create":         {"CreateStation"},

@@ -80,8 +80,9 @@ test.describe('moving through the queue', () => {
     }
     await review.expectImageDrawn()
     const boardImages = review.imagePane.locator('img[src^="/v1/results/"]')
-    await expect(boardImages).toHaveCount(1)
-    await expect(boardImages).toHaveAttribute('src', currentImage)
+    await expect(boardImages).toHaveCount(2) // with the overview
+    await expect(boardImages.first()).toHaveAttribute('src', currentImage)
+    await expect(boardImages.last()).toHaveAttribute('src', new RegExp(current.id))
   })
 
   test('the next image is fetched before the key that shows it', async ({ node, page, review }) => {

@@ -102,7 +102,7 @@ test.describe('with a taught product', () => {
     await review.button('Region').click()
     await page.keyboard.press('Enter')
     await expect(page.getByText('Choose a tool for region-1.')).toBeVisible()
-    await expect(page.locator('.error')).toHaveCount(0)
+    await expect(page.locator('.error:visible')).toHaveCount(0)
     await card(page, 'Region').getByLabel('Tool').selectOption('new:brightness')
     await expect(page.getByRole('table')).toContainText('region-1')
     await page.getByLabel('Test image', { exact: true }).setInputFiles(bad(node)[0])

@@ -94,7 +94,9 @@ test('a product gets a template and a taught tool, is tried after each edit, and
   await open(review, node, 'eva', 'products/cover')
 
   await test.step('draw and teach', async () => {
+    await review.button('Replace the template').click()
     await page.getByLabel('Template file').setInputFiles(goodCovers(node)[0])
+    await expect(review.dialog).toBeHidden()
     await review.button('Region').click()
     await review.drag(await onScreen(page, 176, 176), await onScreen(page, 304, 304))
     await expectBox(page, [176, 176, 304, 304])

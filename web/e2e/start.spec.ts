@@ -40,7 +40,7 @@ async function verdictsOnBadParts(node: AssayNode): Promise<string[]> {
 
 const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
-const currentStep = (page: Page) => page.locator('[aria-current=step]')
+const currentStep = (page: Page) => page.locator('a[aria-current=step]')
 
 test.describe('a node without configuration', () => {
   test.use({ nodeSetup: { settings: plain } })

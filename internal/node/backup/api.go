@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
@@ -63,7 +65,13 @@ func (h *handler) snapshot() string {
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := fmt.Sprintf("assay-%s-%s.tar.zst", h.cfg.Name(), time.Now().Format("2006-01-02-1504"))
-	withoutImages := r.URL.RawQuery == "without_images=true"
+	var withoutImages bool
+	params := httpjson.Parameters{"without_images": {Set: func(text string) (err error) {
+		if withoutImages, err = strconv.ParseBool(text); err != nil {
+			return fmt.Errorf("%w: it is %q: give true or false", inspection.ErrInvalid, text)
+		}
+		return nil
+	}}}
 	begin := func(header http.Header) {
 		header.Set("Content-Type", "application/zstd")
 		header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
@@ -72,8 +80,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Audit.Record(r.Context(), inspection.AuditEntry{Action: "backup.download", Subject: name, Detail: detail})
 	}
 	h.Download(w, r, begin, func(send api.SendFunc) error {
-		if !withoutImages && r.URL.RawQuery != "" && r.URL.RawQuery != "without_images=false" {
-			return fmt.Errorf("%w: the only parameter is without_images: give true or false", inspection.ErrInvalid)
+		if err := params.Read(r.URL.RawQuery); err != nil {
+			return err
 		}
 		if !h.running.TryLock() {
 			return fmt.Errorf("%w: another backup is being made: wait until it ends", inspection.ErrRefused)

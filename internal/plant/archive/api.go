@@ -89,9 +89,10 @@ func (s handlers) writeInTurn(ctx context.Context, out io.Writer, r *assayv1.Exp
 }
 
 func (s handlers) handleExport(w http.ResponseWriter, r *http.Request) {
-	m := &assayv1.ExportProductRequest{}
-	err := httpjson.ParametersOf(m).Read(r.URL.RawQuery)
-	m.Name = r.PathValue("name")
+	m := &assayv1.ExportProductRequest{Name: r.PathValue("name")}
+	params := httpjson.ParametersOf(m)
+	delete(params, "name")
+	err := params.Read(r.URL.RawQuery)
 	if err == nil {
 		err = s.export(r.Context(), m, func(file io.ReadSeeker) error {
 			disposition := mime.FormatMediaType("attachment", map[string]string{"filename": m.Name + ".zip"})
