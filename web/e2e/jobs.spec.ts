@@ -21,7 +21,7 @@ const card = (page: Page, name: string) => page.getByRole('region', { name, exac
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 
 async function confirm(review: ReviewPage, verb: string): Promise<void> {
-  await review.dialog.getByLabel('Reason').fill('the test says so')
+  await review.dialog.getByLabel('Reason').fill('Commissioning')
   await review.dialog.getByRole('button', { name: verb, exact: true }).click()
   await expect(review.dialog).toBeHidden()
 }

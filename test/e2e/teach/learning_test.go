@@ -32,9 +32,19 @@ func (l line) teach() {
 // apply replaces the first revision of a recipe.
 func (l line) apply(text string) error {
 	stream := must(assayv1.NewRecipeServiceClient(l.Conn()).ApplyRecipe(l.Context()))
-	check(stream.Send(&assayv1.ApplyRecipeRequest{Yaml: text, Base: 1, By: "eve", Reason: "test"}))
+	check(
+		stream.Send(
+			&assayv1.ApplyRecipeRequest{Yaml: text, Templates: l.templates(), Base: 1, By: "eve", Reason: "test"},
+		),
+	)
 	_, err := stream.CloseAndRecv()
 	return err
+}
+
+// templates names those of the active recipe.
+func (l line) templates() []*assayv1.TemplateFile {
+	recipes := assayv1.NewRecipeServiceClient(l.Conn())
+	return must(recipes.GetRecipe(l.Context(), &assayv1.GetRecipeRequest{Name: "cover"})).GetTemplates()
 }
 
 func (l line) training(version string) models.Training {

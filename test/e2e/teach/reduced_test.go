@@ -38,12 +38,8 @@ func rawCover(number int) inspection.Frame {
 // replay judges the recorded frames by a draft, and returns what the page says beforehand too.
 func (l line) replay(yaml string) (*assayv1.PreviewReplayResponse, []*assayv1.ReplayImage) {
 	var saved assayv1.SaveDraftResponse
-	l.MustCall(
-		"POST",
-		"/v1/drafts",
-		fmt.Sprintf(`{"recipes": [{"yaml": %q, "base": 2}], "by": "eve", "reason": "r"}`, yaml),
-		&saved,
-	)
+	changes := []*assayv1.ApplyRecipeRequest{{Yaml: yaml, Templates: l.templates(), Base: 2}}
+	check(l.postForm("/v1/drafts", &assayv1.SaveDraftRequest{Recipes: changes, By: "eve", Reason: "r"}, &saved))
 	draft := saved.GetDraft().GetId()
 	var preview assayv1.PreviewReplayResponse
 	l.MustCall("GET", "/v1/replays/preview?draft="+draft, "", &preview)

@@ -138,11 +138,7 @@ function FilterChips() {
   })
 }
 
-function formatFilterValue(
-  name: keyof Filter,
-  value: string,
-  { t }: AppContextValue,
-): string {
+function formatFilterValue(name: keyof Filter, value: string, { t }: AppContextValue): string {
   if (name === 'from' || name === 'to') return formatDateTime(value)
   if (name === 'decision') return t.decisions[value as DecisionFilter]
   if (name !== 'verdict') return value
