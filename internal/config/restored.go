@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
-// RestoredFile, in the data directory, has the settings of the node that a backup was made of. Load reads it beneath
+// RestoredFile in the data directory has the settings of the node that a backup was made of. Load reads it beneath
 // all other sources.
 const RestoredFile = datadir.RestoredDir + "/assay.yaml"
 
@@ -38,14 +38,14 @@ func (c Config) Files() map[string]string {
 }
 
 // SecretFiles returns the secrets and certificates that the consumers name.
-func (d Delivery) SecretFiles() (files []string) {
-	for _, w := range d.Webhooks {
+func (c Delivery) SecretFiles() (files []string) {
+	for _, w := range c.Webhooks {
 		files = append(files, w.URLFile, w.SecretFile, w.CAFile)
 	}
-	for _, b := range d.MQTT {
+	for _, b := range c.MQTT {
 		files = append(files, b.PasswordFile, b.CAFile)
 	}
-	for _, b := range d.CFX {
+	for _, b := range c.CFX {
 		files = append(files, b.PasswordFile, b.CAFile)
 	}
 	return slices.DeleteFunc(files, func(path string) bool { return path == "" })

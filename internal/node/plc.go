@@ -29,7 +29,7 @@ func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
 		n.stations.Configure(c)
 		n.armed = c
 	}
-	return n.plcPorts.Open(n.plc)
+	return n.plcPorts.Open(n.plc) //nolint:contextcheck // ports outlive this call
 }
 
 func (n *Node) openArming(context.Context) error {
@@ -101,10 +101,10 @@ func (n *Node) newPLCPorts() *plcports.Ports {
 
 func (n *Node) openPLC(context.Context) error {
 	cfg := plc.Config{Router: new(n.stationRouter()), Plant: plcPlant{n.jobs, n}, Templates: n.cfg.PLC.Text.Templates()}
-	n.plc = plc.New(cfg, n.log) //nolint:contextcheck // it runs until its Close
+	n.plc = plc.New(cfg, n.log)
 	n.onClose(func(context.Context) error {
-		n.plc.Close()
+		n.plc.Close() //nolint:contextcheck // it opens no port
 		return nil
 	})
-	return n.plcPorts.Open(n.plc)
+	return n.plcPorts.Open(n.plc) //nolint:contextcheck // ports outlive this call
 }

@@ -32,9 +32,9 @@ async function download(page: Page, start: Locator, to: string): Promise<string>
   return to
 }
 
-async function withEmptyNode(use: (node: AssayNode) => Promise<void>): Promise<void> {
+async function withEmptyNode(work: (node: AssayNode) => Promise<void>): Promise<void> {
   const node = new AssayNode()
-  await use(node).finally(() => node.dispose())
+  await work(node).finally(() => node.dispose())
 }
 
 /** Tries a file on the product that is shown, and returns the model's scores. */
@@ -109,8 +109,9 @@ test.describe('with a taught product', () => {
     await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded()
     await expect(page.locator('.shape-list .badge').last()).toBeInViewport()
     await auditConsole(review, 'jobs-regions', { quick: true })
-    for (const pane of await page.getByRole('application').all())
+    for (const pane of await page.getByRole('application').all()) {
       await expect(pane).toBeInViewport({ ratio: 0.9 })
+    }
     await review.button(/^Discard/).click()
   })
 

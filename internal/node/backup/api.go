@@ -64,6 +64,7 @@ func (h *handler) snapshot() string {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
 	name := fmt.Sprintf("assay-%s-%s.tar.zst", h.cfg.Name(), time.Now().Format("2006-01-02-1504"))
 	var withoutImages bool
 	params := httpjson.Parameters{"without_images": {Set: func(text string) (err error) {
@@ -77,7 +78,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		header.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 		// Now, because half a backup holds secrets too.
 		detail := fmt.Sprintf("with images: %t", !withoutImages)
-		h.Audit.Record(r.Context(), inspection.AuditEntry{Action: "backup.download", Subject: name, Detail: detail})
+		h.Audit.Record(ctx, inspection.AuditEntry{Action: "backup.download", Subject: name, Detail: detail})
 	}
 	h.Download(w, r, begin, func(send api.SendFunc) error {
 		if err := params.Read(r.URL.RawQuery); err != nil {
@@ -87,7 +88,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return fmt.Errorf("%w: another backup is being made: wait until it ends", inspection.ErrRefused)
 		}
 		defer h.running.Unlock()
-		ctx, cancel := h.Drain.Context(r.Context())
+		ctx, cancel := h.Drain.Context(ctx)
 		defer cancel()
 		if err := h.saveInventory(ctx); err != nil {
 			return err

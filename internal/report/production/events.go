@@ -3,33 +3,18 @@ package production
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
-	"path"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/api"
-	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // comparedFrames is the size of each sample of a DefectChange.
 const comparedFrames = 500
-
-// eventQueries select time, station, recipe and subject by kind. $1 is the line, and $2 and $3 are the period.
-var eventQueries = map[string]string{
-	"job_order":    "SELECT at, station, recipe, lot FROM job_orders WHERE line = $1",
-	"failed_check": "SELECT at, station, recipe, serial FROM challenge_events WHERE line = $1 AND kind = 'wrong'",
-	// The subject of such an entry is LINE/STATION/CAMERA.
-	"camera": `SELECT at, '', '', subject FROM audit_log
-		WHERE action IN ('camera.add', 'camera.change', 'camera.remove', 'calibration.change')
-		AND before_text <> after_text AND substr(subject, 1, length(CAST($1 AS TEXT)) + 1) = $1 || '/'`,
-}
 
 func (s handlers) ListLineEvents(
 	ctx context.Context,
@@ -44,20 +29,8 @@ func (s handlers) ListLineEvents(
 	from := r.GetFrom().AsTime()
 	to := r.GetTo().AsTime()
 	events := s.releases()
-	for kind, text := range eventQueries {
-		scan := func(rows *sql.Rows) (*assayv1.LineEvent, error) {
-			e := &assayv1.LineEvent{Kind: kind}
-			var micros int64
-			err := rows.Scan(&micros, &e.Station, &e.Recipe, &e.Subject)
-			e.Time = proto.FromTime(time.UnixMicro(micros))
-			if kind == "camera" {
-				e.Station = strings.TrimPrefix(path.Dir(e.Subject), r.GetLine()+"/")
-				e.Subject = path.Base(e.Subject)
-			}
-			return e, err
-		}
-		text += " AND at >= $2 AND at < $3 ORDER BY at DESC LIMIT 1000"
-		found, err := search(ctx, s.store, store.NewQuery(scan, text, r.GetLine(), from.UnixMicro(), to.UnixMicro()))
+	for kind := range eventQueries {
+		found, err := search(ctx, s.store, eventsOf(kind, r.GetLine(), from, to))
 		if err != nil {
 			return nil, err
 		}

@@ -125,6 +125,7 @@ func (s *AuditService) ExportAudit(
 }
 
 func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
 	req := &assayv1.ExportAuditRequest{}
 	begin := func(h http.Header) {
 		h.Set("Content-Type", "application/x-ndjson")
@@ -134,7 +135,7 @@ func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
 		if err := httpjson.ParametersOf(req).Read(r.URL.RawQuery); err != nil {
 			return err
 		}
-		return s.export(r.Context(), req.GetAfter(), send)
+		return s.export(ctx, req.GetAfter(), send)
 	})
 }
 

@@ -116,13 +116,14 @@ func (s *ExportService) Export(
 
 // handleExport streams a download. HEAD runs it up to the first chunk, so that a page can show why it would fail.
 func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
 	req, err := parseExport(r)
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
 	s.Download(w, r, func(h http.Header) { setDownloadHeaders(h, req) }, func(send SendFunc) error {
-		_, err := s.export(r.Context(), req, send)
+		_, err := s.export(ctx, req, send)
 		return err
 	})
 }

@@ -215,21 +215,8 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		if len(m.Frames) == 1 {
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}
-	} else {
-		d := draftOf(m, set)
-		if err := t.scoreForChooser(ctx, cfg, m, images, d.Scores); err != nil {
-			return out, fmt.Errorf("score the new version: %w", err)
-		}
-		if out.Threshold = choose(d); out.Threshold != teach.ProposedScore {
-			if err := m.Rethreshold(out.Threshold); err != nil {
-				return out, err
-			}
-		}
-		out.Draft = draftOf(m, set)
-		for key, score := range d.Scores {
-			out.Draft.Scores[key] = taught.ScoreOf(score*(1-out.Threshold), out.Threshold*(1-score)) // as Rethreshold
-		}
-		out.Outliers = keptOutliers(m)
+	} else if err := t.chooseThreshold(ctx, cfg, m, set, images, choose, &out); err != nil {
+		return out, err
 	}
 	if !t.ScreenOnly {
 		if out.Files, out.Training, err = m.Version(ctx, cfg, training, set.origins); err != nil {
@@ -237,6 +224,33 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		}
 	}
 	return out, nil
+}
+
+// chooseThreshold sets the threshold of a later version, and describes it in out.
+func (t *TrainTask) chooseThreshold(
+	ctx context.Context,
+	cfg teach.Config,
+	m *teach.Model,
+	set trainingSet,
+	images Source,
+	choose Chooser,
+	out *Trained,
+) error {
+	d := draftOf(m, set)
+	if err := t.scoreForChooser(ctx, cfg, m, images, d.Scores); err != nil {
+		return fmt.Errorf("score the new version: %w", err)
+	}
+	if out.Threshold = choose(d); out.Threshold != teach.ProposedScore {
+		if err := m.Rethreshold(out.Threshold); err != nil {
+			return err
+		}
+	}
+	out.Draft = draftOf(m, set)
+	for key, score := range d.Scores {
+		out.Draft.Scores[key] = taught.ScoreOf(score*(1-out.Threshold), out.Threshold*(1-score)) // as Rethreshold
+	}
+	out.Outliers = keptOutliers(m)
+	return nil
 }
 
 func (s trainingSet) noteSkipped(m *teach.Model) {

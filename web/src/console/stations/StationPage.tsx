@@ -135,7 +135,7 @@ function Notes({ station }: { station: Station }) {
   const { t } = useApp()
   const text = useTexts(texts)
   // The bar above each view explains setup mode. In it, a camera or recipe that is missing is no fault.
-  if (inSetup(station))
+  if (inSetup(station)) {
     return (
       station.warning && (
         <Note tone="bad">
@@ -143,6 +143,7 @@ function Notes({ station }: { station: Station }) {
         </Note>
       )
     )
+  }
   if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
   return (
     station.reason && (

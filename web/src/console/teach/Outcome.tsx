@@ -47,7 +47,8 @@ function Progress({ model, teaching }: { model: string; teaching: Teaching }) {
       ? [text.steps.screen]
       : [text.steps.learn(candidates.length + Number(total > 0) || 1), text.steps.finish]
   const hasBegun = total + candidates.length > 0
-  const at = hasBegun ? (total > 0 ? 1 : steps.length) : 0
+  const running = total > 0 ? 1 : steps.length
+  const at = hasBegun ? running : 0
   const stop = (
     <button className="button-secondary" onClick={teaching.cancel}>
       {text.abort}
