@@ -100,7 +100,8 @@ func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
 		return reply
 	}
 
-	expect(add(&assayv1.NewCamera{Kind: "watch", Device: "/etc"}), "use genicam, uvc or rtsp")
+	expect(add(&assayv1.NewCamera{Kind: "watch", Device: "/etc"}), "the folder is not empty")
+	expect(add(&assayv1.NewCamera{Kind: "video", Device: "/etc"}), "use genicam")
 	expect(add(&assayv1.NewCamera{Kind: "uvc", Device: "/etc/passwd"}), "no free USB camera")
 	expect(add(&assayv1.NewCamera{Kind: "genicam", Device: device.Address()}), "", "view: top", "rate: 2")
 	getSettings := &assayv1.AgentCommand{Action: &assayv1.AgentCommand_GetSettings{GetSettings: true}}
