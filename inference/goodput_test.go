@@ -314,3 +314,30 @@ func TestGoodputWithoutProfile(t *testing.T) {
 		}
 	}
 }
+
+// Under overload there is a choice of samples. A run that ends late has taken the place of one that would be in time.
+func TestGoodputUnderOverloadWithNoisyRunTimes(t *testing.T) {
+	d := st.Device{
+		Name:      "varying",
+		Executors: 2,
+		Sizes:     []int{1},
+		Takes:     func(int) time.Duration { return timeScale * 118 * ms / 10 },
+	}
+	curve := schedule.Curve{{Size: 1, Expected: d.Takes(1), P99: d.Takes(1) * 3 / 2}}
+	for _, c := range []struct{ load, floor float64 }{{0.9, 0.93}, {1.25, 0.95}, {2, 0.97}} {
+		trace := scenario{device: d, load: c.load, burst: 1, lasts: 400 * time.Second}.trace()
+		var r st.Result
+		synctest.Test(t, func(t *testing.T) {
+			s := &noisySession{
+				simulatedSession: &simulatedSession{device: d, kind: d.Name},
+				rng:              rand.New(rand.NewPCG(1, 2)),
+			}
+			play(t, s, d.Executors, curve, trace, r.Add)
+		})
+		got := r.Goodput() / st.IdealGoodput(c.load)
+		t.Logf("load %.2f: %.3f of ideal | n %d", c.load, got, r.Total)
+		if got < c.floor {
+			t.Errorf("load %.2f: got %.3f of the ideal goodput, want %.3f", c.load, got, c.floor)
+		}
+	}
+}

@@ -20,6 +20,7 @@ type safetyMargin int
 
 const (
 	marginSlack safetyMargin = iota // p90 run time fits slackFraction of the remaining time
+	marginP99                       // p99 run time meets the deadline
 	marginP90                       // p90 run time meets the deadline
 	marginMean                      // mean run time meets the deadline
 )
@@ -62,16 +63,19 @@ func (l *lane[K, V]) window(from, count, size int) window {
 	return w
 }
 
-// meetsDeadline reports whether a window's earliest deadline holds if the run starts at begin. It uses the 90th
-// percentile: with the 99th, samples with short deadlines would always be skipped.
+// meetsDeadline reports whether a window's earliest deadline holds with a margin, if the run starts at begin.
 func (l *lane[K, V]) meetsDeadline(w window, size int, t, begin time.Duration, c safetyMargin) bool {
 	due := l.samples[w.from].due
 	if due == noDeadline {
 		return true
 	}
 	ends := begin + w.duration
-	if c != marginMean {
-		ends += time.Duration(float64(l.estimate.current[size].Expected) * (l.estimate.p90Ratio - 1))
+	switch p := l.estimate.current[size]; c {
+	case marginSlack, marginP90:
+		ends += time.Duration(float64(p.Expected) * (l.estimate.p90Ratio - 1))
+	case marginP99:
+		ends += p.P99 - p.Expected
+	case marginMean:
 	}
 	if c == marginSlack {
 		due = t + time.Duration(slackFraction*float64(due-t))
@@ -92,20 +96,29 @@ func maxThroughputBatch[K comparable, V any](l *lane[K, V], t time.Duration) (be
 	return best, ok
 }
 
-// firstFeasible returns the first feasible batch of a size among the first n samples. A later batch of equal length
-// wins if its budget is at most half as long: one of the two is probably lost, and the sample with the longer budget
-// has had more chances.
+// firstFeasible returns the first batch of a size, among the first n samples, that is in time in nine runs of ten.
+// Some sample is lost anyway, so a later batch of equal length wins in two cases:
+//   - Its budget is at most half as long. The sample with the longer budget has had more chances.
+//   - Its budget is alike, and it alone is in time in 99 runs of 100. A run that ends late loses two samples.
 func (l *lane[K, V]) firstFeasible(size, n int, t time.Duration) (best window, ok bool) {
+	safe := false
 	for from := range n {
-		if ok && l.samples[from].budget() > l.samples[best.from].budget()/2 {
-			continue
+		budget := l.samples[from].budget()
+		bestBudget := l.samples[best.from].budget()
+		margin := marginP90
+		if ok && budget > bestBudget/2 {
+			if safe || budget/2 >= bestBudget {
+				continue
+			}
+			margin = marginP99
 		}
 		w := l.window(from, min(l.estimate.current[size].Size, n-from), size)
 		if ok && w.count < best.count {
 			break
 		}
-		if l.meetsDeadline(w, size, t, t, marginP90) {
+		if l.meetsDeadline(w, size, t, t, margin) {
 			best, ok = w, true
+			safe = l.meetsDeadline(w, size, t, t, marginP99)
 		}
 	}
 	return best, ok
