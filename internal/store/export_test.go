@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -45,6 +46,9 @@ func (s *Store) ExecForTest(ctx context.Context, statements ...string) error {
 		return nil
 	})
 }
+
+// SetLockPatienceForTest sets how long one of the node's writers waits for the other.
+func (s *Store) SetLockPatienceForTest(d time.Duration) { s.w.lockQueue.patience.Store(int64(d)) }
 
 // ColumnsForTest returns the columns of a table that can be written.
 func (s *Store) ColumnsForTest(ctx context.Context, table string) ([]string, error) {

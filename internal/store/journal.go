@@ -141,6 +141,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
 	j.writer.timeline = s.w.timeline
 	j.writer.deadlines = s.w.deadlines
+	j.writer.lockQueue = s.w.lockQueue
 	j.writer.challenges = s.w.challenges
 	j.writer.modes = s.w.modes
 	j.writer.vetoes = s.w.vetoes

@@ -33,6 +33,7 @@ type writer struct {
 	wall        func() time.Time
 	timeline    *timeline
 	deadlines   *deadlineFloor
+	lockQueue   *lockQueue
 	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
 	unreachable atomic.Bool             // the last heartbeat did not reach the shared database
 	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see trackDiskFull
@@ -64,6 +65,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		modes:      newModeCache(),
 		vetoes:     &vetoCache{},
 		deadlines:  &deadlineFloor{},
+		lockQueue:  newLockQueue(),
 		stmts:      map[string]*sql.Stmt{},
 		execs:      map[string]driver.Stmt{},
 		inserts:    map[insertKind]*insertStatement{},
@@ -156,6 +158,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *Tx), fn fun
 		return fmt.Errorf("connect to the database: %w", classify(err))
 	}
 	if w.shared {
+		defer close(w.lockQueue.join())
 		return t.runShared(prefetch, fn)
 	}
 	defer func() { w.trackDiskFull(err) }()
