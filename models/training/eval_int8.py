@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Measure both graphs of taught models through a node, against the build before int8 (`make eval SUITE=taught`).
 
-Each of three draws teaches grade standard from 20 random good training images. The exit status is 1 if a product loses
-more than 0.5 points of image AUROC with either graph. benchmarks/taught.md explains the table. Needs numpy and Pillow.
+Each of three draws teaches grade standard from 20 random good training images. A set labelled/NAME is taught in grade
+fine from 20 good and 10 bad ones, and compared with its own float graph. The exit status is 1 if a product loses more
+than 0.5 points of image AUROC with either graph. benchmarks/taught.md explains the table. Needs numpy and Pillow.
 """
 
 import argparse
@@ -16,12 +17,22 @@ import sys
 import tempfile
 
 import numpy as np
-from eval_taught import GOOD, product
+from eval_taught import DEFECTS, GOOD, LABELLED, product, split
 from taught_node import ASSAYD, ROOT, node, teach
 
 DRAWS, MAX_LOSS, REVIEW_AT = 3, 0.5, 0.5
 # Image AUROC of commit 93439330, mean of the draws. --before measures it again.
 BEFORE = {"toys": 99.71, "commutator": 90.32, "ballscrew": 74.69, "casting": 85.40, "cookies": 96.50, "solar": 95.81}
+SETS = [*BEFORE, *(f"labelled/{name}" for name in LABELLED)]
+
+
+def images_of(data, name, draw):
+    """Returns the good and the bad training images of a draw, and the good and the bad test images."""
+    if name in BEFORE:
+        train, *test = product(data, name)
+        return random.Random(draw).sample(train, GOOD), [], *test
+    good, bad, *test = split(data, name.removeprefix("labelled/"), draw)
+    return good[:GOOD], bad[:DEFECTS], *test
 
 
 def scores(home, assayd, images):
@@ -34,9 +45,11 @@ def scores(home, assayd, images):
 
 def measure(args, home, assayd, name, draw):
     """Returns the scores of the good test images and then the bad ones, for each graph."""
-    train, good, bad = product(args.data, name)
-    flags = ["--align=none"] if assayd == ASSAYD else []  # as the older build
-    teach(home, random.Random(draw).sample(train, GOOD), flags, assayd=assayd)
+    train, defects, good, bad = images_of(args.data, name, draw)
+    if defects:
+        teach(home, train, ["--grade=fine", f"--set=models.dir={args.out}"], {"defect": defects})
+    else:
+        teach(home, train, ["--align=none"] if assayd == ASSAYD else [], assayd=assayd)  # as the older build
     recipe, version = home / "recipes/part.yaml", home / "models/part/1"
     recipe.write_text(recipe.read_text().replace("review_at: 0.5", "review_at: 0.1"))  # so that answers hold a score
     manifest = version / "model.yaml"
@@ -50,7 +63,7 @@ def measure(args, home, assayd, name, draw):
 
 def cached(args, assayd, name, draw):
     build = hashlib.sha256(assayd.read_bytes() + str(args.data).encode()).hexdigest()[:12]
-    file = args.out / build / f"graphs-{name}-{draw}.json"
+    file = args.out / build / f"graphs-{name.replace('/', '-')}-{draw}.json"
     if not file.exists():
         print("measuring", assayd, name, draw, file=sys.stderr)
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -66,14 +79,16 @@ def auroc(draws, good):
 
 def print_row(args, name):
     """Prints a product's figures and returns whether it holds the bar."""
-    good, before = len(product(args.data, name)[1]), BEFORE[name]
-    if args.before:
+    good = len(images_of(args.data, name, 0)[2])
+    before = BEFORE.get(name)
+    if before and args.before:
         before = auroc([cached(args, args.before, name, draw)["float"] for draw in range(DRAWS)], good)
     draws = [cached(args, ASSAYD, name, draw) for draw in range(DRAWS)]
     if any("int8" not in d for d in draws):
         sys.exit(f"a model of {name} got no int8 graph")
     exact, rounded = (np.array([d[graph] for d in draws]) for graph in ("float", "int8"))
     after = auroc(exact, good), auroc(rounded, good)
+    before = before or after[0]
     differences = np.abs(exact - rounded)
     flips = np.sum((exact >= REVIEW_AT) != (rounded >= REVIEW_AT))
     met = min(after) >= before - MAX_LOSS
@@ -88,7 +103,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/eval-taught", help="keeps the scores")
-    parser.add_argument("--sets", nargs="+", choices=BEFORE, default=list(BEFORE))
+    parser.add_argument("--sets", nargs="+", choices=SETS, default=SETS)
     parser.add_argument("--before", type=pathlib.Path, help="an older assayd to measure, in place of its known figures")
     args = parser.parse_args()
     if not args.data.is_dir():
