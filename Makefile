@@ -114,6 +114,16 @@ bench: ## Measure speed; needs an idle machine (BENCH=peers)
 package: ## Build the Debian packages, client archives, SBOMs and checksums into build/package
 	@scripts/package.sh
 
+.PHONY: fixture
+fixture: setup ## Record the data and the APIs of deploy/VERSION in test/releases, against which later builds are tested
+	@scripts/setup.sh postgres
+	@scripts/releases.sh record
+
+.PHONY: audit
+audit: ## Look for known vulnerabilities with govulncheck and npm audit; needs the internet
+	@scripts/setup.sh opcua
+	@scripts/audit.sh
+
 .PHONY: release
 release: ## Check that version, changelog and schemas agree, then build that version's packages
 	@scripts/check-release.sh

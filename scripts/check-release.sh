@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails unless deploy/VERSION, the changelog, the database schemas and the other version numbers agree.
+# Fails unless deploy/VERSION, the changelog, the database schemas, test/releases and the other version numbers agree.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 version=$(cat deploy/VERSION) status=0
@@ -22,10 +22,11 @@ LINES
 if tagged=$(git rev-parse -q --verify "v$version^{commit}") && [ "$tagged" != "$(git rev-parse HEAD)" ]; then
   refuse "v$version is another commit. Raise deploy/VERSION."
 fi
-# A database that has run a migration never runs it again.
-if last=$(git describe --tags --abbrev=0 --match 'v*' HEAD^ 2>/dev/null); then
-  edited=$(git diff --name-only --diff-filter=a "$last" -- internal/store/migrations)
-  [ -z "$edited" ] || refuse "migrations of $last were changed: $edited. Restore them, and add a new one."
-fi
+while read -r released; do
+  [ -d "test/releases/$released" ] ||
+    refuse "test/releases/$released is missing. Restore it. For a new version, run 'make fixture' and commit the folder."
+done < <(sed -En 's/^## ([0-9][^ ]*) - .*/\1/p' CHANGELOG.md)
+[ $status -ne 0 ] || scripts/releases.sh recorded || status=1
+[ $status -ne 0 ] || scripts/releases.sh check || status=1
 [ $status -ne 0 ] || echo "release: $version is consistent. $schemas"
 exit $status

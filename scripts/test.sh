@@ -143,6 +143,7 @@ static() {
   stage lint scripts/lint.sh
   stage "build without OpenCV" build_untagged
   stage "generated files" scripts/check-generate.sh
+  stage "earlier releases" scripts/releases.sh check
   stage documentation scripts/docs.sh
   stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED" \
     go build -o build/assay.exe ./cmd/assay

@@ -1,0 +1,305 @@
+package process_test
+
+import (
+	"bytes"
+	"database/sql"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+var fixtureFolder = flag.String("fixture", "", "write the fixtures of this build into this folder; see `make fixture`")
+
+const (
+	fixturePassword = "only-for-tests"
+	tinyModel = "benchmarks/models/tiny/1"
+)
+
+const plateRecipe = `name: plate
+model: tiny
+budget: 10m
+fallback: REVIEW
+classes: {"*": {review_at: 0.1, reject_at: 0.9}}
+`
+
+const checkedRecipe = `name: checked
+budget: 10m
+image: {size: [256, 256]}
+regions:
+  - {name: face, tool: spots, box: [0, 0, 256, 256]}
+  - {name: rim, tool: light, box: [160, 160, 240, 240]}
+tools:
+  spots: {model: tiny@1, classes: {"*": {reject_at: 0.9}}}
+  light: {brightness: {min: 20, max: 80}}
+challenge: {every: 8h, parts: {MASTER-OK: {verdict: PASS}, MASTER-NG: {verdict: FAIL}}}
+`
+
+// fixtureParts are the parts that the story leaves, each with the interlock's refusal.
+var fixtureParts = []struct{ station, serial, refusal string }{
+	{"aoi", "PASSED", ""},
+	{"aoi", "FAILED", "VERDICT"},
+	{"aoi", "TO-REVIEW", "VERDICT"},
+	{"aoi", "CLEARED", ""},
+	{"aoi", "CONFIRMED", "VERDICT"},
+	{"aoi", "REPAIRED", ""},
+	{"aoi", "RETESTED", "VERDICT"},
+	{"aoi", "HELD", "VERDICT"},
+	{"aoi", "LATE-FAIL", "VERDICT"},
+	{"aoi", "LAST", ""},
+	{"aoi", "UNKNOWN", "NOT_INSPECTED"},
+	{"final", "SUSPECT", "STOPPED"},
+	{"final", "MASTER-OK", "MASTER"},
+	{"spare", "IN-SETUP", "SETUP"},
+}
+
+func TestMakingAFixture(t *testing.T) {
+	if *fixtureFolder == "" {
+		t.Skip("only `make fixture` runs it")
+	}
+	t.Parallel()
+	t.Run("sqlite", func(t *testing.T) {
+		t.Parallel()
+		f := newFixture(t)
+		f.Start()
+		f.tellStory(func() {})
+		testutil.MustRun(t, testutil.Command(t, "assayd", "--config", f.ConfigFile(), "backup", f.path("backup")))
+		f.Stop()
+		f.copyData("assay.db", "database_file")
+		f.recordAnswers()
+		f.pack("sqlite")
+	})
+	t.Run("postgres", func(t *testing.T) {
+		t.Parallel()
+		f := newFixture(t)
+		server, db := pgtest.Server(t)
+		link := pgtest.NewLink(t, db)
+		f.UseDatabase(link.Database)
+		f.Config.Record.Lease = 5 * time.Second // the frames of the outage wait for so long
+		f.Start()
+		f.tellStory(func() { link.Cut(true) })
+		f.Kill()
+		f.copyData("journal.db", "identity")
+
+		dump, err := server.Command(t.Context(), "pg_dump", "--no-owner", "--rows-per-insert=100", "postgres").Output()
+		testutil.NoError(t, err)
+		// Only psql knows the first two, and only PostgreSQL 17 and later the third.
+		dump = regexp.MustCompile(`(?m)^(\\restrict|\\unrestrict|SET transaction_timeout) .*$`).ReplaceAll(dump, nil)
+		if strings.Contains(string(dump), "'LAST'") {
+			t.Error("the dump has the last part, which should be only in the journal")
+		}
+		testutil.WriteFile(t, f.path("dump.sql"), dump)
+
+		f.UseDatabase(db)
+		f.recordAnswers()
+		f.pack("postgres")
+	})
+}
+
+// newFixture returns a stopped node, and writes its settings without the paths and ports of this run.
+func newFixture(t *testing.T) fixture {
+	t.Helper()
+	f := fixture{Node: testutil.NewEmptyChildNode(t), t: t, dir: t.TempDir()}
+	cfg, err := config.Load("", nil, []string{
+		"node.name=fixture",
+		"access.require=always",
+		"models.providers=[cpu]",
+		"inference.measure=0s",
+		"images.min_free=0",
+		"images.compress=true",
+		"stats.time_zone=Asia/Kolkata",
+		"retention.image_days=0", // the fixture is opened for years
+		"retention.pass_image_days=0",
+	})
+	testutil.NoError(t, err)
+	var text strings.Builder
+	testutil.NoError(t, cfg.Print(&text))
+	testutil.WriteFile(t, f.path("assay.yaml"), text.String())
+	cfg.Listen = f.Config.Listen
+	cfg.Node.DataDir = f.Config.Node.DataDir
+	f.Config = cfg
+	return f
+}
+
+// asEve runs a command with the admin's key. Without one, this machine's user and host would be recorded.
+func (f fixture) asEve(args ...string) string {
+	f.t.Helper()
+	return testutil.MustAssay(f.t, append(args, "--as", f.path("eve.assay"))...)
+}
+
+func (f fixture) setUpPlant() {
+	admin, err := json.Marshal(f.CreateKey(&assayv1.Key{Name: "eve", Role: "admin"}))
+	testutil.NoError(f.t, err)
+	testutil.WriteFile(f.t, f.path("eve.assay"), admin)
+	for name, role := range map[string]string{"camera": "camera", "mes": "mes", "revoked": "mes"} {
+		f.asEve("keys", "create", name, "--role", role, "--out", f.path(name+".assay"))
+	}
+	f.asEve("keys", "revoke", "revoked")
+	add := testutil.Command(f.t, "assay", "--as", f.path("eve.assay"), "users", "add", "anna", "--role", "reviewer")
+	add.Stdin = strings.NewReader(fixturePassword + "\n")
+	testutil.MustRun(f.t, add)
+
+	f.asEve("models", "push", testutil.RepoPath(tinyModel))
+	f.asEve("models", "activate", "tiny@1", "--reason", "the first model")
+	apply := func(recipe string, args ...string) {
+		file := testutil.TempFile(f.t, "recipe.yaml", recipe)
+		f.asEve(append([]string{"recipes", "apply", file, "--reason", "ECO-1"}, args...)...)
+	}
+	apply(plateRecipe)
+	apply(plateRecipe+"keep: {reduced: true}\n", "--base", "1")
+	apply(checkedRecipe)
+	for station, recipe := range map[string]string{"aoi": "plate", "final": "checked", "spare": "plate"} {
+		f.asEve("job", "--line", "line-1", "--station", station, "--recipe", recipe, "--lot", "LOT-1")
+	}
+	f.asEve("stations", "setup", "line-1/spare", "--reason", "a new lens")
+	f.WaitReady()
+}
+
+// tellStory makes the fixtureParts. The last two come after beginOutage.
+func (f fixture) tellStory(beginOutage func()) {
+	f.setUpPlant()
+	spare := f.camera("spare")
+	f.Judge(spare, plate("IN-SETUP", noSpot))
+	testutil.CloseCamera(f.t, spare)
+	final := f.camera("final")
+	f.Judge(final, plate("MASTER-OK", noSpot))
+	f.Judge(final, plate("MASTER-NG", brightSpot))
+	f.Judge(final, plate("SUSPECT", noSpot))
+	f.Judge(final, plate("MASTER-NG", noSpot))
+	testutil.CloseCamera(f.t, final)
+
+	aoi := f.camera("aoi")
+	measure := func(serial string, spot uint8) inspection.ResultID {
+		id := f.Judge(aoi, plate(serial, spot)).Answer.ID
+		f.WaitImageKept(id)
+		return id
+	}
+	decide := func(id inspection.ResultID, kind string) {
+		body := fmt.Sprintf(`{"dispositions": [{"id": "d-%s", "kind": "DISPOSITION_KIND_%s"}]}`, id, kind)
+		if e := f.ask(exchange{Key: "eve", Path: "/v1/results/" + string(id) + "/dispositions", Post: body}); e.Status != http.StatusOK {
+			f.t.Fatalf("decide %s: %v", kind, e.Answer)
+		}
+	}
+	measure("PASSED", noSpot)
+	measure("FAILED", brightSpot)
+	measure("TO-REVIEW", faintSpot)
+	decide(measure("CLEARED", faintSpot), "JUDGED_GOOD")
+	decide(measure("CONFIRMED", faintSpot), "JUDGED_BAD")
+	measure("REPAIRED", brightSpot)
+	f.asEve("parts", "repair", "REPAIRED", "--code", "POLISH")
+	measure("REPAIRED", noSpot)
+	measure("RETESTED", brightSpot)
+	measure("RETESTED", noSpot)
+	measure("LATE-FAIL", noSpot)
+
+	held := plate("HELD", noSpot)
+	held.Lot = "LOT-HELD"
+	f.WaitImageKept(f.Judge(aoi, held).Answer.ID)
+	dryRun := f.asEve("containments", "hold", "--lot", held.Lot)
+	f.asEve("containments", "apply", regexp.MustCompile(`c-[0-9a-f]+`).FindString(dryRun), "--reason", "bad steel")
+
+	head := regexp.MustCompile(`\d+:[0-9a-f]{64}`).FindString(f.MustAssay("audit", "verify"))
+	testutil.WriteFile(f.t, f.path("audit-head"), head)
+
+	beginOutage()
+	for _, frame := range []inspection.Frame{plate("LATE-FAIL", brightSpot), plate("LAST", noSpot)} {
+		id := f.Judge(aoi, frame).Answer.ID
+		testutil.WaitFor(f.t, "the image is on disk", func() bool {
+			files, _ := filepath.Glob(f.DataPath("images/*/*/*", string(id)+".*"))
+			return len(files) > 0
+		})
+	}
+	testutil.CloseCamera(f.t, aoi)
+	f.trimData()
+}
+
+// trimData removes what a start makes again: 13 MB of bundled models, and a certificate that names this machine.
+func (f fixture) trimData() {
+	manifests, err := filepath.Glob(f.DataPath("models/*/model.yaml"))
+	testutil.NoError(f.t, err, os.Remove(f.DataPath("certs/node.pem")))
+	for _, manifest := range manifests {
+		if !bytes.Equal(testutil.ReadFile(f.t, manifest), testutil.ReadFile(f.t, testutil.RepoPath(tinyModel, "model.yaml"))) {
+			testutil.NoError(f.t, os.RemoveAll(filepath.Dir(manifest)))
+		}
+	}
+}
+
+// copyData copies the data directory. A node takes a file with another inode for a backup, but an upgrade finds the
+// original. So the copy forgets its inode, as on a file system that cannot tell.
+func (f fixture) copyData(database, table string) {
+	for _, name := range []string{"control.sock", "RESERVE"} {
+		testutil.NoError(f.t, os.RemoveAll(f.DataPath(name)))
+	}
+	testutil.MustRun(f.t, exec.Command("cp", "-a", f.DataPath(), f.path("data")))
+	db, err := sql.Open("sqlite", filepath.Join(f.path("data"), database))
+	testutil.NoError(f.t, err)
+	_, err = db.ExecContext(f.t.Context(), "UPDATE "+table+" SET file_id = ''")
+	testutil.NoError(f.t, err, db.Close())
+}
+
+// recordAnswers asks the node on its original data, so that nothing of the copying can get into the answers.
+func (f fixture) recordAnswers() {
+	f.Start().WaitReady()
+	f.waitShipped()
+	var answers []exchange
+	record := func(status int, e exchange) {
+		f.t.Helper()
+		if e = f.ask(e); status != 0 && e.Status != status {
+			f.t.Errorf("%s: got %d %v, want %d", e.Path, e.Status, e.Answer, status)
+		}
+		answers = append(answers, e)
+	}
+	for _, p := range fixtureParts {
+		f.wantRefusal(p.station, p.serial, p.refusal)
+		record(0, interlockRequest(p.station, p.serial))
+	}
+	paths := []string{
+		"/v1/results",
+		"/v1/job?line=line-1&station=aoi",
+		"/v1/recipes/plate/revisions",
+		"/v1/containments",
+		"/v1/testsets",
+	}
+	formats := map[inspection.ImageFormat]bool{}
+	for _, r := range f.ListResults(inspection.Query{}) {
+		if r.Image.State == inspection.ImageKept {
+			formats[r.Image.Format] = true
+			paths = append(paths, "/v1/results/"+string(r.ID)+"/image")
+		}
+	}
+	if !formats[inspection.FormatRaw] || !formats[inspection.FormatReduced] {
+		f.t.Errorf("got images in the formats %v, want full and reduced ones", formats)
+	}
+	for _, path := range paths {
+		record(http.StatusOK, exchange{Key: "eve", Path: path})
+	}
+	record(http.StatusUnauthorized, exchange{Key: "revoked", Path: "/v1/results"})
+	record(http.StatusForbidden, exchange{Key: "camera", Path: "/v1/results"})
+	record(http.StatusOK, exchange{Path: "/v1/login", Post: `{"name": "anna", "password": "` + fixturePassword + `"}`})
+
+	text, err := json.MarshalIndent(answers, "", " ")
+	testutil.NoError(f.t, err)
+	testutil.WriteFile(f.t, f.path("answers.json"), text)
+	f.Stop()
+}
+
+func (f fixture) pack(database string) {
+	if f.t.Failed() {
+		return
+	}
+	archive := filepath.Join(*fixtureFolder, database+".tar.gz")
+	testutil.MustRun(f.t, exec.Command("tar", "--owner=0", "--group=0", "--sort=name", "-czf", archive, "-C", f.dir, "."))
+}

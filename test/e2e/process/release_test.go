@@ -1,0 +1,275 @@
+package process_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/draw"
+	"image/png"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/proto"
+)
+
+// The databases of which each release leaves a fixture in test/releases. See the README there.
+var fixtureDatabases = []string{"sqlite", "postgres"}
+
+// fixture is an unpacked plant of a release, with its node.
+type fixture struct {
+	*testutil.Node
+	t   *testing.T
+	dir string
+}
+
+// exchange is an HTTP request, and the answer that the release gave.
+type exchange struct {
+	Key    string `json:"key,omitempty"` // the name of a credential file
+	Path   string `json:"path"`
+	Post   string `json:"post,omitempty"`
+	Status int    `json:"status"`
+	Answer any    `json:"answer"` // JSON, or the digest of a file
+}
+
+// volatileTexts are fields that are meant for people, or depend on the clock or on when the journal is shipped.
+// A recipe's revision and a measured number are no texts, so they are compared.
+var volatileTexts = []string{"detail", "message", "checkedAt", "recorded", "revision", "number"}
+
+func TestTheDataOfEveryReleaseOpens(t *testing.T) {
+	t.Parallel()
+	releases, err := filepath.Glob(testutil.RepoPath("test/releases/[0-9]*"))
+	if err != nil || len(releases) == 0 {
+		t.Fatalf("test/releases has no release: %v", err)
+	}
+	for _, release := range releases {
+		for _, database := range fixtureDatabases {
+			t.Run(filepath.Base(release)+"/"+database, func(t *testing.T) {
+				t.Parallel()
+				f := unpackFixture(t, filepath.Join(release, database+".tar.gz"))
+				if database == "postgres" {
+					f.restoreDump()
+				}
+				f.Start().WaitReady()
+				f.checkAnswers()
+				f.checkProduction()
+			})
+		}
+		t.Run(filepath.Base(release)+"/backup", func(t *testing.T) {
+			t.Parallel()
+			f := unpackFixture(t, filepath.Join(release, "sqlite.tar.gz"))
+			f.Config.Node.DataDir = testutil.ShortTempDir(t)
+			testutil.MustRun(t, testutil.Command(t, "assayd", "--config", f.ConfigFile(), "restore", f.path("backup")))
+			f.Start().WaitReady()
+			f.MustAssay("release", "--all", "--reason", "nothing came after the backup")
+			f.checkAnswers()
+		})
+	}
+}
+
+// unpackFixture returns a stopped node with the release's settings and data, on ports of its own.
+func unpackFixture(t *testing.T, archive string) fixture {
+	t.Helper()
+	f := fixture{Node: testutil.NewEmptyChildNode(t), t: t, dir: testutil.ShortTempDir(t)}
+	testutil.MustRun(t, exec.Command("tar", "--no-same-owner", "-xzf", archive, "-C", f.dir))
+	cfg, err := config.Load(f.path("assay.yaml"), nil, nil)
+	testutil.NoError(t, err)
+	cfg.Listen = f.Config.Listen
+	cfg.Node.DataDir = f.path("data")
+	f.Config = cfg
+	return f
+}
+
+func (f fixture) path(name string) string { return filepath.Join(f.dir, name) }
+
+func (f fixture) restoreDump() {
+	server, db := pgtest.Server(f.t)
+	dump := testutil.ReadFile(f.t, f.path("dump.sql"))
+	testutil.NoError(f.t, server.Exec(f.t.Context(), "postgres", string(dump)))
+	f.UseDatabase(db)
+}
+
+func (f fixture) credential(name string) *proto.Credential {
+	c, err := proto.ReadCredential(f.path(name + ".assay"))
+	testutil.NoError(f.t, err)
+	c.Addresses = []string{f.GRPCAddr()}
+	return c
+}
+
+// ask sends the request, as an MES does that trusts the CA of the release, and fills in the answer.
+func (f fixture) ask(e exchange) exchange {
+	f.t.Helper()
+	method := http.MethodGet
+	if e.Post != "" {
+		method = http.MethodPost
+	}
+	req, err := http.NewRequestWithContext(f.Context(), method, "https://"+f.HTTPAddr()+e.Path, strings.NewReader(e.Post))
+	testutil.NoError(f.t, err)
+	req.Header.Set("Content-Type", "application/json")
+	if e.Key != "" {
+		req.Header.Set("Authorization", "Bearer "+f.credential(e.Key).Key)
+	}
+	trust := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	trust.RootCAs.AppendCertsFromPEM([]byte(f.credential("mes").CA))
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust}}
+	resp, err := client.Do(req)
+	testutil.NoError(f.t, err)
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	testutil.NoError(f.t, err)
+
+	e.Status = resp.StatusCode
+	e.Answer = nil
+	if json.Unmarshal(body, &e.Answer) != nil {
+		e.Answer = contentDigest(body)
+	}
+	return e
+}
+
+// contentDigest hashes the pixels of a PNG, because another encoder may write other bytes for them.
+func contentDigest(file []byte) string {
+	if decoded, err := png.Decode(bytes.NewReader(file)); err == nil {
+		pixels := image.NewRGBA(decoded.Bounds())
+		draw.Draw(pixels, pixels.Rect, decoded, image.Point{}, draw.Src)
+		file = pixels.Pix
+	}
+	return fmt.Sprintf("sha256:%x", sha256.Sum256(file))
+}
+
+// waitShipped waits until a shared database has all of the node's journal.
+func (f fixture) waitShipped() {
+	testutil.Eventually(f.t, "the interlock is in no doubt", func() error {
+		if e := f.ask(interlockRequest("aoi", "LAST")); e.Status != http.StatusOK {
+			return fmt.Errorf("the last part gets %d: %v", e.Status, e.Answer)
+		}
+		return nil
+	})
+	testutil.WaitFor(f.t, "no image is pending", func() bool {
+		return !slices.ContainsFunc(f.ListResults(inspection.Query{}), func(r inspection.Result) bool {
+			return r.Image.State == inspection.ImagePending
+		})
+	})
+}
+
+func (f fixture) checkAnswers() {
+	f.waitShipped()
+	var recorded []exchange
+	testutil.NoError(f.t, json.Unmarshal(testutil.ReadFile(f.t, f.path("answers.json")), &recorded))
+	for _, want := range recorded {
+		got := f.ask(want)
+		if got.Status != want.Status {
+			f.t.Errorf("%s: got %d %v, and the release gave %d", want.Path, got.Status, got.Answer, want.Status)
+			continue
+		}
+		for _, d := range differences("", got.Answer, want.Answer) {
+			f.t.Errorf("%s: %s", want.Path, d)
+		}
+	}
+	f.MustAssay("audit", "verify", "--head", string(testutil.ReadFile(f.t, f.path("audit-head"))))
+}
+
+// differences lists what got lacks of want, or has otherwise. Further fields are no difference.
+func differences(path string, got, want any) (found []string) {
+	switch want := want.(type) {
+	case map[string]any:
+		if got, ok := got.(map[string]any); ok {
+			for name, value := range want {
+				if _, isText := value.(string); !isText || !slices.Contains(volatileTexts, name) {
+					found = append(found, differences(path+"."+name, got[name], value)...)
+				}
+			}
+			return found
+		}
+	case []any:
+		if got, ok := got.([]any); ok && len(got) == len(want) {
+			for i := range want {
+				found = append(found, differences(fmt.Sprintf("%s[%d]", path, i), got[i], want[i])...)
+			}
+			return found
+		}
+	default:
+		if got == want {
+			return nil
+		}
+	}
+	return []string{fmt.Sprintf("%s is %v, and the release gave %v", path, got, want)}
+}
+
+// checkProduction goes on with the release's key, job order, recipe, model and findings.
+func (f fixture) checkProduction() {
+	cam := f.camera("aoi")
+	measure := func(serial string, spot uint8, verdict inspection.Verdict, refusal string) {
+		f.t.Helper()
+		if o := f.Judge(cam, plate(serial, spot)); o.Verdict != verdict {
+			f.t.Errorf("%s: the camera hears %v (%s), want %v", serial, o.Verdict, o.Reason, verdict)
+		}
+		f.wantRefusal("aoi", serial, refusal)
+	}
+	measure("NEW-GOOD", noSpot, inspection.Pass, "")
+	measure("NEW-BAD", brightSpot, inspection.Fail, "VERDICT")
+	measure("FAILED", noSpot, inspection.Fail, "VERDICT")
+	f.MustAssay("parts", "repair", "FAILED")
+	measure("FAILED", noSpot+1, inspection.Pass, "") // the same image again would prove no repair
+	testutil.CloseCamera(f.t, cam)
+	f.MustAssay("challenges", "resume", "line-1/final", "--reason", "the lamp is mended")
+	f.wantRefusal("final", "SUSPECT", "SUSPECT")
+	f.MustAssay("audit", "verify")
+}
+
+func (f fixture) wantRefusal(station, serial, refusal string) {
+	f.t.Helper()
+	e := f.ask(interlockRequest(station, serial))
+	if d := differences("", e.Answer, map[string]any{"allowed": refusal == "", "refusal": refusal}); d != nil {
+		f.t.Errorf("%s at %s: got %v, want the refusal %q", serial, station, e.Answer, refusal)
+	}
+}
+
+func interlockRequest(station, serial string) exchange {
+	return exchange{Key: "mes", Path: "/v1/interlock?findings=true&line=line-1&station=" + station + "&serial=" + serial}
+}
+
+// camera returns a stream that leaves the recipe to the station's job order.
+func (f fixture) camera(station string) *camera.Stream {
+	return f.NewCamera("top", withCredential(f.t, f.credential("camera")), func(c *camera.StreamConfig) {
+		c.Station = station
+		c.Recipe = ""
+	})
+}
+
+// The grey values of a plate's spot. The model of the fixtures scores them near 0, 0.5 and 1.
+const (
+	noSpot     = 40
+	faintSpot  = 140
+	brightSpot = 250
+)
+
+// plate renders a dark plate, with a spot in one quarter.
+func plate(serial string, spot uint8) inspection.Frame {
+	const side = 256
+	pixels := bytes.Repeat([]byte{noSpot}, side*side)
+	for y := range side / 2 {
+		copy(pixels[y*side:], bytes.Repeat([]byte{spot}, side/2))
+	}
+	copy(pixels[len(pixels)-side:], serial) // so that no two parts have the same image
+	return inspection.Frame{Serial: serial, Image: inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       side,
+		Height:      side,
+		Stride:      side,
+		Data:        inspection.NewBuffer(nil, pixels),
+	}}
+}
