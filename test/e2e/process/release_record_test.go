@@ -199,7 +199,7 @@ func (f fixture) tellStory(beginOutage func()) {
 	decide(measure("CLEARED", faintSpot), "JUDGED_GOOD")
 	decide(measure("CONFIRMED", faintSpot), "JUDGED_BAD")
 	measure("REPAIRED", brightSpot)
-	f.asEve("parts", "repair", "REPAIRED", "--code", "POLISH")
+	f.asEve("parts", "repair", "REPAIRED", "--code", "POLISH", "--by", "Li")
 	measure("REPAIRED", noSpot)
 	measure("RETESTED", brightSpot)
 	measure("RETESTED", noSpot)
