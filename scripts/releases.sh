@@ -41,7 +41,7 @@ check() {
 # The data is never written anew, and the API only grows. So this cannot make a failing check pass.
 record() {
   if compgen -G 'test/releases/[0-9]*' >/dev/null; then check; fi
-  [ $status -eq 0 ] || return
+  [ "$status" -eq 0 ] || return
   if [ ! -d "$current" ]; then
     mkdir "$work/new"
     go test -vet=off -count=1 -run '^TestMakingAFixture$' ./test/e2e/process -fixture "$work/new"
@@ -71,7 +71,9 @@ recorded() {
 }
 
 case "${1:-}" in
-  check | record | recorded) "$1" ;;
+  check) check ;;
+  record) record ;;
+  recorded) recorded ;;
   *) refuse "there is no command '${1:-}'. Give check, record or recorded." ;;
 esac
-exit $status
+exit "$status"
