@@ -26,7 +26,7 @@ var fixtureFolder = flag.String("fixture", "", "write the fixtures of this build
 
 const (
 	fixturePassword = "only-for-tests"
-	tinyModel = "benchmarks/models/tiny/1"
+	tinyModel       = "benchmarks/models/tiny/1"
 )
 
 const plateRecipe = `name: plate
@@ -189,7 +189,9 @@ func (f fixture) tellStory(beginOutage func()) {
 	}
 	decide := func(id inspection.ResultID, kind string) {
 		body := fmt.Sprintf(`{"dispositions": [{"id": "d-%s", "kind": "DISPOSITION_KIND_%s"}]}`, id, kind)
-		if e := f.ask(exchange{Key: "eve", Path: "/v1/results/" + string(id) + "/dispositions", Post: body}); e.Status != http.StatusOK {
+		if e := f.ask(
+			exchange{Key: "eve", Path: "/v1/results/" + string(id) + "/dispositions", Post: body},
+		); e.Status != http.StatusOK {
 			f.t.Fatalf("decide %s: %v", kind, e.Answer)
 		}
 	}
@@ -231,7 +233,10 @@ func (f fixture) trimData() {
 	manifests, err := filepath.Glob(f.DataPath("models/*/model.yaml"))
 	testutil.NoError(f.t, err, os.Remove(f.DataPath("certs/node.pem")))
 	for _, manifest := range manifests {
-		if !bytes.Equal(testutil.ReadFile(f.t, manifest), testutil.ReadFile(f.t, testutil.RepoPath(tinyModel, "model.yaml"))) {
+		if !bytes.Equal(
+			testutil.ReadFile(f.t, manifest),
+			testutil.ReadFile(f.t, testutil.RepoPath(tinyModel, "model.yaml")),
+		) {
 			testutil.NoError(f.t, os.RemoveAll(filepath.Dir(manifest)))
 		}
 	}
@@ -301,5 +306,8 @@ func (f fixture) pack(database string) {
 		return
 	}
 	archive := filepath.Join(*fixtureFolder, database+".tar.gz")
-	testutil.MustRun(f.t, exec.Command("tar", "--owner=0", "--group=0", "--sort=name", "-czf", archive, "-C", f.dir, "."))
+	testutil.MustRun(
+		f.t,
+		exec.Command("tar", "--owner=0", "--group=0", "--sort=name", "-czf", archive, "-C", f.dir, "."),
+	)
 }

@@ -116,7 +116,12 @@ func (f fixture) ask(e exchange) exchange {
 	if e.Post != "" {
 		method = http.MethodPost
 	}
-	req, err := http.NewRequestWithContext(f.Context(), method, "https://"+f.HTTPAddr()+e.Path, strings.NewReader(e.Post))
+	req, err := http.NewRequestWithContext(
+		f.Context(),
+		method,
+		"https://"+f.HTTPAddr()+e.Path,
+		strings.NewReader(e.Post),
+	)
 	testutil.NoError(f.t, err)
 	req.Header.Set("Content-Type", "application/json")
 	if e.Key != "" {
@@ -238,7 +243,10 @@ func (f fixture) wantRefusal(station, serial, refusal string) {
 }
 
 func interlockRequest(station, serial string) exchange {
-	return exchange{Key: "mes", Path: "/v1/interlock?findings=true&line=line-1&station=" + station + "&serial=" + serial}
+	return exchange{
+		Key:  "mes",
+		Path: "/v1/interlock?findings=true&line=line-1&station=" + station + "&serial=" + serial,
+	}
 }
 
 // camera returns a stream that leaves the recipe to the station's job order.
