@@ -28,6 +28,10 @@ export ASSAY_ZXING_VERSION=3.1.1
 export ASSAY_ZXING_OWN="$ASSAY_ROOT/.tools/zxing/$ASSAY_ZXING_VERSION/libZXing.so.4"
 export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
 
+# The FFmpeg libraries that scripts/ffmpeg.sh builds for the package assay-video. Every other build uses Debian's.
+export ASSAY_FFMPEG_VERSION=5.1.9
+export ASSAY_FFMPEG="$ASSAY_ROOT/.tools/ffmpeg/$ASSAY_FFMPEG_VERSION"
+
 # The model of the tool `text` that tests use. See scripts/text-model.sh.
 export ASSAY_TEST_TEXT_MODEL="$ASSAY_ROOT/.tools/text-model"
 

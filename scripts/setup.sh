@@ -9,6 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 debian_packages=(libopencv-imgcodecs-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
+if [ "${1:-}" = package ]; then debian_packages+=(nasm zlib1g-dev xz-utils ca-certificates curl); fi # for ffmpeg.sh
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
 if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
 # For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.

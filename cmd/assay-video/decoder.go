@@ -44,7 +44,7 @@ type pendingPacket struct{ id, pts int64 }
 func newDecoder(r child.Request, id C.enum_AVCodecID, parameters *C.AVCodecParameters) (*decoder, error) {
 	codec := C.avcodec_find_decoder(id)
 	if codec == nil {
-		return nil, fmt.Errorf("this machine's libavcodec cannot decode %s", C.GoString(C.avcodec_get_name(id)))
+		return nil, fmt.Errorf("assay-video has no decoder for %s", C.GoString(C.avcodec_get_name(id)))
 	}
 	d := &decoder{
 		codec:     C.avcodec_alloc_context3(codec),

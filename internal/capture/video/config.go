@@ -36,7 +36,7 @@ func (c Colour) Validate() error {
 
 // Config says which video file to read.
 type Config struct {
-	// The file: any container and codec that the machine's FFmpeg libraries read. Required.
+	// The file, such as MP4, Matroska or AVI with H.264, H.265 or MJPEG. Required.
 	Path string `yaml:"path"`
 	// Send frames without a serial. Otherwise it is the file's name and the frame's number, as in `line-3-000001`.
 	NoSerial bool `yaml:"no_serial,omitempty"`

@@ -97,6 +97,42 @@ func TestIntegrationWholeTruncatedAndDamagedFiles(t *testing.T) {
 	}
 }
 
+// These are the formats of docs/how-to/cameras.md, and so of scripts/ffmpeg.sh. A file's declared length is that of its
+// longest stream, which here is the sound.
+func TestIntegrationEachListedFormatIsReadWhole(t *testing.T) {
+	videotest.UseDecoder(t)
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	const (
+		count = 5
+		x265  = "-c:v libx265 -pix_fmt yuv420p -preset ultrafast -x265-params qp=8:log-level=none"
+		vpx   = " -pix_fmt yuv420p -qmax 4 -b:v 9M -deadline realtime"
+	)
+	for _, c := range []struct{ container, video, sound string }{
+		{"mp4", x265, "aac"},
+		{"mov", "-c:v png", "pcm_s16le"},
+		{"mkv", x264, "aac"},
+		{"mkv", "-c:v ffv1", "flac"},
+		{"webm", "-c:v libvpx" + vpx, "libvorbis"},
+		{"webm", "-c:v libvpx-vp9" + vpx, "libopus"},
+		{"avi", "-c:v mpeg4 -q:v 1", "mp2"},
+		{"avi", "-c:v huffyuv", "ac3"},
+		{"avi", "-c:v rawvideo", "pcm_s16le"},
+		{"ts", x264, "aac"},
+		{"ts", "-c:v mpeg2video -q:v 1", "ac3"},
+		{"mpg", "-c:v mpeg1video -q:v 1", "mp2"},
+	} {
+		t.Run(c.container+" "+strings.Fields(c.video)[1], func(t *testing.T) {
+			t.Parallel()
+			path := videotest.Encode(t, "line 3."+c.container, count, "-f lavfi -i sine=d=1 -c:a", c.sound, c.video)
+			if images, gaps := readAll(t, open(t, Config{Path: path}), true); images != count || gaps != nil {
+				t.Errorf("%d images, want %d; gaps %v", images, count, gaps)
+			}
+		})
+	}
+}
+
 func TestIntegrationColoursFollowTheMatrixAndRange(t *testing.T) {
 	videotest.UseDecoder(t)
 	if testing.Short() {
