@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/plan"
 	"github.com/assay-vision/assay/inference/provider"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -122,6 +123,6 @@ func (r *Runtime) cpuDevices() []device {
 	return []device{{Device: inspection.Device{
 		ID:       provider.CPU,
 		Provider: provider.CPU,
-		Name:     r.host.processorName(),
+		Name:     plan.CPUName(),
 	}}}
 }

@@ -1,7 +1,6 @@
 package ort
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -105,19 +104,4 @@ func groupOf(path string) string {
 		return group.Name
 	}
 	return id
-}
-
-// processorName returns the processor's model name, or "".
-func (h host) processorName() string {
-	f, err := os.Open(filepath.Join(h.root, "proc/cpuinfo"))
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if key, value, _ := strings.Cut(lines.Text(), ":"); strings.TrimSpace(key) == "model name" {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
 }

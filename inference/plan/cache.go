@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -105,12 +106,28 @@ func CPUName() string {
 	if err != nil {
 		return ""
 	}
-	for line := range strings.Lines(string(b)) {
-		if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == "model name" {
-			return strings.TrimSpace(value)
+	return cpuName(string(b))
+}
+
+// cpuName reads /proc/cpuinfo. On arm64 that has no name, but the numbers of each core's maker and design. A processor
+// may have cores of several designs.
+func cpuName(cpuinfo string) string {
+	var maker string
+	var designs []string
+	for line := range strings.Lines(cpuinfo) {
+		key, value, _ := strings.Cut(line, ":")
+		value = strings.TrimSpace(value)
+		switch strings.TrimSpace(key) {
+		case "model name":
+			return value
+		case "CPU implementer":
+			maker = value
+		case "CPU part":
+			designs = append(designs, "Arm "+maker+" part "+value)
 		}
 	}
-	return ""
+	slices.Sort(designs)
+	return strings.Join(slices.Compact(designs), ", ")
 }
 
 // ProcessCPUTime returns the CPU time used by this process, or 0 if it is unavailable.

@@ -127,3 +127,16 @@ func TestPlannerWorksWithoutCache(t *testing.T) {
 		t.Errorf("got %+v, want a plan", p)
 	}
 }
+
+func TestProcessorsOfBothArchitecturesHaveAName(t *testing.T) {
+	const x86 = "processor\t: 0\nmodel\t\t: 17\nmodel name\t: Some CPU @ 3 GHz\n"
+	core := func(part string) string { return "CPU implementer\t: 0x41\nCPU part\t: " + part + "\n\n" }
+	for cpuinfo, want := range map[string]string{
+		x86 + x86: "Some CPU @ 3 GHz",
+		core("0xd0b") + core("0xd05") + core("0xd0b"): "Arm 0x41 part 0xd05, Arm 0x41 part 0xd0b",
+	} {
+		if got := cpuName(cpuinfo); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
