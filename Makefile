@@ -111,7 +111,7 @@ bench: ## Measure speed; needs an idle machine (BENCH=peers)
 ##@ Release
 
 .PHONY: package
-package: ## Build the Debian packages, client archives, SBOMs and checksums into build/package
+package: ## Build the packages and archives for amd64 and arm64, with SBOMs and checksums, into build/package
 	@scripts/package.sh
 
 .PHONY: release

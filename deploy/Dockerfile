@@ -1,4 +1,5 @@
 # After `make package`: docker build -f deploy/Dockerfile -t assay:0.1.0 build/package
+# For another architecture than the machine's, add --platform linux/arm64 or linux/amd64.
 # `make test SUITE=package` runs the RUN lines in a fresh Debian root.
 # Debian 13, because its Mesa knows newer GPUs.
 FROM debian:13-slim
@@ -6,12 +7,15 @@ FROM debian:13-slim
 # Vulkan with the drivers for Intel and AMD. NVIDIA's comes from the host, and needs the last two. Empty: no GPU.
 ARG GPU_PACKAGES="libvulkan1 mesa-vulkan-drivers libegl1 libxext6"
 
-COPY assayd_*.deb assay_*.deb /packages/
+# BuildKit sets this to amd64 or arm64. Without BuildKit the packages of both are copied.
+ARG TARGETARCH
+COPY assayd_*${TARGETARCH}.deb assay_*${TARGETARCH}.deb /packages/
 # A fixed id, so that volumes outlive the image.
 RUN groupadd --gid 10001 assay \
     && useradd --no-log-init --uid 10001 --gid assay --home-dir /var/lib/assay --shell /usr/sbin/nologin assay \
     && apt-get update \
-    && apt-get install -y --no-install-recommends /packages/assayd_*.deb /packages/assay_*.deb $GPU_PACKAGES \
+    && arch=$(dpkg --print-architecture) \
+    && apt-get install -y --no-install-recommends /packages/assayd_*_$arch.deb /packages/assay_*_$arch.deb $GPU_PACKAGES \
     && rm -rf /var/lib/apt/lists/*
 
 # yes adds 2.3 GB under NVIDIA's licences: see docs/how-to/gpu.md.

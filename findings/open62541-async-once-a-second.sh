@@ -4,10 +4,10 @@
 # seen:     it waits for a timer that runs once a second, so a client that calls in turn gets one answer a second
 # follows:  a method that asks a database or a camera either blocks the whole server, or takes up to a second.
 set -euo pipefail
-fetch=$(realpath "$(dirname "$0")/../scripts/debian13-files.sh")
+fetch=$(realpath "$(dirname "$0")/../scripts/debian-files.sh")
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 
-"$fetch" debian libopen62541-1.4 libopen62541-1.4-dev libmbedcrypto16 libmbedx509-7
+"$fetch" debian trixie amd64 libopen62541-1.4 libopen62541-1.4-dev libmbedcrypto16 libmbedx509-7
 cat >main.c <<'C'
 #include <open62541/client_config_default.h>
 #include <open62541/client_highlevel.h>

@@ -14,10 +14,16 @@ export ASSAY_GOFLAGS_UNTAGGED="-buildvcs=false -trimpath"
 # gocv compiles against Debian's OpenCV 4.6 only as "specific modules": the core alone.
 export GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED -tags=gocv_specific_modules"
 
+# ASSAY_CROSS=arm64 selects the cross build of scripts/package.sh. Its libraries have a folder of their own.
+export ASSAY_LIBRARIES="$ASSAY_ROOT/.tools${ASSAY_CROSS:+/$ASSAY_CROSS}"
+if [ "${ASSAY_CROSS:-}" = arm64 ]; then
+  export GOARCH=arm64 CGO_ENABLED=1 CC=aarch64-linux-gnu-gcc CXX=aarch64-linux-gnu-g++
+fi
+
 # The ONNX Runtime that scripts/setup.sh installs. It is loaded while running, nothing links against it, and a value
 # that is already set wins.
 export ASSAY_ONNXRUNTIME_VERSION=1.31.1
-export ASSAY_ONNXRUNTIME_OWN="$ASSAY_ROOT/.tools/onnxruntime/$ASSAY_ONNXRUNTIME_VERSION/libonnxruntime.so.1"
+export ASSAY_ONNXRUNTIME_OWN="$ASSAY_LIBRARIES/onnxruntime/$ASSAY_ONNXRUNTIME_VERSION/libonnxruntime.so.1"
 export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
 # For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
 export ORT_DISABLE_TELEMETRY=1
@@ -25,7 +31,7 @@ export ORT_DISABLE_TELEMETRY=1
 # The zxing-cpp that `scripts/setup.sh codes` builds. It is loaded when a recipe reads a code, and a value that is
 # already set wins.
 export ASSAY_ZXING_VERSION=3.1.1
-export ASSAY_ZXING_OWN="$ASSAY_ROOT/.tools/zxing/$ASSAY_ZXING_VERSION/libZXing.so.4"
+export ASSAY_ZXING_OWN="$ASSAY_LIBRARIES/zxing/$ASSAY_ZXING_VERSION/libZXing.so.4"
 export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
 
 # The model of the tool `text` that tests use. See scripts/text-model.sh.
@@ -48,4 +54,4 @@ fi
 export CGO_LDFLAGS="-O2 -g -Wl,--as-needed"
 
 # Debian 13's open62541, which `scripts/setup.sh opcua` unpacks. Only assay-opcua links it: see scripts/opcua.sh.
-export ASSAY_OPEN62541="$ASSAY_ROOT/.tools/open62541"
+export ASSAY_OPEN62541="$ASSAY_LIBRARIES/open62541"

@@ -55,7 +55,7 @@ UA_StatusCode assay_load_vision(void *server, const char *uri, UA_UInt16 index) 
 }
 C
 # It runs once, at the start, so optimising it would only slow the build.
-gcc -c -O0 -fPIC -w -I"$ASSAY_OPEN62541/usr/include"{,/open62541} vision.c
+"${CC:-gcc}" -c -O0 -fPIC -w -I"$ASSAY_OPEN62541/usr/include"{,/open62541} vision.c
 ar rcs libvision.a vision.o
 mv libvision.a "$target/"
 echo "$stamp" >"$target/stamp"

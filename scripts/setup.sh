@@ -40,7 +40,7 @@ if [ "${1:-}" = fuzz ]; then debian_packages+=(clang libclang-rt-dev); fi # libF
 zxing=
 if [[ "${1:-}" =~ ^(tests|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
 if [ -n "$zxing" ] && [ ! -f "$ASSAY_ZXING_OWN" ]; then debian_packages+=(cmake ca-certificates curl); fi
-if [ "${1:-}" = package ]; then debian_packages+=(zip); fi
+if [ "${1:-}" = package ]; then debian_packages+=(zip pigz g++-aarch64-linux-gnu ca-certificates curl unzip zstd); fi
 if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
@@ -105,9 +105,9 @@ install_onnxruntime() {
     return
   fi
   local arch digest
-  case "$(uname -s)-$(uname -m)" in
+  case "$(uname -s)-${ASSAY_CROSS:-$(uname -m)}" in
     Linux-x86_64) arch=x64 digest=$onnxruntime_x64 ;;
-    Linux-aarch64) arch=arm64 digest=$onnxruntime_arm64 ;;
+    Linux-aarch64 | Linux-arm64) arch=arm64 digest=$onnxruntime_arm64 ;;
     *) die "no ONNX Runtime for $(uname -s) on $(uname -m) is known here. Set ASSAY_ONNXRUNTIME_LIB to a libonnxruntime of version 1.24 or later." ;;
   esac
   # Never `npm install` of this package: its install script downloads CUDA.
@@ -151,7 +151,8 @@ if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
 if [[ "${1:-}" =~ ^(tests|lint|opcua|package)$ ]]; then
-  scripts/debian13-files.sh "$ASSAY_OPEN62541" libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
+  scripts/debian-files.sh "$ASSAY_OPEN62541" trixie "$(go env GOARCH)" \
+    libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
 fi
 # Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
 if [ "${1:-}" = brokers ]; then install_from_conda_forge "$ASSAY_RABBITMQ/bin/rabbitmq-server" rabbitmq-server=4.1; fi
@@ -161,8 +162,8 @@ if [ "${1:-}" = containers ]; then
   install_from_conda_forge .tools/helm3/bin/helm kubernetes-helm=3.19.0
 fi
 if [ "${1:-}" = dashboard ]; then unpack_server prometheus; fi
-if [ -n "$zxing" ]; then
-  wait "$zxing"
+if [ -n "$zxing" ]; then wait "$zxing"; fi
+if [ -n "$zxing" ] && [ -z "${ASSAY_CROSS:-}" ]; then
   # A program finds the library beside itself.
   library=bin/$(basename "$ASSAY_ZXING_OWN")
   cmp -s "$ASSAY_ZXING_OWN" "$library" || install -D -m 0644 "$ASSAY_ZXING_OWN" "$library"

@@ -13,7 +13,7 @@ ASSAY_KSERVE_PYTHON=$(scripts/venv.sh kserve==0.21.0)
 perf=$ASSAY_ROOT/.tools/perf-analyzer/2.60.0
 [ -d "$perf/wheel" ] || "$ASSAY_TRITON_PYTHON" -m pip install --quiet --disable-pip-version-check --no-deps \
   --platform manylinux_2_38_x86_64 --target "$perf/wheel" perf-analyzer==2.60.0
-scripts/debian13-files.sh "$perf/debian13" libc6 libstdc++6 libgcc-s1 libssl3t64 libb64-0d zlib1g libzstd1
+scripts/debian-files.sh "$perf/debian13" trixie amd64 libc6 libstdc++6 libgcc-s1 libssl3t64 libb64-0d zlib1g libzstd1
 libraries=$perf/debian13/usr/lib/x86_64-linux-gnu
 mkdir -p build
 ASSAY_PERF_ANALYZER=$ASSAY_ROOT/build/perf_analyzer

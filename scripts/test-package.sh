@@ -18,6 +18,7 @@ finish() {
 trap finish EXIT
 clean_env=(env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive)
 in_root() { "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} chroot "$root" sh -ec "$*"; }
+in_booted() { "${clean_env[@]}" nsenter --all --target "$init" "$@"; }
 
 fresh_root() { # SUITE
   local image=.tools/debian/$1.tar
@@ -31,7 +32,7 @@ fresh_root() { # SUITE
   cp /etc/hosts /etc/resolv.conf "$root/etc/"
   echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/throw-away"
   mkdir "$root/packages"
-  cp build/package/*.deb deploy/debian/{*-test.sh,testdata/code.png} "$root/packages/"
+  cp build/package/{*.deb,*_linux_amd64.tar.gz} deploy/debian/{*-test.sh,testdata/*} "$root/packages/"
 }
 
 # Without its build arguments, so without GPU drivers. Those are only resolved.
@@ -40,8 +41,8 @@ install_as_the_dockerfile_does() {
   before=$(in_root dpkg-query -W | wc -l)
   in_root "$(sed -z 's/\\\n//g' deploy/Dockerfile | sed -n 's/^RUN //p')" >>"$work/log" 2>&1
   added=$(($(in_root dpkg-query -W | wc -l) - before))
-  echo "packages that apt added, ours included: $added (at most 20)"
-  [ "$added" -le 20 ] || die "too many packages"
+  echo "packages that apt added, ours included: $added (at most 6)"
+  [ "$added" -le 6 ] || die "too many packages"
   in_root assayd --version
   in_root 'dpkg --purge assayd assay; userdel assay; rm -r /var/lib/assay /etc/assay' >>"$work/log" 2>&1
 }
@@ -57,20 +58,30 @@ boot() {
   die "systemd did not start in $root"
 }
 
+# Ubuntu has these with another ABI or version, or need not have them. The tests must have passed without Debian's.
+check_libraries_are_absent() {
+  local found
+  found=$(find "$root" -xdev -regextype egrep -regex '.*/lib(jpeg|png16|av[a-z]+|swscale|tbb|blas|lapack)\.so.*' \
+    -not -path "$root/usr/lib/assay/*" -not -path '*/line 3/*')
+  [ -z "$found" ] || die "the root has libraries that the packages must do without: $found"
+  echo "the root has no libjpeg, libpng, FFmpeg, oneTBB, BLAS or LAPACK of Debian"
+}
+
 suites=([12]=bookworm [13]=trixie)
 for release in ${DEBIAN:-12 13}; do
   echo "== Debian $release"
   root=$work/debian$release
   fresh_root "${suites[release]}"
   install_as_the_dockerfile_does
-  # The booted root has no network. FFmpeg is only fetched here, so that the node is tested without it.
-  in_root "apt-get update; apt-get install -y --no-install-recommends systemd
-    apt-get install -dy --no-install-recommends /packages/assay_*.deb /packages/assay-video_*deb${release}_*.deb" >>"$work/log" 2>&1
+  rm "$root"/packages/*_arm64.deb
+  in_root "apt-get update; apt-get install -y --no-install-recommends systemd" >>"$work/log" 2>&1
   in_root "apt-get install --simulate $(sed -n 's/^ARG GPU_PACKAGES="\(.*\)"/\1/p' deploy/Dockerfile)" >>"$work/log" 2>&1
   ffmpeg -v error -f lavfi -i testsrc=size=640x640:rate=5:duration=1 -pix_fmt yuv420p "$root/packages/clip.mp4"
   boot
-  "${clean_env[@]}" nsenter --all --target "$init" bash /packages/lifecycle-test.sh "$release"
-  "${clean_env[@]}" nsenter --all --target "$init" bash /packages/opcua-test.sh
+  in_booted setpriv --reuid=65534 --regid=65534 --clear-groups bash /packages/tarball-test.sh
+  in_booted bash /packages/lifecycle-test.sh
+  in_booted bash /packages/opcua-test.sh
   power_off
+  check_libraries_are_absent
 done
 echo "test-package: passed in $SECONDS s"

@@ -24,7 +24,7 @@ work=$(mktemp -d "$target/.part.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
 # A second clone reuses the first one's build, as with Go's cache.
-key=$({ cat scripts/zxing.sh; c++ --version; uname -m; } | sha256sum | cut -c1-16)
+key=$({ cat scripts/zxing.sh; "${CXX:-c++}" --version; uname -m; } | sha256sum | cut -c1-16)
 cached=${XDG_CACHE_HOME:-~/.cache}/assay/$name-$key.so
 cd "$work"
 if [ -f "$cached" ]; then

@@ -28,7 +28,7 @@ func (t *teachFlags) registerChoiceFlags(f *pflag.FlagSet) {
 	f.StringVar(&t.reviewShare, "review-share", "",
 		"share of the good parts that may go to review; more finds fainter defects (default 10%)")
 	f.StringVar(&t.grade, "grade", "",
-		"standard, or fine, which is slower and needs the file of 'make fine' (default: chosen; with --size, standard)")
+		"standard, or fine, which is slower and misses fewer defects (default: chosen; with --size, standard)")
 	f.IntVar(&t.size, "size", 0, fmt.Sprintf(
 		"side of the model's input in px, %d to %d; larger is slower (default: chosen; with --grade, %d or for fine %d)",
 		taught.MinSide,

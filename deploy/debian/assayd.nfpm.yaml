@@ -1,17 +1,10 @@
 name: assayd
 description: Assay node for automated visual inspection, with its models, ONNX Runtime and zxing-cpp
 depends:
-  - assay (= ${PACKAGE_VERSION})
+  - assay (= ${VERSION})
   - passwd
   - ca-certificates
-  - libc6 (>= 2.36)
-  - libstdc++6 (>= 12)
-  - libjpeg62-turbo
-  - libpng16-16 | libpng16-16t64
-  - libtbb12
-  - liblapack3 | liblapack.so.3
-  - libblas3 | libblas.so.3
-  - zlib1g
+  - ${ELF_DEPENDS}
 # For GPUs. A node runs without them.
 recommends:
   - libvulkan1
@@ -20,12 +13,9 @@ suggests:
   - nvidia-vulkan-icd
   - nvidia-modprobe
 contents:
-  - {src: build/stage/assayd, dst: /usr/lib/assay/assayd}
+  - {src: "${FILES}/lib/", dst: /usr/lib/assay/, expand: true}
+  - {src: "${FILES}/doc/", dst: /usr/share/doc/assayd/, expand: true}
   - {src: ../lib/assay/assayd, dst: /usr/bin/assayd, type: symlink}
-  - {src: build/stage/copyright, dst: /usr/share/doc/assayd/copyright}
-  - {src: build/stage/sbom.spdx.json, dst: /usr/share/doc/assayd/sbom.spdx.json}
-  - {src: bin/libonnxruntime.so.1, dst: /usr/lib/assay/libonnxruntime.so.1}
-  - {src: bin/libZXing.so.4, dst: /usr/lib/assay/libZXing.so.4}
   - {src: deploy/prometheus/*, dst: /usr/share/assay/prometheus/, file_info: {mode: 0644}}
   - {src: deploy/grafana/*, dst: /usr/share/assay/grafana/, file_info: {mode: 0644}}
   - {src: docs/tutorial.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A package's life, inside the throw-away Debian of scripts/test-package.sh. The argument is its release number.
+# A package's life, inside the throw-away Debian of scripts/test-package.sh.
 set -Eeuo pipefail
 trap 'echo "FAILED in line $LINENO: $BASH_COMMAND"; tail -n 20 /root/*.log; journalctl --no-pager -n 30 -u assayd' ERR
 cd /packages
@@ -15,8 +15,8 @@ systemctl -q is-enabled assayd
 systemctl -q is-active assayd
 [ "$(stat -c %U "/proc/$(property MainPID)")" = assay ]
 libraries=$(ldd /usr/bin/assayd | wc -l)
-echo "installed and running; lines of ldd: $libraries (at most 25)"
-[ "$libraries" -le 25 ]
+echo "installed and running; lines of ldd: $libraries (at most 8)"
+[ "$libraries" -le 8 ]
 # Benchmarks run as root. The service must get the same tuning in its sandbox (ADR 0012).
 slowed=$(for thread in "/proc/$(property MainPID)"/task/*; do cat "/proc/${thread##*/}/timerslack_ns" || true; done | grep -cx 2000000)
 echo "threads with a timer slack of 2 ms: $slowed (want 1)"
@@ -85,16 +85,7 @@ for how in remove purge; do
   echo "after $how and a new install, the results are still there"
 done
 
-cat >/root/marked.yaml <<'RECIPE'
-name: marked
-budget: 30s
-image: {size: [96, 96]}
-regions:
-  - {name: mark, tool: serial, box: [0, 0, 96, 96]}
-tools:
-  serial: {code: {format: datamatrix}, sets: serial}
-RECIPE
-install -o assay -m 0644 /root/marked.yaml /etc/assay/recipes/
+install -o assay -m 0644 marked.yaml /etc/assay/recipes/
 reads_code() {
   assay stream --as /root/top.assay --recipe marked --camera codes --no-serial code.png || true
   assay results --json --serial PC00000049 | grep PASS
@@ -102,7 +93,19 @@ reads_code() {
 await reads_code
 echo "the packaged zxing-cpp reads a serial"
 
-install_packages ./assay-video_*"deb$1"_*.deb
+# With learn it is the service that teaches, in its sandbox. The root has no network.
+assay render /tmp/covers --covers >/root/render.log
+(cd /root && assayd teach --name cover --grade standard --size 128 /tmp/covers/good >teach.log 2>&1)
+{
+  assay models push /root/my-models/cover/1
+  assay models activate cover@1 --reason test
+  assay recipes apply /root/my-recipes/cover.yaml --reason test
+  runuser -u assay -- assayd --config /etc/assay/assay.yaml learn cover --grade fine
+} >/root/learn.log 2>&1
+cat /root/learn.log
+echo "the service teaches grade fine without a download"
+
+install_packages ./assay-video_*.deb
 "${send[@]}" --camera video --video clip.mp4 >/root/video.log 2>&1 || [ $? = 3 ] # the clip shows no board
 [ "$(assay results --json --camera video | wc -l)" = 5 ]
 echo "assay-video decodes 5 of 5 frames"

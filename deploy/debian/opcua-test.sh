@@ -33,7 +33,7 @@ pid=$(property MainPID)
 echo "assay-opcua serves the node's station, as its own user and with its three libraries"
 systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/assay-opcua.service | tail -n 1
 systemd-analyze verify --man=no /lib/systemd/system/assay-opcua.service
-grep -q MPL-2.0 /usr/share/doc/assay-opcua/copyright.open62541
+grep -q MPL-2.0 /usr/share/doc/assay-opcua/copyright.libopen62541-1.4
 grep -q open62541 /usr/share/doc/assay-opcua/sbom.spdx.json
 
 certificate=$(sha256sum /var/lib/assay-opcua/own/certificate.der)

@@ -121,7 +121,8 @@ func (s *Service) backbone(grade taught.Grade) ([]byte, error) {
 	file, err := teach.FindBackbone(s.deps.ModelsDir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, refusal(
-			"grade fine is not installed: copy the file that 'make fine' writes into models.dir, or use standard",
+			"grade fine is not installed: install the package assayd, " +
+				"copy the file that 'make fine' writes into models.dir, or use standard",
 		)
 	}
 	return file, err

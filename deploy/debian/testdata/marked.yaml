@@ -1,0 +1,7 @@
+name: marked
+budget: 30s
+image: {size: [96, 96]}
+regions:
+  - {name: mark, tool: serial, box: [0, 0, 96, 96]}
+tools:
+  serial: {code: {format: datamatrix}, sets: serial}
