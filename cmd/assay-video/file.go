@@ -41,8 +41,9 @@ type file struct {
 	format  *C.AVFormatContext
 	streams []*C.AVStream
 	video   *C.AVStream
-	packets int64   // of video
-	end     float64 // seconds, of the latest packet of any stream
+	packets int64               // of video
+	latest  map[C.int]C.int64_t // the time of each stream's latest packet
+	end     float64             // seconds, of the latest packet of any stream
 	damaged bool
 }
 
@@ -91,13 +92,21 @@ func openFile(path string) (*file, error) {
 	}
 	// A copy: FFmpeg moves the array when a stream appears later.
 	streams := append([]*C.AVStream(nil), unsafe.Slice(format.streams, format.nb_streams)...)
-	return &file{format: format, streams: streams, video: streams[index]}, nil
+	return &file{format: format, streams: streams, video: streams[index], latest: map[C.int]C.int64_t{}}, nil
 }
 
 func (f *file) advance(p *C.AVPacket) {
-	if at := max(p.pts, p.dts); at != noPTS && int(p.stream_index) < len(f.streams) {
-		f.end = max(f.end, float64(at+p.duration)*ratio(f.streams[p.stream_index].time_base))
+	at := max(p.pts, p.dts)
+	if at == noPTS || int(p.stream_index) >= len(f.streams) {
+		return
 	}
+	// The package has no decoder for sound, so its packets may lack a duration. Each lasts as long as the one before.
+	duration := p.duration
+	if before, ok := f.latest[p.stream_index]; ok && duration == 0 && p.stream_index != f.video.index {
+		duration = at - before
+	}
+	f.latest[p.stream_index] = at
+	f.end = max(f.end, float64(at+duration)*ratio(f.streams[p.stream_index].time_base))
 }
 
 func ratio(r C.AVRational) float64 {

@@ -112,7 +112,8 @@ func TestIntegrationEachListedFormatIsReadWhole(t *testing.T) {
 	for _, c := range []struct{ container, video, sound string }{
 		{"mp4", x265, "aac"},
 		{"mov", "-c:v png", "pcm_s16le"},
-		{"mkv", x264, "aac"},
+		{"mp4", x264 + " -movflags frag_keyframe+empty_moov", "aac -ar 8000"},
+		{"mkv", x264, "aac -ar 8000"}, // as IP cameras record: a packet lasts three frames
 		{"mkv", "-c:v ffv1", "flac"},
 		{"webm", "-c:v libvpx" + vpx, "libvorbis"},
 		{"webm", "-c:v libvpx-vp9" + vpx, "libopus"},
