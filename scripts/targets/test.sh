@@ -82,6 +82,12 @@ choice_package() { # Install, run, upgrade and remove the packages in fresh Debi
   scripts/test-package.sh
 }
 
+choice_arm64() { # The arm64 packages under qemu-user, beside those for amd64 and in one plant with them
+  make -s package
+  scripts/setup.sh arm64
+  scripts/test-arm64.sh build/package
+}
+
 choice_cluster-guide() { # Type docs/how-to/cluster.md on three hosts in network namespaces; needs root
   make -s build
   scripts/setup.sh chaos
