@@ -218,7 +218,7 @@ func TestArm64PassesTheShippedGoldenSetsAndJudgesDemoBoardsLikeX86(t *testing.T)
 func TestArm64AndX86RunEachOthersTaughtModels(t *testing.T) {
 	n := testutil.NewEmptyChildNode(t)
 	images := t.TempDir()
-	for i := range 6 {
+	for i := range 10 {
 		testutil.WriteFile(t, filepath.Join(images, fmt.Sprint(i, ".jpg")), must(parts.JPEG(i, parts.Good)))
 	}
 	var recipes []string
