@@ -4,8 +4,8 @@
 set -euo pipefail
 folder=$1
 
-# The newest symbol versions of Ubuntu 22.04, which has glibc 2.35 and the libraries of GCC 12.
-declare -A limit=([GLIBC]=2.35 [GLIBCXX]=3.4.30 [CXXABI]=1.3.13 [GCC]=12.0.0)
+# The newest symbol versions of Ubuntu 22.04, which has glibc 2.35, zlib 1.2.11 and the libraries of GCC 12.
+declare -A limit=([GLIBC]=2.35 [GLIBCXX]=3.4.30 [CXXABI]=1.3.13 [GCC]=12.0.0 [ZLIB]=1.2.11)
 declare -A needed=() packages=()
 
 die() {
@@ -19,6 +19,7 @@ need_library() { # FILE LIBRARY
     lib[cm].so.6 | libdl.so.2 | libpthread.so.0 | libresolv.so.2 | librt.so.1 | ld-linux-*) packages[libc6]=yes ;;
     libgcc_s.so.1) packages[libgcc-s1]=yes ;;
     libstdc++.so.6) packages[libstdc++6]=yes ;;
+    libz.so.1) packages[zlib1g]=yes ;;
     *) die "$1 needs $2, which not every system has. Link it statically, or ship it." ;;
   esac
 }
@@ -48,7 +49,9 @@ done < <(find "$folder" -type f -print0)
 
 [ -n "${packages[libc6]:-}" ] || die "$folder has no program that needs libc. Name the folder of a package's programs."
 depends="libc6 (>= ${needed[GLIBC]})"
-if [ -n "${packages[libgcc-s1]:-}" ]; then depends+=", libgcc-s1"; fi
+for name in libgcc-s1 zlib1g; do
+  if [ -n "${packages[$name]:-}" ]; then depends+=", $name"; fi
+done
 if [ -n "${packages[libstdc++6]:-}" ]; then
   # GCC 11 has CXXABI_1.3.13, and GLIBCXX up to 3.4.29.
   gcc=11

@@ -48,7 +48,7 @@ install -m 0644 "$ASSAY_ONNXRUNTIME_OWN" "$ASSAY_ZXING_OWN" "$stage/../dinov2-sm
 scripts/opcua.sh "$stage/assay-opcua/lib" -s -w
 debian_notices assay-opcua "$ASSAY_OPEN62541" libopen62541-1.4 libmbedcrypto16
 
-if [ -z "${ASSAY_CROSS:-}" ] && [ -x scripts/ffmpeg.sh ]; then
+if [ -z "${ASSAY_CROSS:-}" ]; then
   scripts/ffmpeg.sh
   # Debian 12's headers, with which Go has compiled the program, are of the same FFmpeg release.
   build assay-video "\"-L$ASSAY_FFMPEG/lib\"" "-Wl,-rpath,\$ORIGIN/video"
