@@ -42,7 +42,7 @@ zxing=
 if [[ "${1:-}" =~ ^(tests|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
 if [ -n "$zxing" ] && [ ! -f "$ASSAY_ZXING_OWN" ]; then debian_packages+=(cmake ca-certificates curl); fi
 if [ "${1:-}" = package ]; then debian_packages+=(zip pigz g++-aarch64-linux-gnu ca-certificates curl unzip zstd); fi
-if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg); fi
+if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg libjpeg-turbo-progs); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
 onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f

@@ -67,6 +67,13 @@ check_libraries_are_absent() {
   echo "the root has no libjpeg, libpng, FFmpeg, oneTBB, BLAS or LAPACK of Debian"
 }
 
+# The tests of video have every format that the guide lists. The packaged FFmpeg has only some of FFmpeg's decoders.
+test_the_packaged_decoder() (
+  . scripts/env.sh
+  dpkg-deb -x build/package/assay-video_*.deb "$work/video"
+  ASSAY_VIDEO_PROGRAM=$work/video/usr/lib/assay/assay-video go test -vet=off -count=1 ./internal/capture/video
+)
+
 suites=([12]=bookworm [13]=trixie)
 for release in ${DEBIAN:-12 13}; do
   echo "== Debian $release"
@@ -84,4 +91,5 @@ for release in ${DEBIAN:-12 13}; do
   power_off
   check_libraries_are_absent
 done
+test_the_packaged_decoder
 echo "test-package: passed in $SECONDS s"
