@@ -4,8 +4,8 @@ depends:
   - passwd
   - ${ELF_DEPENDS}
 contents:
-  - {src: "${FILES}/lib/", dst: /usr/lib/assay-opcua/, expand: true}
-  - {src: "${FILES}/doc/", dst: /usr/share/doc/assay-opcua/, expand: true}
+  - {src: "${FILES}/lib", dst: /usr/lib/assay-opcua, type: tree, expand: true}
+  - {src: "${FILES}/doc", dst: /usr/share/doc/assay-opcua, type: tree, expand: true}
   - {src: ../lib/assay-opcua/assay-opcua, dst: /usr/bin/assay-opcua, type: symlink}
   - {src: docs/how-to/opcua.md, dst: /usr/share/doc/assay-opcua/how-to/opcua.md, file_info: {mode: 0644}}
   - {src: docs/reference/opcua.md, dst: /usr/share/doc/assay-opcua/reference/opcua.md, file_info: {mode: 0644}}

@@ -4,5 +4,5 @@ depends:
   - assay (= ${VERSION})
   - ${ELF_DEPENDS}
 contents:
-  - {src: "${FILES}/lib/", dst: /usr/lib/assay/, expand: true}
-  - {src: "${FILES}/doc/", dst: /usr/share/doc/assay-video/, expand: true}
+  - {src: "${FILES}/lib", dst: /usr/lib/assay, type: tree, expand: true}
+  - {src: "${FILES}/doc", dst: /usr/share/doc/assay-video, type: tree, expand: true}

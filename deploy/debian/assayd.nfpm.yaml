@@ -13,8 +13,8 @@ suggests:
   - nvidia-vulkan-icd
   - nvidia-modprobe
 contents:
-  - {src: "${FILES}/lib/", dst: /usr/lib/assay/, expand: true}
-  - {src: "${FILES}/doc/", dst: /usr/share/doc/assayd/, expand: true}
+  - {src: "${FILES}/lib", dst: /usr/lib/assay, type: tree, expand: true}
+  - {src: "${FILES}/doc", dst: /usr/share/doc/assayd, type: tree, expand: true}
   - {src: ../lib/assay/assayd, dst: /usr/bin/assayd, type: symlink}
   - {src: deploy/prometheus/*, dst: /usr/share/assay/prometheus/, file_info: {mode: 0644}}
   - {src: deploy/grafana/*, dst: /usr/share/assay/grafana/, file_info: {mode: 0644}}
