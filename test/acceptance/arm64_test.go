@@ -269,7 +269,10 @@ px_per_mm: 10
 budget: %v
 keep: {reduced: true}
 `, box(regions[len(regions)-1]), box(assembly.BoreAndLot()[0]), assembly.SerialPattern, testutil.LongBudget)
-	n.WriteRecipe("templates/housing.png", string(must(synthetic.PNG(must(assembly.Template().WithBoreAndLot().Draw())))))
+	n.WriteRecipe(
+		"templates/housing.png",
+		string(must(synthetic.PNG(must(assembly.Template().WithBoreAndLot().Draw())))),
+	)
 	n.WriteRecipe("housing.yaml", text)
 	return text
 }
@@ -355,6 +358,10 @@ func TestArm64JoinsAnX86NodeAndJudgesItsFrames(t *testing.T) {
 	testutil.NoError(t, os.CopyFS(dir, os.DirFS(first.Config.Recipes.Dir)))
 	file := testutil.WriteFile(t, filepath.Join(dir, "housing.yaml"), wider)
 	replay := exec.Command(packaged(t, x86, "assay"), "--addr", first.Addr(), "replay", file, "--since", "1h")
-	testutil.WantText(t, testutil.MustRun(t, replay), fmt.Sprintf("Judged %d of %[1]d images. Changed verdicts: 0.", sent))
+	testutil.WantText(
+		t,
+		testutil.MustRun(t, replay),
+		fmt.Sprintf("Judged %d of %[1]d images. Changed verdicts: 0.", sent),
+	)
 	second.Stop()
 }
