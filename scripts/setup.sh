@@ -9,6 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 debian_packages=(libopencv-imgcodecs-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
+if [ "${1:-}" = package ]; then debian_packages+=(nasm zlib1g-dev xz-utils ca-certificates curl); fi # for ffmpeg.sh
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
 if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
 # For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.
@@ -23,7 +24,7 @@ if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
   fi
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
-if [[ "${1:-}" =~ ^(tests|postgres|chaos|containers)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
+if [[ "${1:-}" =~ ^(tests|postgres|chaos|containers|arm64)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
@@ -35,13 +36,14 @@ if [[ "${1:-}" =~ ^(tests|lint|gpu)$ ]]; then debian_packages+=(ca-certificates 
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
+if [ "${1:-}" = arm64 ]; then debian_packages+=(qemu-user); fi
 if [ "${1:-}" = fuzz ]; then debian_packages+=(clang libclang-rt-dev); fi # libFuzzer
 # zxing-cpp is built only for what reads codes. A library of the user's own (ASSAY_ZXING_LIB) takes its place.
 zxing=
 if [[ "${1:-}" =~ ^(tests|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
 if [ -n "$zxing" ] && [ ! -f "$ASSAY_ZXING_OWN" ]; then debian_packages+=(cmake ca-certificates curl); fi
-if [ "${1:-}" = package ]; then debian_packages+=(zip); fi
-if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg); fi
+if [ "${1:-}" = package ]; then debian_packages+=(zip pigz g++-aarch64-linux-gnu ca-certificates curl unzip zstd); fi
+if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg libjpeg-turbo-progs); fi
 
 # SHA-256 of libonnxruntime.so.1 itself, as it lies in the npm package onnxruntime-node 1.31.1.
 onnxruntime_x64=f19a4da48c4c65e0cdccff82354482f657fa91a3455b66174195b94ca55b0e6f
@@ -105,9 +107,9 @@ install_onnxruntime() {
     return
   fi
   local arch digest
-  case "$(uname -s)-$(uname -m)" in
+  case "$(uname -s)-${ASSAY_CROSS:-$(uname -m)}" in
     Linux-x86_64) arch=x64 digest=$onnxruntime_x64 ;;
-    Linux-aarch64) arch=arm64 digest=$onnxruntime_arm64 ;;
+    Linux-aarch64 | Linux-arm64) arch=arm64 digest=$onnxruntime_arm64 ;;
     *) die "no ONNX Runtime for $(uname -s) on $(uname -m) is known here. Set ASSAY_ONNXRUNTIME_LIB to a libonnxruntime of version 1.24 or later." ;;
   esac
   # Never `npm install` of this package: its install script downloads CUDA.
@@ -151,7 +153,8 @@ if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
 if [[ "${1:-}" =~ ^(tests|lint|opcua|package)$ ]]; then
-  scripts/debian13-files.sh "$ASSAY_OPEN62541" libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
+  scripts/debian-files.sh "$ASSAY_OPEN62541" trixie "$(go env GOARCH)" \
+    libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
 fi
 # Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
 if [ "${1:-}" = brokers ]; then install_from_conda_forge "$ASSAY_RABBITMQ/bin/rabbitmq-server" rabbitmq-server=4.1; fi
@@ -161,8 +164,8 @@ if [ "${1:-}" = containers ]; then
   install_from_conda_forge .tools/helm3/bin/helm kubernetes-helm=3.19.0
 fi
 if [ "${1:-}" = dashboard ]; then unpack_server prometheus; fi
-if [ -n "$zxing" ]; then
-  wait "$zxing"
+if [ -n "$zxing" ]; then wait "$zxing"; fi
+if [ -n "$zxing" ] && [ -z "${ASSAY_CROSS:-}" ]; then
   # A program finds the library beside itself.
   library=bin/$(basename "$ASSAY_ZXING_OWN")
   cmp -s "$ASSAY_ZXING_OWN" "$library" || install -D -m 0644 "$ASSAY_ZXING_OWN" "$library"
