@@ -17,7 +17,10 @@ finish() {
 }
 trap finish EXIT
 clean_env=(env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive)
-in_root() { "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} chroot "$root" sh -ec "$*"; }
+# With /proc, as in a container: a program needs it to find what lies beside it.
+in_root() {
+  "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} unshare --mount-proc="$root/proc" chroot "$root" sh -ec "$*"
+}
 in_booted() { "${clean_env[@]}" nsenter --all --target "$init" "$@"; }
 
 fresh_root() { # SUITE

@@ -102,7 +102,7 @@ assay render /tmp/covers --covers >/root/render.log
   assay recipes apply /root/my-recipes/cover.yaml --reason test
   runuser -u assay -- assayd --config /etc/assay/assay.yaml learn cover --grade fine
 } >/root/learn.log 2>&1
-cat /root/learn.log
+grep -q 'The candidate has grade fine' /root/learn.log
 echo "the service teaches grade fine without a download"
 
 install_packages ./assay-video_*.deb
