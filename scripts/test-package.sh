@@ -65,7 +65,7 @@ boot() {
 check_libraries_are_absent() {
   local found
   found=$(find "$root" -xdev -regextype egrep -regex '.*/lib(jpeg|png16|av[a-z]+|swscale|tbb|blas|lapack)\.so.*' \
-    -not -path "$root/usr/lib/assay/*" -not -path '*/line 3/*')
+    -not -path '*/usr/lib/assay/*' -not -path '*/line 3/*')
   [ -z "$found" ] || die "the root has libraries that the packages must do without: $found"
   echo "the root has no libjpeg, libpng, FFmpeg, oneTBB, BLAS or LAPACK of Debian"
 }
