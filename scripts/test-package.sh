@@ -17,7 +17,10 @@ finish() {
 }
 trap finish EXIT
 clean_env=(env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root DEBIAN_FRONTEND=noninteractive)
-in_root() { "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} chroot "$root" sh -ec "$*"; }
+# With /proc, as in a container: a program needs it to find what lies beside it.
+in_root() {
+  "${clean_env[@]}" ${http_proxy:+"http_proxy=$http_proxy"} unshare --mount-proc="$root/proc" chroot "$root" sh -ec "$*"
+}
 in_booted() { "${clean_env[@]}" nsenter --all --target "$init" "$@"; }
 
 fresh_root() { # SUITE
@@ -62,7 +65,7 @@ boot() {
 check_libraries_are_absent() {
   local found
   found=$(find "$root" -xdev -regextype egrep -regex '.*/lib(jpeg|png16|av[a-z]+|swscale|tbb|blas|lapack)\.so.*' \
-    -not -path "$root/usr/lib/assay/*" -not -path '*/line 3/*')
+    -not -path '*/usr/lib/assay/*' -not -path '*/line 3/*')
   [ -z "$found" ] || die "the root has libraries that the packages must do without: $found"
   echo "the root has no libjpeg, libpng, FFmpeg, oneTBB, BLAS or LAPACK of Debian"
 }
