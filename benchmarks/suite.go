@@ -19,6 +19,7 @@ import (
 // Config says what to run and for how long.
 type Config struct {
 	Program string // assayd
+	Before  string // another assayd; deadlines-before needs it
 	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster and GPU benchmarks need it.
 	FailpointProgram string
 	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
@@ -56,7 +57,7 @@ type benchmark struct {
 	id      string
 	run     func(context.Context, *suite) error
 	cluster bool // of several nodes: runs only where it is asked for
-	apart   bool // has a make target of its own: runs only where it is asked for
+	apart   bool // runs only where it is asked for
 }
 
 // The names of the benchmarks, as Config.Only and the rows have them.
@@ -67,6 +68,7 @@ const (
 	idMixedDeadlines    = "mixed-deadlines"
 	idCameraCount       = "camera-count"
 	idGPUDeadlines      = "gpu-deadlines"
+	idDeadlinesBefore   = "deadlines-before"
 	idReplayLine        = "replay-beside-line"
 	idReplayRate        = "replay-rate-beside-line" // further rows of replay-beside-line
 	idReplayIdle        = "replay-idle"
@@ -86,6 +88,7 @@ func benchmarks() []benchmark {
 		{id: idMixedDeadlines, run: mixedDeadlines},
 		{id: idCameraCount, run: cameraCount},
 		{id: idGPUDeadlines, run: gpuDeadlines},
+		{id: idDeadlinesBefore, run: deadlinesBefore, apart: true},
 		{id: idReplayLine, run: replayBesideLine, apart: true},
 		{id: idClusterScaling, run: clusterScaling, cluster: true},
 		{
@@ -200,9 +203,16 @@ func (s *suite) node(ctx context.Context) (*nodeProcess, error) {
 	if s.running != nil {
 		return s.running, nil
 	}
+	n, err := s.startNode(ctx, s.Program, filepath.Join(s.Dir, "node"))
+	s.running = n
+	return n, err
+}
+
+// startNode starts a single node with its data in dir.
+func (s *suite) startNode(ctx context.Context, program, dir string) (*nodeProcess, error) {
 	c := nodeConfig{
-		program:     s.Program,
-		dir:         filepath.Join(s.Dir, "node"),
+		program:     program,
+		dir:         dir,
 		recipes:     filepath.Join(s.Dir, "recipes"),
 		models:      s.Models,
 		profiles:    s.Profiles,
@@ -211,11 +221,7 @@ func (s *suite) node(ctx context.Context) (*nodeProcess, error) {
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
 		return nil, err
 	}
-	n, err := startNodeProcess(ctx, c)
-	if err == nil {
-		s.running = n
-	}
-	return n, err
+	return startNodeProcess(ctx, c)
 }
 
 // cores are those that the node, the client and the raw loop share.

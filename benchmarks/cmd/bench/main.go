@@ -47,6 +47,7 @@ func parseFlags(args []string) options {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	flags.StringVar(&o.config.Program, "assayd", "bin/assayd", "the node to measure")
+	flags.StringVar(&o.config.Before, "before", "", "another assayd, for deadlines-before")
 	flags.StringVar(&o.config.FailpointProgram, "failpoints", "", "assayd built with -tags assay_failpoint")
 	flags.StringVar(&o.config.Models, "models", "benchmarks/models", "the benchmarks' networks")
 	flags.IntVar(&o.config.Pairs, "pairs", 7, "A/B pairs for each figure")
@@ -87,7 +88,7 @@ func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) erro
 	if o.only != "" {
 		cfg.Only = strings.Split(o.only, ",")
 	}
-	for _, path := range []*string{&cfg.Program, &cfg.FailpointProgram, &cfg.Models} {
+	for _, path := range []*string{&cfg.Program, &cfg.Before, &cfg.FailpointProgram, &cfg.Models} {
 		if *path == "" {
 			continue
 		}
