@@ -55,6 +55,7 @@ type runEstimate struct {
 	p90Ratio  float64       // p90 / expected
 	parallel  time.Duration // EWMA of one sample with intra-op parallelism; 0 if unknown
 	freshness
+	smallest freshness // of the smallest batch on one executor; other runs do not confirm it
 
 	current   Curve // baseline with the corrections applied
 	efficient []int // current.efficientSizes(), cached
@@ -75,6 +76,7 @@ func newRunEstimate(c Curve, guess bool, now time.Duration) *runEstimate {
 	e.p90Ratio = (1 + e.p99Ratio) / 2 // until runs were measured
 	e.updateCurve()
 	e.refresh(e.current[0].Expected, now)
+	e.smallest = e.freshness
 	return e
 }
 
@@ -113,16 +115,24 @@ func (e *runEstimate) observe(size int, took, now time.Duration) {
 		e.scales[i] += ewmaWeight * (ratio - e.scales[i])
 	}
 	e.updateCurve()
+	if i == 0 {
+		e.smallest.refresh(e.current[0].Expected, now)
+	}
 	e.refresh(e.current[0].Expected, now)
 }
 
-// rescale multiplies the expected times of all batch sizes by a factor.
+// rescale multiplies all expected times by a factor.
 func (e *runEstimate) rescale(by float64) {
+	e.parallel = time.Duration(by * float64(e.parallel))
+	e.rescaleCurve(by)
+}
+
+// rescaleCurve multiplies the expected times of all batch sizes on one executor by a factor.
+func (e *runEstimate) rescaleCurve(by float64) {
 	e.scale *= by
 	for i := range e.scales {
 		e.scales[i] *= by
 	}
-	e.parallel = time.Duration(by * float64(e.parallel))
 	e.updateCurve()
 }
 
@@ -149,8 +159,12 @@ func (e *runEstimate) recordRatio(r float64, first bool) {
 	}
 }
 
-// observeParallel records a run of one sample with intra-op parallelism, on all threads.
-func (e *runEstimate) observeParallel(took, now time.Duration) {
+// observeParallel records a run of one sample with intra-op parallelism, on the threads of all executors.
+//
+// Such runs keep the estimate fresh, but do not measure one executor. If that time is far too high, only samples that
+// find the device idle are admitted, and all of them run in parallel. So while it is unconfirmed, it is bounded: one
+// thread needs no more time than all threads together.
+func (e *runEstimate) observeParallel(took time.Duration, executors int, now time.Duration) {
 	took = max(took, time.Microsecond)
 	if e.parallel == 0 {
 		e.parallel = took
@@ -159,6 +173,10 @@ func (e *runEstimate) observeParallel(took, now time.Duration) {
 		e.rescale(float64(took) / float64(e.parallel))
 	}
 	e.parallel += time.Duration(ewmaWeight * float64(min(took, outlierFactor*e.parallel)-e.parallel))
+	bound := time.Duration(executors) * e.parallel
+	if executors > 1 && !e.smallest.isFresh(now) && e.current[0].Expected > bound {
+		e.rescaleCurve(float64(bound) / float64(e.current[0].Expected))
+	}
 	e.refresh(e.current[0].Expected, now)
 }
 

@@ -286,6 +286,41 @@ func TestAdmissionUsesParallelTimeWhenIdle(t *testing.T) {
 	}
 }
 
+// A time for one executor that is far too high refuses each sample that finds the device busy. The others run on all
+// threads, so no run measures it.
+func TestParallelRunsBoundAnUnconfirmedEstimate(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		confirmed bool
+		want      error
+	}{
+		{"measured on a busy machine", false, nil},
+		{"confirmed by runs", true, inspection.ErrDeadline},
+	} {
+		q := newQueue(t, 2)
+		if err := q.SetCurve(0, schedule.Curve{{Size: 1, Expected: 60 * ms, P99: 60 * ms}}, epoch); err != nil {
+			t.Fatal(err)
+		}
+		for at := 20 * ms; at <= time.Second; at += 20 * ms {
+			if c.confirmed {
+				q.Observe(0, 1, 60*ms, epoch.Add(at))
+			}
+			q.ObserveParallel(0, 10*ms, epoch.Add(at))
+		}
+		if _, err := offer(q, time.Second, 50*ms); err != nil {
+			t.Fatalf("%s: the idle device refuses: %v", c.name, err)
+		}
+		q.Next(0, epoch.Add(time.Second))
+
+		if _, err := offer(q, time.Second, 20*ms); !errors.Is(err, c.want) {
+			t.Errorf("%s: 20 ms left, where two threads take 10: got %v, want %v", c.name, err, c.want)
+		}
+		if _, err := offer(q, time.Second, 19*ms); !errors.Is(err, inspection.ErrDeadline) {
+			t.Errorf("%s: 19 ms left, where two threads take 10: got %v, want ErrDeadline", c.name, err)
+		}
+	}
+}
+
 func TestCurveValidation(t *testing.T) {
 	q := newQueue(t, 1)
 	for _, c := range []schedule.Curve{

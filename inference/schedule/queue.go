@@ -165,7 +165,7 @@ func (q *Queue[K, V]) Observe(session K, size int, took time.Duration, now time.
 // the device idle may be in time though a run on one executor would be late.
 func (q *Queue[K, V]) ObserveParallel(session K, took time.Duration, now time.Time) {
 	if e := q.estimates[session]; e != nil {
-		e.observeParallel(took, q.clock(now))
+		e.observeParallel(took, q.config.Executors, q.clock(now))
 		q.parallelUntil = 0
 	}
 }
