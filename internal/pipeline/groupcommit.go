@@ -190,6 +190,10 @@ func (w *groupCommitter) nextWrite(ctx context.Context, batch []*write) *write {
 // write, so that one entry that the store refuses does not take its neighbours with it.
 func (w *groupCommitter) commitBatch(ctx context.Context, batch []*write) {
 	err := w.commitOnce(ctx, batch)
+	if err == nil {
+		typical := batch[len(batch)/2]
+		w.latency.add(time.Since(typical.submitted) - typical.delayed) // an urgent write would not be delayed
+	}
 	alone := len(batch) == 1 || errors.Is(err, inspection.ErrDiskFull) || ctx.Err() != nil
 	for _, wr := range batch {
 		wr.err = err
@@ -228,9 +232,6 @@ func (w *groupCommitter) commitOnce(ctx context.Context, batch []*write) error {
 // finish lets the submitter of a write go on, and reports failures as a sum, once a second.
 func (w *groupCommitter) finish(wr *write) {
 	wr.took = time.Since(wr.submitted)
-	if wr.err == nil {
-		w.latency.add(wr.took - wr.delayed) // an urgent write would not be delayed
-	}
 	close(wr.done)
 	switch {
 	case wr.err != nil:

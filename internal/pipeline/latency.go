@@ -8,20 +8,26 @@ import (
 	"github.com/assay-vision/assay/inspection/stats"
 )
 
-// commitLatency estimates the time from submitting a write until it is durable, from recent writes. It starts with
-// Config.CommitReserve.
+// commitLatency estimates the time from submitting a write until it is durable. It starts with Config.CommitReserve.
+//
+// A commit is one sample, however many writes it holds. Else one stall of the disk would count once for each frame
+// that waited for it.
 type commitLatency struct {
 	mu      sync.Mutex
-	samples [512]time.Duration
+	samples [512]time.Duration // ring buffer
 	sorted  [512]time.Duration // scratch
 	n       int                // samples ever taken
-	q70     time.Duration      // 70th percentile
-	q99     time.Duration      // 99th percentile
+	q70     time.Duration      // 70th percentile of the last reserveWindow samples
+	q99     time.Duration      // 99th percentile of all
 }
 
 const (
-	estimateEvery      = 32 // samples between estimates
-	firstEstimateAfter = 8  // samples before the configured value is replaced
+	// reserveWindow is short, because the reserve is taken from each frame's budget. It refuses frames for as long as
+	// it remembers a slow disk.
+	reserveWindow = 32
+
+	firstEstimateAfter = 8  // samples before the configured value is replaced, and between estimates of the reserve
+	estimateEvery      = 32 // samples between estimates of the 99th percentile
 )
 
 func newCommitLatency(initial time.Duration) *commitLatency {
@@ -33,13 +39,22 @@ func (r *commitLatency) add(d time.Duration) {
 	defer r.mu.Unlock()
 	r.samples[r.n%len(r.samples)] = d
 	r.n++
-	if r.n != firstEstimateAfter && r.n%estimateEvery != 0 {
-		return
+	if r.n%firstEstimateAfter == 0 {
+		r.q70 = r.quantile(0.70, reserveWindow)
 	}
-	s := r.sorted[:copy(r.sorted[:], r.samples[:min(r.n, len(r.samples))])]
-	slices.Sort(s)
-	r.q70 = stats.Quantile(s, 0.70)
-	r.q99 = stats.Quantile(s, 0.99)
+	if r.n == firstEstimateAfter || r.n%estimateEvery == 0 {
+		r.q99 = r.quantile(0.99, len(r.samples))
+	}
+}
+
+// quantile returns a quantile of the latest samples, at most window of them. The caller holds mu.
+func (r *commitLatency) quantile(q float64, window int) time.Duration {
+	latest := r.sorted[:min(r.n, window)]
+	for i := range latest {
+		latest[i] = r.samples[(r.n-1-i)%len(r.samples)]
+	}
+	slices.Sort(latest)
+	return stats.Quantile(latest, q)
 }
 
 // p70 is the reserve for the commit that follows the engine's answer. See decideBy.

@@ -77,9 +77,14 @@ func TestCommitLatency(t *testing.T) {
 	for _, i := range order {
 		r.add(time.Duration(i+1) * time.Millisecond)
 	}
-	// ceil(0.7 * 512) and of 0.99
-	if often, nearly := r.p70(), r.p99(); often != 359*time.Millisecond || nearly != 507*time.Millisecond {
-		t.Errorf("of 1..512 ms: %v and %v, want 359ms and 507ms", often, nearly)
+	if got := r.p99(); got != 507*time.Millisecond { // ceil(0.99 * 512)
+		t.Errorf("p99 of 1..512 ms: %v, want 507ms", got)
+	}
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(32) {
+		r.add(time.Duration(i+1) * time.Microsecond)
+	}
+	if got := r.p70(); got != 23*time.Microsecond { // ceil(0.7 * 32)
+		t.Errorf("p70 of 1..32 us, after a slow disk: %v, want 23us", got)
 	}
 	for range 512 {
 		r.add(time.Millisecond)

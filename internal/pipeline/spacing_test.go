@@ -218,3 +218,35 @@ func TestCommitLatencyExcludesDeliberateDelay(t *testing.T) {
 		}
 	})
 }
+
+// One stall of the disk must not take time from the frames after it, however many writes have waited for it.
+func TestCommitLatencyCountsAStallOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const stalled = 20
+		s := newMemStore()
+		s.commit = func(es []inspection.Entry) (time.Duration, error) {
+			if es[0].Key.Seq == stalled {
+				return time.Second, nil
+			}
+			return time.Millisecond, nil
+		}
+		r := newCommitLatency(25 * time.Millisecond)
+		w := newGroupCommitter(t.Context(), Default(), s, r, nil, newMetrics(nil))
+		for seq := range uint64(stalled + 100) {
+			if _, err := w.submit([]inspection.Entry{{Key: inspection.FrameKey{Seq: seq}}}, time.Time{}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		for seq := range uint64(firstEstimateAfter) {
+			entries := []inspection.Entry{{Key: inspection.FrameKey{Seq: 1000 + seq}}}
+			if _, err := w.commit(entries, time.Time{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.close()
+		if got := r.p70(); got != time.Millisecond {
+			t.Errorf("got a reserve of %v, want the 1ms that a commit takes", got)
+		}
+	})
+}
