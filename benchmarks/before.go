@@ -33,6 +33,16 @@ type comparedNode struct {
 	cameras *loadgen.Client
 }
 
+// stop ends what was started.
+func (c *comparedNode) stop() {
+	if c.cameras != nil {
+		_ = c.cameras.Close()
+	}
+	if c.node != nil {
+		c.node.stop()
+	}
+}
+
 // deadlinesBefore measures the node beside another assayd, such as an earlier commit. Both get the same frames in
 // alternating turns, so a busy host slows both. The benchmarks against the raw loop are void there.
 func deadlinesBefore(ctx context.Context, s *suite) error {
@@ -44,16 +54,16 @@ func deadlinesBefore(ctx context.Context, s *suite) error {
 		return err
 	}
 	var nodes [2]comparedNode
+	defer nodes[0].stop()
+	defer nodes[1].stop()
 	for i, program := range []string{s.Program, s.Before} {
 		c := &nodes[i]
 		if c.node, err = s.startNode(ctx, program, filepath.Join(s.Dir, fmt.Sprint("compared-", i))); err != nil {
 			return err
 		}
-		defer c.node.stop()
 		if c.cameras, err = c.node.dial(ctx, w.network, 4*defaultStreams); err != nil {
 			return err
 		}
-		defer func() { _ = c.cameras.Close() }()
 		if _, err := w.saturate(ctx, c.node, c.cameras, s.Unit, 0); err != nil { // warm-up
 			return err
 		}
