@@ -77,7 +77,7 @@ func BenchmarkRecord(b *testing.B) {
 				if slices.Sort(batches); len(batches) > 0 { // what a quiet machine takes
 					b.ReportMetric(batches[len(batches)/10], "quiet-cpu-ns/frame")
 				}
-				b.ReportMetric(float64(sum.bytes)/4096/float64(frames), "pages/frame")
+				b.ReportMetric(float64(sum.bytes)/1024/float64(frames), "KiB/frame")
 				b.ReportMetric(float64(sum.calls)/float64(frames), "writes/frame")
 			})
 		}

@@ -31,17 +31,18 @@ func selectGap(id string) string {
 	return "SELECT entry FROM gaps WHERE " + gapHolds(id) + " ORDER BY first_id LIMIT 1"
 }
 
-// gapsQuery selects the recorded gaps that hold frames of the items. Every commit of frames runs it.
+// gapsQuery selects a recorded gap for each item that is in one. Every commit of frames runs it, and usually finds
+// none. So it looks first without an order, for which SQLite would open a temporary table.
 func gapsQuery(d Dialect, items []preparedEntry) Query[*inspection.Entry] {
 	ids := make([]inspection.ResultID, len(items))
 	for i := range items {
 		ids[i] = items[i].id
 	}
-	text := "SELECT DISTINCT (" + selectGap("l.value") + ") FROM " + d.StringTable("$1", "l")
+	text := "SELECT (" + selectGap("l.value") + ") FROM " + d.StringTable("$1", "l") +
+		" WHERE (SELECT 1 FROM gaps WHERE " + gapHolds("l.value") + " LIMIT 1) IS NOT NULL"
 	return NewQuery(scanGap, text, JSONList(ids))
 }
 
-// scanGap returns nil for NULL.
 func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
 	err = rows.Scan(JSONColumn{&gap})
 	return gap, err
@@ -53,9 +54,7 @@ func (t *Tx) readGaps(items []preparedEntry) error {
 	if err != nil {
 		return fmt.Errorf("read gaps: %w", err)
 	}
-	t.gaps = slices.DeleteFunc(gaps, func(gap *inspection.Entry) bool {
-		return gap == nil
-	})
+	t.gaps = gaps
 	return nil
 }
 

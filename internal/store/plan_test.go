@@ -180,6 +180,7 @@ func TestDSNReachesEveryConnection(t *testing.T) {
 				"foreign_keys":       1,
 				"journal_size_limit": journalLimit,
 				"auto_vacuum":        2,
+				"page_size":          pageSize,
 			} {
 				var got int64
 				if err := conn.QueryRowContext(t.Context(), "PRAGMA "+pragma).Scan(&got); err != nil || got != want {

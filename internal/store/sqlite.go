@@ -19,12 +19,21 @@ const damagedRemedy = "where the file is damaged, put the last backup of node.da
 // journalLimit is the size in bytes to which the write-ahead log shrinks after a checkpoint.
 const journalLimit = 64 << 20
 
+// pageSize is the size in bytes of a new database's pages; an existing one keeps its own. A frame changes a few bytes
+// in each of some 30 pages, and its commit writes them whole. See ADR 0011.
+const pageSize = 2048
+
+// checkpointPages is the length of the write-ahead log at which a commit also makes a checkpoint: 4 MB, as with
+// SQLite's default page size. The frames of that commit wait for it.
+const checkpointPages = 4_096_000 / pageSize
+
 // dsn builds the connection string. All pragmas go here, because one set by Exec reaches only one pooled connection.
-// auto_vacuum must precede the first table. synchronous=FULL makes every commit durable.
+// synchronous=FULL makes every commit durable.
 func dsn(path string, cfg Config, readOnly bool) string {
 	q := url.Values{}
 	q.Set("_busy_timeout", fmt.Sprint(cfg.BusyTimeout.Milliseconds()))
-	q.Set("_auto_vacuum", "INCREMENTAL")
+	// auto_vacuum writes the first page, which fixes the page size. The driver would run it first, so both are one value.
+	q.Add("_pragma", fmt.Sprintf("page_size(%d); PRAGMA auto_vacuum(INCREMENTAL)", pageSize))
 	q.Set("_journal_mode", "WAL")
 	q.Set("_synchronous", "FULL")
 	q.Set("_foreign_keys", "on")
@@ -36,6 +45,7 @@ func dsn(path string, cfg Config, readOnly bool) string {
 		q.Set("_query_only", "on")
 	} else {
 		q.Set("_txlock", "immediate")
+		q.Add("_pragma", fmt.Sprintf("wal_autocheckpoint(%d)", checkpointPages))
 		q.Add("_pragma", "cache_size(-32768)") // 32 MiB: a commit touches one page of every index
 	}
 	return (&url.URL{
