@@ -301,3 +301,11 @@ func TestMedianIntervalNarrowsWithMoreValues(t *testing.T) {
 		}
 	}
 }
+
+func TestComparisonRowPairsTheRoundsOfTwoPrograms(t *testing.T) {
+	// The ratios are 0.5, 0.5 and 2. The ratio of the medians would be 0.8.
+	row := comparisonRow("load 0.8, in time", "", [2][]float64{{0.25, 0.4, 1}, {0.5, 0.8, 0.5}})
+	if row.Figure != 0.5 || !strings.HasPrefix(row.Raw, "0.400, before 0.500") {
+		t.Errorf("got %+v, want a median of 0.5, from 0.400 and 0.500 before", row)
+	}
+}
