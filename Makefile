@@ -81,8 +81,12 @@ golden: setup ## Record the golden set of the model that ships, of rendered boar
 ##@ Test and measure
 
 .PHONY: test
-test: ## Lint, then unit, end-to-end and browser tests (SUITE=short: only the quick ones)
+test: ## Run go vet, the quick unit tests, and ten smoke tests with real nodes and a browser
 	@$(if $(SUITE),scripts/targets/test.sh "$(SUITE)",scripts/test.sh)
+
+.PHONY: check
+check: ## Run all that make test leaves out: linters, race detector, slow, integration, end-to-end and browser tests
+	@scripts/test.sh check
 
 .PHONY: chaos
 chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 16 minutes

@@ -39,7 +39,7 @@ func (c *comparedNode) stop() {
 		_ = c.cameras.Close()
 	}
 	if c.node != nil {
-		c.node.stop()
+		c.node.Stop()
 	}
 }
 

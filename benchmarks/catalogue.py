@@ -29,6 +29,9 @@ ASSAYD = ROOT / "bin/assayd"
 GOOD = 8  # images of a product: they fill its memory bank
 FRAMES = 10
 
+sys.path.append(str(ROOT / "scripts"))
+from child_node import ChildNode  # noqa: E402
+
 
 def run(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
@@ -100,24 +103,20 @@ class Node:
     def running(self, *more):
         """Starts the node, and notes the seconds until it is ready."""
         settings = [f"{key}.dir={self.home}/{key}" for key in ("models", "recipes")]
-        settings += [f"node.data_dir={self.home}/data", "listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0", *more]
+        self.log.unlink(missing_ok=True)
+        older = self.program != ASSAYD
         start = time.monotonic()
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen([self.program, *(f"--set={s}" for s in settings)], stderr=log)
-        try:
+        with ChildNode(self.program, self.home / "data", self.log, [*settings, *more], older) as child:
+            self.process, self.grpc, self.http = child.process, child.grpc, child.http
             wait(self.is_ready)
             self.seconds = time.monotonic() - start
             yield self
-        finally:
-            self.process.terminate()
-            self.process.wait()
 
     def is_ready(self):
         log = self.log.read_text()
         if self.process.poll() is not None or "level=ERROR" in log:
             sys.exit(log[-2000:])
-        with contextlib.suppress(AttributeError, OSError):
-            self.grpc, self.http = re.search(r'"node is up".* grpc=(\S+) http=(\S+)', log).groups()
+        with contextlib.suppress(OSError):
             return self.get("readyz")
         return False
 

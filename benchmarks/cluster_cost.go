@@ -84,7 +84,7 @@ UPDATE pg_index SET indisunique = true WHERE indexrelid = '%[1]s_pkey'::regclass
 
 // outlastCommits gives the plant's database the old row versions that an open reader keeps over readerCommits.
 func (p *plant) outlastCommits(ctx context.Context) error {
-	p.nodes[0].stop()
+	p.nodes[0].Stop()
 	for _, hot := range [...]struct{ table, column string }{
 		{"revision_counter", "revision"},
 		{"journals", "position"},
@@ -220,7 +220,7 @@ func (p *plant) runLine(ctx context.Context, node int, rate float64, length time
 		return nil, err
 	}
 	if p.lines[node] == nil {
-		camera := cameraConfig(p.nodes[node].grpc, clusterModel, 4)
+		camera := cameraConfig(p.nodes[node].GRPC, clusterModel, 4)
 		camera.Line = fmt.Sprint("line-", node)
 		if p.lines[node], err = loadgen.Dial(ctx, camera); err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func (p *plant) stop() {
 	closeClients(p.lines)
 	var stopping sync.WaitGroup
 	for _, n := range p.nodes {
-		stopping.Go(n.stop)
+		stopping.Go(n.Stop)
 	}
 	stopping.Wait()
 	if p.proxy != nil {

@@ -155,11 +155,11 @@ func (n *nodeProcess) slowDown(ctx context.Context, after, settled, length time.
 		return v
 	}
 	time.Sleep(after)
-	_ = n.cmd.Process.Signal(syscall.SIGUSR1)
+	_ = n.Signal(syscall.SIGUSR1)
 	first := count(settled)
 	begin := time.Now()
 	last := count(length)
 	p.figure = (last - first) / time.Since(begin).Seconds()
-	_ = n.cmd.Process.Signal(syscall.SIGUSR2)
+	_ = n.Signal(syscall.SIGUSR2)
 	return p
 }

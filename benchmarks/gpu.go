@@ -78,7 +78,7 @@ func (s *suite) measureGPUNode(ctx context.Context, w *workload, dir string, thr
 	if err != nil {
 		return err
 	}
-	defer n.stop()
+	defer n.Stop()
 	client, err := n.dial(ctx, gpuModel, 4*defaultStreams)
 	if err != nil {
 		return err

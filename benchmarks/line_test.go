@@ -105,7 +105,7 @@ func measureLine(b *testing.B, settings ...string) {
 	var answers, equipment, mqtt, webhook, opcua arrivals
 	n, modbus := startLine(b, &mqtt, &webhook, settings)
 	subscribeOPCUA(b, n, "line/plc", &opcua)
-	conn, err := proto.Connect(n.grpc)
+	conn, err := proto.Connect(n.GRPC)
 	must(b, err)
 	defer conn.Close()
 	conveyor, err := linesim.NewConveyor(b.Context(), conn, "line", "hermes", lineCamera(b, n, "hermes", &answers))
@@ -195,14 +195,14 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*nodeP
 			"inference.measure=0"),
 	})
 	must(b, err)
-	b.Cleanup(n.stop)
+	b.Cleanup(n.Stop)
 	return n, modbus[0]
 }
 
 // lineCamera returns a trigger that sends two views, and notes when both are answered.
 func lineCamera(b *testing.B, n *nodeProcess, station string, answers *arrivals) linesim.Trigger {
 	cfg := camera.DefaultStream()
-	cfg.Addrs = []string{n.grpc}
+	cfg.Addrs = []string{n.GRPC}
 	cfg.Line = "line"
 	cfg.Station = station
 	cfg.Camera = "camera"

@@ -1,36 +1,26 @@
 package benchmarks
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
-	"syscall"
 	"time"
 
+	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
 // nodeProcess is an assayd in a process of its own.
 type nodeProcess struct {
-	config     nodeConfig
-	cmd        *exec.Cmd
-	grpc, http string
-	done       chan struct{} // it ended
-	work       sync.WaitGroup
-	profiled   map[string]int // profiles of each subject
-
-	mu   sync.Mutex
-	tail []string // the last lines that it wrote
+	*childnode.Node
+	config   nodeConfig
+	profiled map[string]int // profiles of each subject
 }
 
 // nodeConfig says how an assayd is started.
@@ -56,8 +46,6 @@ func (c nodeConfig) settings() []string {
 		"node.data_dir=" + filepath.Join(c.dir, "data"),
 		"recipes.dir=" + c.recipes,
 		"models.dir=" + c.models,
-		"listen.grpc=127.0.0.1:0",
-		"listen.http=127.0.0.1:0",
 		"listen.socket=" + c.socket(),
 		"images.budget=1GiB",
 		"log.format=json",
@@ -70,79 +58,38 @@ func (c nodeConfig) settings() []string {
 
 // startNodeProcess starts an assayd and waits until it judges.
 func startNodeProcess(ctx context.Context, c nodeConfig) (*nodeProcess, error) {
-	var args []string
-	for _, s := range c.settings() {
-		args = append(args, "--set", s)
-	}
-	n := &nodeProcess{
-		config:   c,
-		cmd:      exec.Command(c.program, args...),
-		done:     make(chan struct{}),
-		profiled: map[string]int{},
-	}
-	n.cmd.Env = append(os.Environ(), c.env...)
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the benchmark, which then stops the node
-	stderr, err := n.cmd.StderrPipe()
+	// The program may be that of an earlier commit, which does not report the ports that it has chosen.
+	ports, err := childnode.FixedPorts()
 	if err != nil {
 		return nil, err
 	}
-	if err := n.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", c.program, err)
+	n := &nodeProcess{config: c, profiled: map[string]int{}}
+	n.Node, err = childnode.Spawn(childnode.Config{
+		Program:  c.program,
+		Settings: append(ports, c.settings()...),
+		Env:      c.env,
+	})
+	if err != nil {
+		return nil, err
 	}
-	up := make(chan struct{})
-	n.work.Go(func() { n.readLog(stderr, up) })
-	go func() {
-		n.work.Wait() // Wait may only be called once all is read
-		_ = n.cmd.Wait()
-		close(n.done)
-	}()
-	if err := n.awaitReady(ctx, up); err != nil {
-		n.stop()
+	if err := n.awaitReady(ctx); err != nil {
+		n.Stop()
 		return nil, fmt.Errorf("%w; the end of its log:\n%s", err, n.logTail())
 	}
 	return n, nil
 }
 
-// readLog reads the node's log. It takes the addresses from it, and keeps the last lines.
-func (n *nodeProcess) readLog(r io.Reader, up chan struct{}) {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		line := lines.Text()
-		var logged logEntry
-		_ = json.Unmarshal([]byte(line), &logged) // other output than JSON is kept in the tail only
-		if logged.Msg == "node is up" && n.grpc == "" {
-			n.grpc = logged.GRPC
-			n.http = logged.HTTP
-			close(up)
-		}
-		n.mu.Lock()
-		n.tail = append(n.tail, line)
-		n.tail = n.tail[max(0, len(n.tail)-20):]
-		n.mu.Unlock()
-	}
-	_, _ = io.Copy(io.Discard, r) // a line that was too long must not block the node
-}
-
-type logEntry struct{ Msg, GRPC, HTTP string }
-
+// logTail returns the last 20 lines of the node's log.
 func (n *nodeProcess) logTail() string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return strings.Join(n.tail, "\n")
+	lines := strings.Split(strings.TrimSpace(n.Log.String()), "\n")
+	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
-func (n *nodeProcess) awaitReady(ctx context.Context, up <-chan struct{}) error {
-	timeout := time.After(5 * time.Minute) // a node first measures each of its models
-	select {
-	case <-up:
-	case <-n.done:
-		return errors.New("the node ended")
-	case <-timeout:
-		return errors.New("the node does not come up")
-	case <-ctx.Done():
-		return ctx.Err()
+func (n *nodeProcess) awaitReady(ctx context.Context) error {
+	if err := n.WaitListening(ctx); err != nil {
+		return err
 	}
+	timeout := time.After(5 * time.Minute) // a node first measures each of its models
 	for {
 		body, err := n.getQuickly(ctx, "/readyz")
 		if err == nil {
@@ -150,8 +97,8 @@ func (n *nodeProcess) awaitReady(ctx context.Context, up <-chan struct{}) error 
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
-		case <-n.done:
-			return errors.New("the node ended")
+		case <-n.Exited():
+			return childnode.ErrEnded
 		case <-timeout:
 			return fmt.Errorf("the node is not ready: %w: %s", err, body)
 		case <-ctx.Done():
@@ -168,7 +115,7 @@ func (n *nodeProcess) getQuickly(ctx context.Context, path string) (string, erro
 }
 
 func (n *nodeProcess) get(ctx context.Context, path string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTP+path, nil)
 	if err != nil {
 		return "", err
 	}
@@ -215,7 +162,7 @@ func metricOf(text, name string) (sum float64, err error) {
 
 // cpu is what the node's process has used of all cores.
 func (n *nodeProcess) cpu() (time.Duration, error) {
-	return processCPU(n.cmd.Process.Pid)
+	return processCPU(n.PID())
 }
 
 // startProfile takes a CPU profile of a run's length, and the node's metrics at its end, where profiles are asked for.
@@ -247,7 +194,7 @@ func (n *nodeProcess) startProfile(ctx context.Context, length time.Duration) (d
 }
 
 // wakeUps is the number of context switches of the node's threads so far.
-func (n *nodeProcess) wakeUps() int { return contextSwitches(n.cmd.Process.Pid) }
+func (n *nodeProcess) wakeUps() int { return contextSwitches(n.PID()) }
 
 // dial opens cameras to the node over its socket, as cameras on its host do.
 func (n *nodeProcess) dial(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
@@ -256,7 +203,7 @@ func (n *nodeProcess) dial(ctx context.Context, recipe string, streams int) (*lo
 
 // dialTCP opens cameras to the node over loopback.
 func (n *nodeProcess) dialTCP(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
-	return loadgen.Dial(ctx, cameraConfig(n.grpc, recipe, streams))
+	return loadgen.Dial(ctx, cameraConfig(n.GRPC, recipe, streams))
 }
 
 func cameraConfig(addr, recipe string, streams int) loadgen.Config {
@@ -268,16 +215,5 @@ func cameraConfig(addr, recipe string, streams int) loadgen.Config {
 		Camera:        "camera",
 		Streams:       streams,
 		SeparateConns: true,
-	}
-}
-
-// stop ends the node and waits for it.
-func (n *nodeProcess) stop() {
-	_ = n.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-n.done:
-	case <-time.After(35 * time.Second):
-		_ = n.cmd.Process.Kill()
-		<-n.done
 	}
 }

@@ -199,7 +199,7 @@ func (r *comparison) startNode(ctx context.Context, name string, config nodeConf
 	}
 	node, err := newNodeTarget(ctx, child, r.work)
 	if err != nil {
-		child.stop()
+		child.Stop()
 		return nil, err
 	}
 	s := &contender{PeerColumn: PeerColumn{Name: name}, target: node}

@@ -96,7 +96,7 @@ func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 			overrides: settings,
 		})
 		must(b, err)
-		b.Cleanup(n.stop)
+		b.Cleanup(n.Stop)
 		cameras[i], err = n.dialTCP(ctx, "tiny", defaultStreams)
 		must(b, err)
 		b.Cleanup(func() { _ = cameras[i].Close() })

@@ -69,8 +69,8 @@ func measureReplay(ctx context.Context, s *suite, c peerCase) error {
 	if err != nil {
 		return err
 	}
-	defer n.stop()
-	conn, err := proto.Connect(n.grpc, proto.DialOptions()...)
+	defer n.Stop()
+	conn, err := proto.Connect(n.GRPC, proto.DialOptions()...)
 	if err != nil {
 		return err
 	}

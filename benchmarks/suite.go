@@ -192,7 +192,7 @@ func (s *suite) add(r Row) {
 
 func (s *suite) close() {
 	if s.running != nil {
-		s.running.stop()
+		s.running.Stop()
 	}
 }
 

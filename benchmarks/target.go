@@ -39,7 +39,7 @@ type nodeTarget struct {
 
 // newNodeTarget connects cameras to a node: by loopback TCP as the peers' clients are, or through shared memory.
 func newNodeTarget(ctx context.Context, n *nodeProcess, w *peerWorkload) (*nodeTarget, error) {
-	config := cameraConfig(n.grpc, w.model, defaultStreams)
+	config := cameraConfig(n.GRPC, w.model, defaultStreams)
 	if w.sharedMemory {
 		config.Addr = "unix://" + n.config.socket()
 		config.SharedMemory = true
@@ -70,7 +70,7 @@ func newNodeTarget(ctx context.Context, n *nodeProcess, w *peerWorkload) (*nodeT
 // describe says which plan the node chose, and which images it kept.
 func (o *nodeTarget) describe(ctx context.Context, w *peerWorkload) string {
 	plan := "an unknown plan"
-	if conn, err := proto.Connect(o.grpc, proto.DialOptions()...); err == nil {
+	if conn, err := proto.Connect(o.GRPC, proto.DialOptions()...); err == nil {
 		defer conn.Close()
 		profile, err := assayv1.NewModelServiceClient(conn).
 			ProfileModel(ctx, &assayv1.ProfileModelRequest{Name: w.model})
@@ -111,7 +111,7 @@ func (o *nodeTarget) runOpenLoop(
 	return o.cameras.RunOpenLoop(ctx, table, with)
 }
 
-func (o *nodeTarget) pids() []int { return []int{o.cmd.Process.Pid} }
+func (o *nodeTarget) pids() []int { return []int{o.PID()} }
 
 // suspend waits until the node has written its images and is idle, for at most five seconds: that work must not fall
 // into a peer's turn. A signal is not needed, and the node would log the pause.
@@ -137,7 +137,7 @@ func (o *nodeTarget) resume() {}
 
 func (o *nodeTarget) stop() {
 	_ = o.cameras.Close()
-	o.nodeProcess.stop()
+	o.nodeProcess.Stop()
 }
 
 // peerTarget is a peer with the images that it is sent.

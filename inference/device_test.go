@@ -24,14 +24,14 @@ func poisson(perSecond float64) func() time.Duration {
 
 // The device runs one batch at a time, however many workers decode for it.
 func TestGPUMeetsDeadlinesWithAnyNumberOfThreads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	const capacity = 32 / 0.210 // frames/s
 	const frames = 1000
 	for _, threads := range []int{1, 2, 8, 16} {
 		for load, want := range map[float64]float64{0.4: 0.99, 0.8: 0.95} {
 			t.Run(fmt.Sprintf("%d threads at %.1f", threads, load), func(t *testing.T) {
-				if testing.Short() && threads != 16 {
-					t.Skip("-short tries 16 threads only")
-				}
 				synctest.Test(t, func(t *testing.T) {
 					gpu := newSimulatedGPU("cuda:0")
 					r := loadedDeviceRig(t, rigConfig{listed: []*simulatedDevice{gpu}, threads: threads})

@@ -131,27 +131,3 @@ func TestForecastCountsAllTiles(t *testing.T) {
 		})
 	}
 }
-
-// The router asks for a forecast of every frame, whatever waits.
-func BenchmarkForecast(b *testing.B) {
-	now := time.Now()
-	q, err := schedule.New[int, int](schedule.Config{Executors: 16, Depth: 1024}, now)
-	mustSucceed(b, err)
-	mustSucceed(b, q.SetCurve(0, curveOf(st.CPU()), now))
-	for i := range 1000 {
-		mustSucceed(
-			b,
-			q.Add(
-				&schedule.Sample[int, int]{
-					Arrival:  now,
-					Deadline: now.Add(time.Duration(i) * time.Second / 10).Add(time.Second),
-				},
-				now,
-			),
-		)
-	}
-	s := &schedule.Sample[int, int]{Arrival: now, Deadline: now.Add(time.Minute)}
-	for b.Loop() {
-		q.Forecast(s, schedule.Reservation[int]{}, now)
-	}
-}

@@ -14,6 +14,7 @@ import (
 	"testing/fstest"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -47,13 +48,6 @@ func (f pinnedFile) read(t *testing.T, root string) []byte {
 		t.Fatalf("%s is another file than the reference was computed from", f.Path)
 	}
 	return b
-}
-
-func dataRoot() string {
-	if dir := os.Getenv("INSPECTION_DATA"); dir != "" {
-		return dir
-	}
-	return "../../shared/data"
 }
 
 // Our boxes and scores on real images are those that ONNX Runtime gives in Python, by a program that shares no code
@@ -95,7 +89,7 @@ func TestDetectionsMatchPythonReference(t *testing.T) {
 			for i, p := range ref.Pictures {
 				root := here
 				if p.Root == "data" {
-					root = dataRoot()
+					root = testenv.DataDir(t)
 				}
 				r := openRecipe(ref.Model, max(ref.Floor, 0.01))
 				r.Digest += p.Path
@@ -161,7 +155,7 @@ func referenceModels(t *testing.T, ref reference) *models.Repository {
 		root = models.Root{
 			Name: "test",
 			FS: fstest.MapFS{
-				ref.Model + "/1/model.onnx": {Data: ref.Graph.read(t, dataRoot())},
+				ref.Model + "/1/model.onnx": {Data: ref.Graph.read(t, testenv.DataDir(t))},
 				ref.Model + "/1/model.yaml": {Data: manifest},
 			},
 		}

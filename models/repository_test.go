@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // version writes a good version into fsys.
@@ -241,10 +242,7 @@ func TestShippedModelsLoad(t *testing.T) {
 // TestModelsServedByManifestAlone assembles a repository from an example manifest and the graph that somebody else
 // exported. Whether manifest and graph agree is checked where a runtime is at hand, in package inference.
 func TestModelsServedByManifestAlone(t *testing.T) {
-	data := os.Getenv("INSPECTION_DATA")
-	if data == "" {
-		data = "../../shared/data"
-	}
+	data := testenv.DataDir(t)
 	for name, graph := range map[string]string{
 		"yolox-nano": "models/yolox_nano/yolox_nano_coco80_416.onnx",
 		"ultraface":  "models/ultraface/ultraface_version-RFB-320.onnx",

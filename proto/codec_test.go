@@ -11,12 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/mem"
-
-	"go.uber.org/goleak"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil/poll"
@@ -177,33 +176,6 @@ func TestCodecReturnsBuffers(t *testing.T) {
 		t.Fatalf("the server saw %d image bytes, want %d", got, want)
 	}
 	poll.UntilTrue(t, "all received buffers are back", func() bool { return pool.out.Load() == 0 })
-}
-
-// BenchmarkCodecUnmarshal reports what receiving a 5 MiB image allocates, without gRPC around it.
-func BenchmarkCodecUnmarshal(b *testing.B) {
-	codec := proto.NewCodec(0)
-	image := inspection.NewBuffer(nil, randomImage(5<<20))
-	sent, err := codec.Marshal(&proto.Upstream{Msg: request(1, nil), Image: image})
-	if err != nil {
-		b.Fatal(err)
-	}
-	var pieces mem.BufferSlice
-	for rest := sent.Materialize(); len(rest) > 0; rest = rest[min(len(rest), 16384):] {
-		p := rest[:min(len(rest), 16384)]
-		pieces = append(pieces, mem.NewBuffer(&p, mem.NopBufferPool{}))
-	}
-	receive := func() {
-		var up proto.Upstream
-		if err := codec.Unmarshal(pieces, &up); err != nil {
-			b.Fatal(err)
-		}
-		up.Image.Release()
-	}
-	receive() // fill the pool
-	b.ReportAllocs()
-	for b.Loop() {
-		receive()
-	}
 }
 
 // trackedPool counts the buffers of a pool that are out.

@@ -13,13 +13,14 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
+. scripts/node.sh
 
 data=${INSPECTION_DATA:-../shared/data}
 boards=${EVAL_BOARDS:-200}
 only=${EVAL_ONLY:-}
 out=build/eval
 wait_ready=120 # seconds until the node must be ready
-node='' temp='' addr=''
+node_pid='' node_grpc='' temp=''
 made=() failed=()
 
 say() { printf 'eval: %s\n' "$*"; }
@@ -111,16 +112,14 @@ prepare_anomaly() {
   take anomaly magnetic-tile -r magnetic-tile "$out/magnetic-tile/images"
 }
 
-start_node() {
+start_ready_node() {
   local options=(--set node.name=eval --set "node.data_dir=$temp" --set "recipes.dir=$out/recipes" --set listen.grpc=127.0.0.1:0 --set listen.http=127.0.0.1:0)
   options+=(--set "models.dir=$out/models")
-  "$out/bin/assayd" "${options[@]}" 2>"$out/node.log" &
-  node=$!
   say "a node starts, loads its models and measures them (its log: $out/node.log)"
+  start_node "$temp" "$out/node.log" "$out/bin/assayd" "${options[@]}" || exit 1
   local since=$SECONDS
-  until addr=$(sed -n 's/.*msg="node is up".* grpc=\([^ ]*\).*/\1/p' "$out/node.log") && [ -n "$addr" ] &&
-    "$out/bin/assay" --addr "$addr" status >"$out/status.txt" 2>&1; do
-    kill -0 $node 2>/dev/null || die "the node ended: $(tail -n 5 "$out/node.log")"
+  until "$out/bin/assay" --addr "$node_grpc" status >"$out/status.txt" 2>&1; do
+    kill -0 "$node_pid" 2>/dev/null || die "the node ended: $(tail -n 5 "$out/node.log")"
     [ $((SECONDS - since)) -lt $wait_ready ] || { say "the node is not ready after $wait_ready s:"; cat "$out/status.txt"; return 0; }
     sleep 0.2
   done
@@ -129,9 +128,9 @@ start_node() {
 stop() {
   local status=$?
   trap - EXIT
-  if [ -n "$node" ]; then
-    kill "$node" 2>/dev/null || true
-    wait "$node" 2>/dev/null || true
+  if [ -n "$node_pid" ]; then
+    kill "$node_pid" 2>/dev/null || true
+    wait "$node_pid" 2>/dev/null || true
   fi
   [ -z "$temp" ] || rm -rf "$temp"
   exit "$status"
@@ -156,13 +155,13 @@ for task in "${tasks[@]}"; do
   say "$task: preparing"
   "prepare_$task" || { say "$task: its set could not be prepared" >&2; failed+=("$task"); }
 done
-[ ${#job[@]} -eq 0 ] || start_node
+[ ${#job[@]} -eq 0 ] || start_ready_node
 
 for task in "${tasks[@]}"; do
   [ -n "${job[$task]:-}" ] || continue
   printf '\n== %s. %s\n' "$task" "${note[$task]}"
   mapfile -t arguments <<<"${job[$task]}"
-  if "$out/bin/assay" --addr "$addr" eval --report "$out/$task.json" --plot "$out/$task.png" "${arguments[@]}"; then
+  if "$out/bin/assay" --addr "$node_grpc" eval --report "$out/$task.json" --plot "$out/$task.png" "${arguments[@]}"; then
     made+=("$task")
   else
     failed+=("$task")

@@ -11,5 +11,8 @@ if [ "${1:-}" = run ]; then
   template="{{if .CgoFiles}}-gcflags={{.ImportPath}}=-D=/$checkout{{end}}"
   GOFLAGS+=" $(go list -e -tags gocv_specific_modules,opcua -f "$template" ./... | xargs)"
 fi
-# It is built from source. conda-forge has only 2.12, whose cache reports a finding under the path of another clone.
-exec scripts/go-tool.sh github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.15.0 "$@"
+# A cache that several clones share would report a finding under the path of another clone.
+export GOLANGCI_LINT_CACHE=$ASSAY_ROOT/.tools/golangci-lint/cache
+# The linter spends much of its time collecting garbage.
+export GOGC=400 GOMEMLIMIT=4GiB
+exec scripts/go-tool.sh github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.12.2 "$@"

@@ -10,6 +10,7 @@ check() { # NAME COMMAND...
 }
 
 scripts/web.sh
+check "types of the browser tests" web/node_modules/.bin/tsc -p web/e2e
 check "Prettier and oxlint" npm --prefix web run --silent lint
 check "ruff format" scripts/ruff.sh format --check --quiet
 check "ruff" scripts/ruff.sh check --quiet

@@ -1,22 +1,24 @@
 #!/usr/bin/env bash
 # Installs what a build needs and this machine lacks: Debian packages and the ONNX Runtime library. Run it as often as
-# you like: it leaves alone what is in place. `setup.sh tests` installs also what only the tests need.
+# you like: it leaves alone what is in place. `setup.sh test` also installs what `make test` needs, and `setup.sh check`
+# what `make check` needs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
-# g++ compiles gocv; a test asks strace whether fdatasync came before the reply.
-debian_packages=(libopencv-imgcodecs-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ strace)
+# g++ compiles gocv.
+debian_packages=(libopencv-imgcodecs-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++)
 # For assay-video. Its tests encode with ffmpeg and cjpeg.
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [ "${1:-}" = package ]; then debian_packages+=(nasm zlib1g-dev xz-utils ca-certificates curl); fi # for ffmpeg.sh
-if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
-if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
+if [[ "${1:-}" =~ ^(check|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
+if [[ "${1:-}" =~ ^(test|check)$ ]]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
+if [ "${1:-}" = check ]; then debian_packages+=(strace); fi # a test asks it whether fdatasync came before the reply
 # For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.
-if [[ "${1:-}" =~ ^(tests|lint)$ ]] && ! command -v shellcheck >/dev/null; then debian_packages+=(shellcheck); fi
-if [[ "${1:-}" =~ ^(tests|lint|docs|opcua|package)$ ]] && ! command -v python3 >/dev/null; then debian_packages+=(python3-venv); fi
+if [[ "${1:-}" =~ ^(check|lint)$ ]] && ! command -v shellcheck >/dev/null; then debian_packages+=(shellcheck); fi
+if [[ "${1:-}" =~ ^(check|lint|docs|opcua|package)$ ]] && ! command -v python3 >/dev/null; then debian_packages+=(python3-venv); fi
 # The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
-if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
+if [[ "${1:-}" =~ ^(test|check)$ ]] && [ -z "${CHROMIUM:-}" ]; then
   if grep -qsx ID=debian /etc/os-release; then
     debian_packages+=(chromium-headless-shell)
   elif ! command -v chromium-headless-shell chromium chromium-browser google-chrome >/dev/null; then
@@ -24,15 +26,15 @@ if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
   fi
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
-if [[ "${1:-}" =~ ^(tests|postgres|chaos|containers|arm64)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
+if [[ "${1:-}" =~ ^(test|check|postgres|chaos|containers|arm64)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
-if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
+if [ "${1:-}" = check ]; then debian_packages+=(gerbv); fi # assay template runs it
 # What the unpacked PgBouncer links.
-if [[ "${1:-}" =~ ^(tests|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then debian_packages+=(libc-ares2 libevent-2.1-7); fi
+if [[ "${1:-}" =~ ^(check|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then debian_packages+=(libc-ares2 libevent-2.1-7); fi
 # What the unpacked mosquitto links.
-if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
-if [[ "${1:-}" =~ ^(tests|lint|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for conda-files.sh
+if [[ "${1:-}" =~ ^(check|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
+if [[ "${1:-}" =~ ^(check|lint|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for conda-files.sh
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
@@ -40,7 +42,7 @@ if [ "${1:-}" = arm64 ]; then debian_packages+=(qemu-user); fi
 if [ "${1:-}" = fuzz ]; then debian_packages+=(clang libclang-rt-dev); fi # libFuzzer
 # zxing-cpp is built only for what reads codes. A library of the user's own (ASSAY_ZXING_LIB) takes its place.
 zxing=
-if [[ "${1:-}" =~ ^(tests|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
+if [[ "${1:-}" =~ ^(check|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
 if [ -n "$zxing" ] && [ ! -f "$ASSAY_ZXING_OWN" ]; then debian_packages+=(cmake ca-certificates curl); fi
 if [ "${1:-}" = package ]; then debian_packages+=(zip pigz g++-aarch64-linux-gnu ca-certificates curl unzip zstd); fi
 if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg libjpeg-turbo-progs); fi
@@ -68,7 +70,7 @@ install_debian_packages() {
     command -v pkg-config >/dev/null && pkg-config --exists opencv4 libjpeg libpng libavcodec libavformat libswscale && return
     die "this is not Debian, and pkg-config does not find all libraries." \
       "Install OpenCV 4, FFmpeg 5, libpng and libjpeg-turbo with their headers," \
-      "pkg-config, g++ and strace, then run this again."
+      "pkg-config and g++, then run this again."
   fi
   local package status missing=()
   for package in "${debian_packages[@]}"; do
@@ -76,7 +78,7 @@ install_debian_packages() {
     [[ " $status" == *" installed "* ]] || missing+=("$package")
   done
   # Debian's python3 comes without it, and a test runs the Python camera client in a virtual environment.
-  if command -v python3 >/dev/null && ! python3 -c 'import ensurepip, venv' 2>/dev/null; then
+  if [ "$1" != test ] && command -v python3 >/dev/null && ! python3 -c 'import ensurepip, venv' 2>/dev/null; then
     missing+=(python3-venv)
   fi
   [ ${#missing[@]} -gt 0 ] || return 0
@@ -140,19 +142,19 @@ install_from_conda_forge() {
 }
 
 need_programs
-install_debian_packages
+install_debian_packages "${1:-}"
 if [ -n "$zxing" ]; then # it compiles while the rest downloads
   scripts/zxing.sh &
   zxing=$!
   trap wait EXIT
 fi
 install_onnxruntime
-if [ "${1:-}" = tests ]; then unpack_server nginx; fi
-if [ "${1:-}" = tests ]; then scripts/text-model.sh; fi
-if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
-if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
-if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
-if [[ "${1:-}" =~ ^(tests|lint|opcua|package)$ ]]; then
+if [ "${1:-}" = check ]; then unpack_server nginx; fi
+if [ "${1:-}" = check ]; then scripts/text-model.sh; fi
+if [[ "${1:-}" =~ ^(check|chaos)$ ]]; then unpack_server pgbouncer; fi
+if [[ "${1:-}" =~ ^(check|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
+if [[ "${1:-}" =~ ^(check|gpu)$ ]]; then scripts/lavapipe.sh; fi
+if [[ "${1:-}" =~ ^(check|lint|opcua|package)$ ]]; then
   scripts/debian-files.sh "$ASSAY_OPEN62541" trixie "$(go env GOARCH)" \
     libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
 fi

@@ -20,7 +20,7 @@ work=$2
 mount -t tmpfs -o mode=755 guide "$work"
 mkdir "$work/bin"
 cp bin/assay bin/assayd "$ASSAY_ONNXRUNTIME_LIB" "$work/bin/"
-cp deploy/debian/{assay.yaml,assayd.service,postinst} docs/how-to/cluster.md "$work/"
+cp deploy/debian/{assay.yaml,assayd.service,postinst} docs/how-to/cluster.md scripts/node.sh "$work/"
 install scripts/testdata/systemctl "$work/bin/"
 printf '#!/bin/sh\nexec "$@"\n' >"$work/bin/sudo"
 printf '#!/bin/sh\nexec systemctl "$@"\n' >"$work/bin/deb-systemd-invoke"

@@ -5,43 +5,27 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
+. scripts/node.sh
 
 python=$(scripts/venv.sh openapi-python-client==0.29.1 schemathesis==4.32.5)
 PATH=$(dirname "$python"):$PATH
 boards=8
 
 work=$(mktemp -d)
-node=
+node_pid=
 stop() {
-  [ -z "$node" ] || { kill "$node" && wait "$node"; } || true
+  [ -z "$node_pid" ] || { kill "$node_pid" && wait "$node_pid"; } || true
   rm -rf "$work"
 }
 trap stop EXIT
 
 bin/assay render "$work/set" --boards "$boards" --products 1 >/dev/null
-touch "$work/node.log"
-bin/assayd --set listen.grpc=127.0.0.1:0 --set listen.http=127.0.0.1:0 \
-  --set "node.data_dir=$work/data" --set "recipes.dir=$work/set/recipes" 2>"$work/node.log" &
-node=$!
+start_node "$work/data" "$work/node.log" bin/assayd --set listen.grpc=127.0.0.1:0 --set listen.http=127.0.0.1:0 \
+  --set "node.data_dir=$work/data" --set "recipes.dir=$work/set/recipes"
+url=http://$node_http
+bin/assay --addr "$node_grpc" status --wait 5m >/dev/null
 
-# await COMMAND...: repeats it until it succeeds, for as long as the node runs and five minutes at most.
-await() {
-  local deadline=$((SECONDS + 300))
-  until "$@" >/dev/null 2>&1; do
-    if ! kill -0 "$node" || ((SECONDS > deadline)); then
-      cat "$work/node.log" >&2
-      echo "test-openapi: the node did not get ready; its log is above." >&2
-      exit 1
-    fi
-    sleep 0.2
-  done
-}
-await grep -q 'msg="node is up"' "$work/node.log"
-address() { sed -nE "/msg=\"node is up\"/s/.* $1=(\S+).*/\1/p" "$work/node.log"; }
-url=http://$(address http)
-await curl -fsS "$url/readyz"
-
-bin/assay --addr "$(address grpc)" stream --recipe rendered-detect --reference test-p00 \
+bin/assay --addr "$node_grpc" stream --recipe rendered-detect --reference test-p00 \
   --line line-1 --station station-1 "$work"/set/images/*.jpg >/dev/null
 bin/assay --addr "unix:$work/data/control.sock" keys create tester --role admin \
   --out "$work/tester.assay" >/dev/null 2>&1

@@ -1,46 +1,61 @@
 #!/usr/bin/env bash
-# Everything that must hold before a change goes in. See test/README.md.
+# Runs `make test` and `make check`. Between them they run every test that CI runs. See test/README.md.
 #
-#     test.sh                         static checks, then the three tiers of tests, one after the other
-#     test.sh static|unit|e2e|browser one of these
-#     test.sh short                   the quick unit tests
+#     test.sh                            make test: go vet, the quick unit tests and the smoke tests
+#     test.sh check                      make check: everything else
+#     test.sh static|unit|e2e|browser    one whole tier, whichever of the two commands its tests belong to
+#     test.sh short                      only the quick unit tests
 #
-# The first stage that fails ends the run. Nothing is tried twice.
+# The first stage that fails ends the run, and nothing is tried twice. TEST_CACHE=off switches Go's test cache off.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 
-# Packages with goroutines that share state. Their unit tests run under the race detector.
-concurrent=(
-  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/access/... ./internal/report/alarm
-  ./internal/capture/agent ./internal/capture/files ./internal/plant/catalog ./internal/report/delivery/... ./internal/line/arming/...
-  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./internal/plant/settings
-  ./proto/shm
+# The end-to-end tests of `make test`. They are all in test/e2e/node, so that only one test program must be linked.
+smoke_tests=(
+  TestStreamedFramesBecomeQueryableResults
+  TestBatchedFramesGetTheirOwnDefects
+  TestClusterMembersDiscoverEachOther
+  TestForwardedFrameIsRecordedByTheReceivingNode
+  TestFrameSentToTwoNodesHasOneResult
+  TestKilledNodeLosesNoResult
+  TestInterlockRefusesWhileAFrameIsUncommitted
+  TestNodeOnPostgreSQL
+  TestBoardIsReviewedOverHTTP
 )
-# These compute too much for that. They run in full without the race detector, and with -short under it.
-concurrent_short=(./internal/store/... ./internal/line/plc ./inference)
-# SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.
-race=(-race '-gcflags=modernc.org/...=-race=false -d=checkptr=0')
 
-# Linking is half of the work of the quick unit tests. gold links a test that uses OpenCV in two thirds of the time.
+# Packages in which nearly every test has goroutines that share state. The race detector runs all their unit tests.
+concurrent=(
+  ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/capture/agent ./internal/capture/files
+  ./internal/report/delivery ./internal/line/arming ./internal/line/hermes/bridge ./internal/loadgen
+  ./internal/pipeline ./internal/server ./proto/shm
+)
+# Packages in which most tests only compute. The race detector runs those of their quick tests that start goroutines.
+partly_concurrent=(
+  ./internal/store/... ./inference ./internal/line/plc ./internal/line/hermes ./internal/access/...
+  ./internal/plant/catalog ./internal/plant/settings ./internal/report/alarm ./internal/server/*/
+)
+# SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.
+# A report of a race needs no debug information.
+race=(-race -gcflags=all=-dwarf=false '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0')
+
+# With fewer garbage collections, compiler, linker and vet need an eighth to a fifth less CPU time. -toolexec gives the
+# setting to them and not to the tests.
+tools=('-toolexec=env GOGC=400 GOMEMLIMIT=2GiB')
+# gold links a test that uses OpenCV in two thirds of the time.
 linker=()
 if command -v ld.gold >/dev/null; then linker=(-ldflags=-extldflags=-fuse-ld=gold); fi
 
-# With fewer garbage collections, compiler and linker need an eighth to a fifth less CPU time.
-go() { GOGC=400 GOMEMLIMIT=2GiB command go "$@"; }
-
 # Some packages mostly wait for sockets or the disk, so more run at once than there are cores.
 packages_at_once=$(($(nproc) + 2))
-
-# The folders of the packages whose unit tests run in the stage of their integration tests, one a line.
-export UNIT_TESTS_LEFT=
 
 # Property tests draw the same cases in each run, so a failure belongs to the change. `make fuzz` draws new ones.
 export RAPID_SEED=${RAPID_SEED:-1}
 
 results=build/test-results
-rm -rf "$results"
 mkdir -p "$results"
+rm -f "$results/browser.txt"
+go_results=()
 
 report=()
 current=
@@ -69,48 +84,94 @@ trap finish EXIT
 
 name_failed_tests() {
   {
-    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$results"/go-*.json || true
+    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' /dev/null "${go_results[@]}" || true
     cat "$results/browser.txt"
   } 2>/dev/null | sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
 }
 
 # gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.
-#   -count=1  the test cache does not see the data sets, ONNX Runtime and the programs that tests open and start
-#   -vet=off  lint includes vet
-go_test() { # KIND of test-exec.sh, NAME, flags of go test, packages
+go_test() { # NAME, flags of go test, packages
+  local cache=()
+  [ "${TEST_CACHE:-}" != off ] || cache=(-count=1)
+  go_results+=("$results/go-$1.json")
   go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg \
-    --hide-summary="${hide:-none}" --jsonfile "$results/go-$2.json" -- -count=1 -vet=off -timeout=30m \
-    -exec "'$PWD/scripts/test-exec.sh' $1" "${linker[@]}" "${@:3}"
-}
-
-go_unit() { # NAME, flags of go test, packages
-  go_test unit "$1" -p "$packages_at_once" "${@:2}"
+    --jsonfile "$results/go-$1.json" -- -vet=off -timeout=30m "${cache[@]}" "${tools[@]}" "${linker[@]}" "${@:2}"
 }
 
 # Prints the folders of the packages outside test/e2e, without those that the arguments name. The longest come first.
 packages_without() {
   local others
   others=$(go list -f '{{.Dir}}' ./test/e2e/... "$@")
-  go list -f '{{.Dir}}' ./inference ./internal/store ./... | grep -vxF "$others"
+  go list -f '{{.Dir}}' ./inference ./internal/store ./... | grep -vxF "$others" | awk '!seen[$0]++'
 }
 
-# Of the folders on its input, prints those that have a test named TestIntegration...
-with_integration_tests() {
-  local dir
-  while read -r dir; do
-    if grep -qs '^func TestIntegration' "$dir"/*_test.go; then echo "$dir"; fi
+# Reads folders, and prints "FOLDER NAME" for each of their tests whose source matches a pattern.
+tests_matching() { # PATTERN
+  xargs -d '\n' -I '{}' find '{}' -maxdepth 1 -name '*_test.go' -print0 | PATTERN=$1 xargs -0 awk '
+    /^func / { name = /^func Test/ ? substr($2, 1, index($2, "(") - 1) : "" }
+    name && $0 ~ ENVIRON["PATTERN"] { folder = FILENAME; sub(/\/[^\/]*$/, "", folder); print folder "\t" name; name = "" }'
+}
+folders() { cut -f 1 | awk '!seen[$0]++'; }
+# Turns names into the argument of -run or -skip.
+name_pattern() { printf '^(%s)$' "$(cut -f 2 | LC_ALL=C sort -u | paste -sd '|')"; }
+
+# A unit test is slow if it asks testing.Short or calls testenv.Need. The quick tests are selected with -skip, and the
+# others with -run and the same pattern, so no test can fall between the two. -short is not used, because it would make
+# the property tests draw fewer cases.
+is_slow='testing\.Short\(\)|testenv\.Need\('
+is_integration='^func TestIntegration'
+not_quick() { packages_without | tests_matching "$is_slow|$is_integration"; }
+
+# go vet's check of unkeyed fields is left to golangci-lint, which knows the exceptions that we make.
+vet() { go vet "${tools[@]}" -composites=false ./...; }
+
+quick_go_tests() {
+  local packages guard=()
+  mapfile -t packages < <(packages_without)
+  # A cached test must not start a child process, and an empty PATH makes most attempts fail. Go caches nothing with
+  # -exec, so this is checked only where the cache is off anyway, as in CI.
+  [ "${TEST_CACHE:-}" != off ] || guard=(-exec 'env PATH=/nonexistent')
+  go_test quick "${guard[@]}" -p "$packages_at_once" -skip "$(not_quick | name_pattern)" "${packages[@]}"
+}
+
+# The test cache cannot see what a child process reads, so it is off for the tests that may start one.
+slow_go_tests() { # NAME, the pattern of their source
+  local tests packages
+  # The race detector runs the slow unit tests of the concurrent packages.
+  tests=$(packages_without "${concurrent[@]}" | tests_matching "$2")
+  [[ $2 != *"$is_integration"* ]] || tests+=$'\n'$(packages_without | tests_matching "$is_integration")
+  mapfile -t packages < <(folders <<<"$tests")
+  go_test "$1" -count=1 -p "$packages_at_once" -parallel 8 -run "$(name_pattern <<<"$tests")" "${packages[@]}"
+}
+
+race_tests() {
+  local tests packages
+  go_test race "${race[@]}" -p "$packages_at_once" -skip '^TestIntegration' "${concurrent[@]}"
+  tests=$(go list -f '{{.Dir}}' "${partly_concurrent[@]}" | tests_matching 'go func|go [a-z.]+\(|\.Go\(|synctest\.')
+  mapfile -t packages < <(folders <<<"$tests")
+  go_test race-partly "${race[@]}" -short -p "$packages_at_once" -run "$(name_pattern <<<"$tests")" \
+    -skip "$(not_quick | name_pattern)" "${packages[@]}"
+}
+
+smoke_pattern() { printf '%s\n' "${smoke_tests[@]}" | name_pattern; }
+
+e2e_go_tests() { # NAME, flags of go test, packages
+  go_test "$1" -count=1 -parallel $(($(nproc) + 1)) "${@:2}"
+}
+
+smoke_go_tests() {
+  local name
+  for name in "${smoke_tests[@]}"; do
+    grep -q "^func $name(" test/e2e/node/*_test.go ||
+      { echo "test: test/e2e/node has no $name. Correct smoke_tests in scripts/test.sh." >&2; return 1; }
   done
-}
-
-# Set-up and the static checks often leave a core idle. What does not compile yet is left to its own stage.
-compile_ahead() {
-  nice -n 19 go list -e -export "${race[@]}" "${concurrent[@]}" "${concurrent_short[@]}" &>/dev/null &
+  e2e_go_tests smoke -run "$(smoke_pattern)" ./test/e2e/node
 }
 
 # Links the programs into build/DIR, where an unchanged one need not be linked again.
 build_into() { # DIR
-  go list -export ./... >/dev/null
-  go build -ldflags='-s -w' -o "build/$1/" ./cmd/...
+  go list "${tools[@]}" -export ./... >/dev/null
+  go build "${tools[@]}" -ldflags='-s -w' -o "build/$1/" ./cmd/...
 }
 
 # Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV.
@@ -118,10 +179,20 @@ build_untagged() {
   GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED build_into untagged
 }
 
+# Nobody runs this program, so it is compiled without optimisation, which is quicker.
+build_for_windows() {
+  GOOS=windows CGO_ENABLED=0 GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED \
+    go build "${tools[@]}" -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o build/assay.exe ./cmd/assay
+}
+
 # internal/testutil finds them there. Built now, they cost no test a part of its time limit.
-build_test_programs() {
-  build_into test-programs
-  go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint -o build/test-programs-assay_failpoint/ ./cmd/assayd
+build_test_programs() { build_into test-programs; }
+
+build_all_test_programs() {
+  scripts/web.sh
+  build_test_programs
+  go build "${tools[@]}" -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint \
+    -o build/test-programs-assay_failpoint/ ./cmd/assayd
 }
 
 # The programs have a folder of their own, because build_into makes an assay-opcua without open62541.
@@ -131,70 +202,86 @@ opcua() {
   ASSAY_PROGRAMS=$PWD/build/test-opcua scripts/opcua-clients.sh smoke
 }
 
-# On a fresh machine apt leaves a core idle for minutes, so the linter is built meanwhile. If that fails, lint says why.
-setup() { # TIER
-  if [[ $1 =~ ^(all|static)$ ]]; then scripts/golangci-lint.sh version >/dev/null; fi &
-  local linter=$!
-  scripts/setup.sh tests
-  wait "$linter" || true
+# Set-up and the static checks often leave a core idle. What does not compile yet is left to its own stage.
+compile_ahead() { # flags of go list, packages
+  nice -n 19 go list "${tools[@]}" -e -export "$@" &>/dev/null &
 }
 
-static() {
+# The page is embedded in the node, so it is built before anything is compiled.
+setup() { # what scripts/setup.sh installs
+  scripts/setup.sh "$1"
+  scripts/web.sh
+}
+
+static_checks() {
   stage lint scripts/lint.sh
   stage "build without OpenCV" build_untagged
   stage "generated files" scripts/check-generate.sh
   stage "earlier releases" scripts/releases.sh check
   stage documentation scripts/docs.sh
-  stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS="$ASSAY_GOFLAGS_UNTAGGED" \
-    go build -o build/assay.exe ./cmd/assay
+  stage "build for Windows" build_for_windows
 }
 
-unit() {
-  local packages
+quick_unit_tests() {
   stage "unit tests: page" scripts/web.sh test
-  mapfile -t packages < <(packages_without "${concurrent[@]}" | grep -vxF "$UNIT_TESTS_LEFT")
-  stage "unit tests: Go" go_unit unit "${packages[@]}"
-  stage "unit tests: Go, -race" go_unit race "${race[@]}" "${concurrent[@]}"
-  hide=skipped stage "unit tests: Go, -race -short" go_unit race-short "${race[@]}" -short "${concurrent_short[@]}"
+  stage "unit tests: Go" quick_go_tests
 }
 
-short() {
-  local packages
-  stage "unit tests: page" scripts/web.sh test
-  mapfile -t packages < <(packages_without)
-  hide=skipped stage "unit tests: Go, -short" go_unit short -short "${packages[@]}"
-}
-
-e2e() {
-  local packages
-  stage page scripts/web.sh
+run_test() {
+  stage setup setup test
+  stage "go vet" vet
+  quick_unit_tests
   stage programs build_test_programs
-  mapfile -t packages < <(packages_without | with_integration_tests)
-  stage "integration tests" go_test integration integration -p "$packages_at_once" "${packages[@]}"
-  stage "end-to-end tests" go_test e2e e2e -parallel $(($(nproc) + 1)) ./test/e2e/...
+  stage "smoke tests: nodes" smoke_go_tests
+  stage "smoke tests: browser" scripts/web.sh smoke
+}
+
+run_check() {
+  compile_ahead "${race[@]}" "${concurrent[@]}" "${partly_concurrent[@]}"
+  stage setup setup check
+  static_checks
+  stage "race detector" race_tests
+  stage programs build_all_test_programs
+  stage "slow and integration tests" slow_go_tests slow "$is_slow|$is_integration"
+  stage "end-to-end tests" e2e_go_tests e2e -skip "$(smoke_pattern)" ./test/e2e/...
+  stage "OPC UA" opcua
+  stage "browser tests" scripts/web.sh check
+}
+
+run_short() {
+  stage setup setup test
+  quick_unit_tests
+}
+
+run_static() {
+  stage setup setup check
+  stage "go vet" vet
+  static_checks
+}
+
+run_unit() {
+  stage setup setup check
+  quick_unit_tests
+  stage "slow unit tests" slow_go_tests slow "$is_slow"
+  stage "race detector" race_tests
+}
+
+run_e2e() {
+  stage setup setup check
+  stage programs build_all_test_programs
+  stage "integration tests" slow_go_tests integration "$is_integration"
+  stage "end-to-end tests" e2e_go_tests e2e ./test/e2e/...
   stage "OPC UA" opcua
 }
 
-browser() {
+run_browser() {
+  stage setup setup check
   stage "browser tests" scripts/web.sh e2e
 }
 
-all() {
-  static
-  UNIT_TESTS_LEFT=$(packages_without "${concurrent[@]}" | with_integration_tests)
-  unit
-  e2e
-  browser
-}
-
-case "${1:-all}" in
-  all | unit) compile_ahead ;;
-  static | e2e | browser | short) ;;
-  *)
-    trap - EXIT
-    echo "test: there is no tier '$1'. Give static, unit, e2e, browser or short." >&2
-    exit 2
-    ;;
-esac
-stage setup setup "${1:-all}"
-"${1:-all}"
+if ! declare -F "run_${1:-test}" >/dev/null; then
+  trap - EXIT
+  echo "test: there is no tier '$1'. Give check, static, unit, e2e, browser or short." >&2
+  exit 2
+fi
+"run_${1:-test}"

@@ -3,8 +3,10 @@
 # changed.
 #
 #     web.sh                build
-#     web.sh test           build, type-check the browser tests, then run the page's unit tests
-#     web.sh e2e            build the page and bin/, then run the browser tests
+#     web.sh test           build, then run the page's unit tests
+#     web.sh smoke          run the browser tests with the tag @smoke on build/test-programs, for `make test`
+#     web.sh check          run the other browser tests on build/test-programs, for `make check`
+#     web.sh e2e            build the page and bin/, then run all browser tests
 #     web.sh e2e NAME...    the same for the files of web/e2e that match, at full size; Playwright's flags may follow
 #     web.sh screenshots    take the screenshots of docs/ again
 set -euo pipefail
@@ -34,10 +36,14 @@ if [ ! -f web/dist/index.html ] || [ "$(cat build/web.stamp 2>/dev/null)" != "$s
   echo "web: built web/dist"
 fi
 
+playwright() { # arguments of "playwright test"
+  (cd web && npm run --silent e2e -- "$@")
+}
+
 browser_tests() { # arguments of "playwright test"
   # The tests open the page that is in the binary. Debug information would double the time of the link.
   scripts/build.sh -s -w
-  (cd web && E2E_FULL=${1:+1} npm run --silent e2e -- "$@")
+  playwright "$@"
 }
 
 screenshots() {
@@ -46,7 +52,7 @@ screenshots() {
     echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2
     exit 1
   fi
-  E2E_SCREENSHOTS=build/screenshots browser_tests screenshots jobs start stats teach.spec thresholds
+  E2E_FULL=1 E2E_SCREENSHOTS=build/screenshots browser_tests screenshots jobs start stats teach.spec thresholds
   local file
   for file in docs/images/board.png docs/images/{,tutorial/}*-en.png; do
     cp "build/screenshots/$(basename "$file")" "$file"
@@ -55,11 +61,13 @@ screenshots() {
 
 case "${1:-}" in
   "") ;;
-  test) (cd web && node_modules/.bin/tsc -p e2e && npm run --silent test) ;;
-  e2e) browser_tests "${@:2}" ;;
+  test) (cd web && npm run --silent test) ;;
+  smoke) E2E_PROGRAMS=build/test-programs playwright --grep @smoke ;;
+  check) E2E_PROGRAMS=build/test-programs playwright --grep-invert @smoke ;;
+  e2e) E2E_FULL=${2:+1} browser_tests "${@:2}" ;;
   screenshots) screenshots ;;
   *)
-    echo "usage: web.sh [test | e2e [NAME...] | screenshots]" >&2
+    echo "usage: web.sh [test | smoke | check | e2e [NAME...] | screenshots]" >&2
     exit 2
     ;;
 esac

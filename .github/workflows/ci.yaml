@@ -37,10 +37,9 @@ jobs:
             .tools
             /go/pkg/mod
             ~/.cache/go-build
-            ~/.cache/golangci-lint
           # Each tier builds other things, and a key is saved only once.
           key: test-${{ matrix.tier }}-${{ hashFiles('go.sum', 'web/package-lock.json', 'scripts/*.sh') }}
-      - run: make test SUITE=${{ matrix.tier }}
+      - run: make test SUITE=${{ matrix.tier }} TEST_CACHE=off
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -401,34 +401,4 @@ func TestDecodersAreSafeForConcurrentUse(t *testing.T) {
 	}
 }
 
-func BenchmarkYOLOX8400x80(b *testing.B) {
-	labels := make([]string, 80)
-	for i := range labels {
-		labels[i] = string(rune('a'+i/26)) + string(rune('a'+i%26))
-	}
-	m := manifest(b, "{decoder: yolox, tensors: {output: o}, strides: [8, 16, 32]}", "{iou: 0.45}", labels...)
-	m.Inputs[0].Width = 640
-	m.Inputs[0].Height = 640
-	d, err := New(m)
-	if err != nil {
-		b.Fatal(err)
-	}
-	outs := blank(m, 1, 0)
-	o := output(outs, "o")
-	if o.Shape[1] != 8400 {
-		b.Fatalf("got %d anchors, want 8400", o.Shape[1])
-	}
-	for i := 0; i < 2000; i++ { // 2000 cells see something in every fourth of them, as a crowded image does
-		o.Data[i*4*85+4] = 0.9
-		o.Data[i*4*85+5+i%80] = float32(i%97) / 100
-	}
-	b.ReportAllocs()
-	for b.Loop() {
-		_, err := d.Decode(outs, 0, inspection.Placement{ScaleX: 1, ScaleY: 1, Width: 640, Height: 640})
-		if err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
 func deepEqual[T any](a, b T) bool { return reflect.DeepEqual(a, b) }

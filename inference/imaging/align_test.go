@@ -16,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 var pairSpec = Spec{
@@ -135,10 +136,7 @@ func TestAlignFindsTheShift(t *testing.T) {
 }
 
 func TestAlignFindsTheShiftOfRealBoards(t *testing.T) {
-	dir := os.Getenv("INSPECTION_DATA")
-	if dir == "" {
-		dir = "../../../shared/data"
-	}
+	dir := testenv.DataDir(t)
 	list, err := os.ReadFile(filepath.Join(dir, "deeppcb", "val.txt"))
 	if err != nil {
 		t.Skipf("deeppcb is not here (%v): set INSPECTION_DATA", err)

@@ -23,6 +23,7 @@ import (
 	"gocv.io/x/gocv"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 func newTestWorker(t testing.TB) *Worker {
@@ -436,10 +437,7 @@ func samples(t *testing.T) map[string]inspection.Image {
 		"grey.png":        pngImage(encodePNG(t, scene(320, 240))),
 		"colour.png":      pngImage(encodePNG(t, colourScene(160, 120))),
 	}
-	dir := os.Getenv("INSPECTION_DATA")
-	if dir == "" {
-		dir = "../../../shared/data"
-	}
+	dir := testenv.DataDir(t)
 	for _, f := range []string{"PCBData/group00041/00041/00041000_test.jpg", "PCBData/group00041/00041/00041000_temp.png"} {
 		data, err := os.ReadFile(filepath.Join(dir, "deeppcb", f))
 		if err != nil {

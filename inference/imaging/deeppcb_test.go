@@ -4,19 +4,19 @@ package imaging
 
 import (
 	"bytes"
-	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // BenchmarkTemplateGuard counts the frames of DeepPCB that the limits of pcb-pair refuse, and those that a plain pixel
 // difference would: the table in models/pcb-pair/README.md. Run it with -benchtime 1x.
 func BenchmarkTemplateGuard(b *testing.B) {
-	dir := filepath.Join(cmp.Or(os.Getenv("INSPECTION_DATA"), "../../../shared/data"), "deeppcb")
+	dir := filepath.Join(testenv.DataDir(b), "deeppcb")
 	for _, split := range []string{"train", "val", "test"} {
 		b.Run(split, func(b *testing.B) {
 			list, err := os.ReadFile(filepath.Join(dir, split+".txt"))

@@ -4,9 +4,7 @@ package imaging
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -160,30 +158,4 @@ func TestIntegrationAnotherLibjpegKeepsItsOwnDecoder(t *testing.T) {
 	if out, err := child.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-}
-
-// BenchmarkHuffmanOnRealFiles compares the pixels of all JPEGs under INSPECTION_DATA.
-func BenchmarkHuffmanOnRealFiles(b *testing.B) {
-	needFuzzedLibjpeg(b)
-	root := os.Getenv("INSPECTION_DATA")
-	if root == "" {
-		b.Skip("set INSPECTION_DATA to a folder with JPEGs")
-	}
-	files := map[bool]int{}
-	compare := func(path string, _ fs.DirEntry, walkErr error) error {
-		if ext := strings.ToLower(filepath.Ext(path)); ext != ".jpg" && ext != ".jpeg" {
-			return walkErr
-		}
-		data, err := os.ReadFile(path)
-		files[compareHuffman(b, path, data)]++
-		return errors.Join(walkErr, err)
-	}
-	for b.Loop() {
-		clear(files)
-		if err := filepath.WalkDir(root+"/", compare); err != nil {
-			b.Fatal(err)
-		}
-	}
-	b.ReportMetric(float64(files[true]), "fast-files")
-	b.ReportMetric(float64(files[false]), "other-files")
 }

@@ -42,6 +42,9 @@ func throughARecipe(t *testing.T, ref inspection.ReferenceSpec) inspection.Refer
 }
 
 func TestAProposalLocatesEveryLaterGoodPartWhateverItsSymmetry(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	square := func(x, y float64) float64 { return disc(max(math.Abs(x), math.Abs(y))*1.2, 0) }
 	for _, c := range []struct {
 		name               string
@@ -57,9 +60,6 @@ func TestAProposalLocatesEveryLaterGoodPartWhateverItsSymmetry(t *testing.T) {
 		{"a mark that only the first plate has", func(i int) drawing { return []drawing{keyed(plate), plate}[min(i, 1)] }, 1, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if testing.Short() && c.name != "plate" {
-				t.Skip("one proposal is enough in short mode")
-			}
 			var scenes []scene
 			for i, pose := range randomPoses(10, 2) {
 				scenes = append(scenes, sceneOf(c.part(i), pose))

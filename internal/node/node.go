@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
@@ -137,7 +138,8 @@ func New(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 		n.openArming,        // closes after the server, and records the requests that are left
 		n.openServer,        // needs all of the above; closes first, so that no frame arrives while they close
 		n.openPLC,           // its ready register reads the job orders, which openServer loads
-		n.joinCluster,       // last: it advertises the server's ports, which are known only now
+		n.joinCluster,       // it advertises the server's ports, which are known only now
+		n.publishAddresses,  // last: whoever reads the file may take it that the node has started
 	}
 	for _, open := range steps {
 		if err := open(ctx); err != nil {
@@ -364,6 +366,19 @@ func (n *Node) ClusterAddr() string {
 	return n.members.Addr()
 }
 
+// publishAddresses writes the address file, which exists until the node closes. A full disk must not keep a node from
+// starting, so a failure is only a warning.
+func (n *Node) publishAddresses(context.Context) error {
+	dir := n.cfg.Node.DataDir
+	bound := addressfile.Addresses{GRPC: n.GRPCAddr(), HTTP: n.HTTPAddr(), Cluster: n.ClusterAddr()}
+	if err := errors.Join(addressfile.Remove(dir), addressfile.Write(dir, bound)); err != nil {
+		n.log.Warn(addressfile.Name+" cannot be written: take the addresses from the entry 'node is up'", "error", err)
+		return nil
+	}
+	n.onClose(func(context.Context) error { return addressfile.Remove(dir) })
+	return nil
+}
+
 // Run reads the recipes, then serves until ctx ends or a listener fails. Meanwhile it loads their models and watches
 // their files. It is called once, and must return before Close is called.
 func (n *Node) Run(ctx context.Context) error {
@@ -371,7 +386,6 @@ func (n *Node) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer stop()
-	// Programs that start a node on port 0 read its addresses from this entry.
 	n.log.Info("node is up", "node", n.cfg.Name(), "version", n.version,
 		"grpc", n.GRPCAddr(), "http", n.HTTPAddr(), "cluster", n.ClusterAddr(), "data", n.cfg.Node.DataDir)
 	if err := imaging.CheckFastJPEG(); err != nil {

@@ -64,7 +64,7 @@ func (secure *secureServer) startNginx(t *testing.T, block string, files map[str
 	cmd.Stderr = t.Output()
 
 	if err := cmd.Start(); err != nil {
-		t.Fatalf("%v: run scripts/setup.sh tests", err)
+		t.Fatalf("%v: run scripts/setup.sh check", err)
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()

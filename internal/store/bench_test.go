@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"testing"
 	"time"
 
@@ -14,38 +13,6 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
-
-// BenchmarkCommit measures groups of model verdicts, one in eight with a called defect, each with its announcement
-// beside it or not: frames/s, and the 99th percentile of a commit in microseconds.
-func BenchmarkCommit(b *testing.B) {
-	for _, group := range []int{1, 8, 32, 128} {
-		b.Run(fmt.Sprintf("group=%d", group), func(b *testing.B) {
-			s := openBench(b)
-			seq := uint64(0)
-			took := make([]time.Duration, 0, 1<<16)
-			for b.Loop() {
-				entries := make([]inspection.Entry, group)
-				for i := range entries {
-					seq++
-					v := inspection.Pass
-					if seq%8 == 0 {
-						v = inspection.Fail
-					}
-					entries[i] = storetest.Entry(seq, v)
-				}
-				began := time.Now()
-				if err := s.Commit(b.Context(), entries); err != nil {
-					b.Fatal(err)
-				}
-				took = append(took, time.Since(began))
-			}
-			slices.Sort(took)
-			b.ReportMetric(float64(seq)/b.Elapsed().Seconds(), "frames/s")
-			b.ReportMetric(float64(took[len(took)/2].Microseconds()), "p50-µs")
-			b.ReportMetric(float64(took[len(took)*99/100].Microseconds()), "p99-µs")
-		})
-	}
-}
 
 // BenchmarkLookup measures what the pipeline asks for every frame: usually the key is new.
 func BenchmarkLookup(b *testing.B) {

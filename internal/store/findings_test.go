@@ -346,6 +346,9 @@ var findingScenarios = map[string]func(f *factory){
 }
 
 func TestFindingsBelongToThePart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
 	testFindings(t, func(t *testing.T) *store.Store { return storetest.Open(t, t.TempDir()) })
 }
 
@@ -355,9 +358,6 @@ func TestIntegrationFindingsBelongToThePart(t *testing.T) {
 }
 
 func testFindings(t *testing.T, open func(*testing.T) *store.Store) {
-	if testing.Short() {
-		t.Skip("it takes seconds")
-	}
 	for name, scenario := range findingScenarios {
 		t.Run(name, func(t *testing.T) { scenario(&factory{t: t, s: open(t)}) })
 	}

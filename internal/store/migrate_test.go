@@ -221,7 +221,7 @@ func TestOpenRefusesADevelopmentDatabase(t *testing.T) {
 }
 
 func TestIntegrationOpenRefusesASharedDevelopmentDatabase(t *testing.T) {
-	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
+	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.EmptyDatabase(t)}
 	db := postgres.Open(cfg.Shared, 1, time.Minute)
 	defer db.Close()
 	_, err := db.ExecContext(t.Context(), developmentSchema)

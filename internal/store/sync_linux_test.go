@@ -2,12 +2,15 @@ package store_test
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // TestIntegrationEveryCommitIsSynced watches the system calls of a process that commits: between a group's last write
@@ -18,7 +21,7 @@ func TestIntegrationEveryCommitIsSynced(t *testing.T) {
 	}
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		t.Skip("strace is not installed: apt-get install strace to see the system calls of a commit")
+		testenv.Need(t, errors.New("strace is not installed: apt-get install strace to see the system calls of a commit"))
 	}
 	dir := t.TempDir()
 	trace := filepath.Join(t.TempDir(), "trace")

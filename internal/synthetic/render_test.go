@@ -262,14 +262,3 @@ func TestBadSpecs(t *testing.T) {
 		})
 	}
 }
-
-func BenchmarkRender(b *testing.B) {
-	s := Default()
-	for b.Loop() {
-		s.Product++
-		s.Seed++
-		if _, err := Render(s); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

@@ -16,7 +16,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// NewCamera returns the stream of a camera at line-1/aoi for the recipe Boards. It does not wait for the node to be
+// NewCamera returns the stream of a camera at the station aoi of Line for the recipe Boards. It does not wait for the node to be
 // ready, and it must have nothing left to send when the test ends.
 func (n *Node) NewCamera(name string, changes ...func(*camera.StreamConfig)) *camera.Stream {
 	n.T.Helper()
@@ -42,11 +42,11 @@ func (n *Node) ConnectCamera(name string, changes ...func(*camera.StreamConfig))
 	return stream
 }
 
-// CameraConfig returns the configuration of a camera at line-1/aoi that reconnects and resends quickly.
+// CameraConfig returns the configuration of a camera at the station aoi of Line that reconnects and resends quickly.
 func (n *Node) CameraConfig(name string) camera.StreamConfig {
 	cfg := camera.DefaultStream()
 	cfg.Addrs = []string{n.Addr()}
-	cfg.Line = "line-1"
+	cfg.Line = n.Line
 	cfg.Station = "aoi"
 	cfg.Camera = name
 	cfg.Recipe = Boards

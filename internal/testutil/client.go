@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -151,10 +152,18 @@ func (n *Node) Metrics() string {
 // Metric returns the value of a series, named with its labels as in /metrics.
 func (n *Node) Metric(series string) int {
 	n.T.Helper()
-	_, rest, _ := strings.Cut(n.Metrics(), "\n"+series+" ")
+	return Metric(n.T, n.HTTPAddr(), series)
+}
+
+// Metric is Node.Metric for the node at an HTTP address.
+func Metric(t testing.TB, addr, series string) int {
+	t.Helper()
+	resp, err := Request(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil, "")
+	NoError(t, err)
+	_, rest, _ := strings.Cut(resp.Body, "\n"+series+" ")
 	var value float64
 	if _, err := fmt.Sscan(rest, &value); err != nil {
-		n.T.Fatalf("/metrics has no %s: %v", series, err)
+		t.Fatalf("/metrics has no %s: %v", series, err)
 	}
 	return int(value)
 }
@@ -271,9 +280,13 @@ func (n *Node) WaitImageKept(id inspection.ResultID) {
 	})
 }
 
-// ListResults returns all pages of a query, and checks that they keep one order and hold no result twice.
+// ListResults returns all pages of a query, and checks that they keep one order and hold no result twice. On a
+// shared node it lists only the results of the test's own line.
 func (n *Node) ListResults(q inspection.Query) []inspection.Result {
 	n.T.Helper()
+	if n.Line != defaultLine {
+		q.Line = n.Line
+	}
 	var all []inspection.Result
 	seen := map[inspection.ResultID]bool{}
 	for more := true; more; more = q.Cursor != "" {

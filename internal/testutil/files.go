@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/testutil/programtest"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // RepoPath returns the absolute path of a file or folder of the repository, wherever the test runs.
 func RepoPath(elem ...string) string {
-	return filepath.Join(programtest.Root(), filepath.Join(elem...))
+	return filepath.Join(testenv.Root(), filepath.Join(elem...))
 }
 
 // ReadFile returns a file's content.

@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -25,12 +26,16 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+const defaultLine = "line-1"
+
 // Node is a node under test, with its data, recipes and addresses. It runs in the test's process or as a child, and
 // can be stopped and started again. Each node listens on a LoopbackHost of its own, and binds port 0 at first.
 type Node struct {
 	T testing.TB
 	// Config may be changed while the node is stopped. After a start it has the ports that were bound.
 	Config config.Config
+	// Line is the production line of the node's cameras: line-1, unless the node is a SharedNode.
+	Line string
 	// Series is the line of boards that the node's cameras see.
 	Series *synthetic.Series
 	// Process is the latest start of a child. It is nil for a node in the test's process.
@@ -42,12 +47,12 @@ type Node struct {
 
 	dir     string
 	isChild bool
-	log     Buffer // of a node in the test's process
-	stop    func() // nil while it is stopped
+	log     *Buffer // of a node in the test's process
+	stop    func()  // nil while it is stopped
 	conns   map[string]*grpc.ClientConn
 }
 
-// NewNode returns a node for the test's process that is not started. It has the board model and the templates of
+// NewNode returns a node for the test's process that is not started. It has modeltest.TinyDir and the templates of
 // BoardRecipe, but no recipe.
 func NewNode(t testing.TB, changes ...func(*config.Config)) *Node {
 	t.Helper()
@@ -67,6 +72,14 @@ func StartNode(t testing.TB, changes ...func(*config.Config)) *Node {
 	n.WriteRecipe(Boards+".yaml", BoardRecipe(Boards))
 	return n.Start().WaitReady()
 }
+
+// WithBoardModel gives a node the shipped board model instead of the tiny one.
+func WithBoardModel(t testing.TB) func(*config.Config) {
+	return func(c *config.Config) { c.Models.Dir = modeltest.Dir(t) }
+}
+
+// BoardModel is WithBoardModel as a setting, for a child node.
+func BoardModel(t testing.TB) string { return "models.dir=" + modeltest.Dir(t) }
 
 // NewChildNode returns an assayd that is not started. Its recipe Boards is a generated one, with image limits.
 // Settings are key=value, as for --set.
@@ -121,7 +134,7 @@ func newNode(t testing.TB, set synthetic.Set) *Node {
 	cfg.Node.DataDir = filepath.Join(dir, "data")
 	cfg.Listen.GRPC = anyPort
 	cfg.Listen.HTTP = anyPort
-	cfg.Models.Dir = modeltest.Dir(t)
+	cfg.Models.Dir = defaultModels(t)
 	cfg.Models.Providers = []string{"cpu"} // whatever GPU the machine has
 	cfg.Recipes.Dir = filepath.Join(dir, "recipes")
 	cfg.Recipes.ScanEvery = 100 * time.Millisecond
@@ -134,7 +147,9 @@ func newNode(t testing.TB, set synthetic.Set) *Node {
 	n := &Node{
 		T:      t,
 		Config: cfg,
+		Line:   defaultLine,
 		Series: Series(t, set),
+		log:    &Buffer{},
 		dir:    dir,
 		conns:  map[string]*grpc.ClientConn{},
 	}
@@ -192,11 +207,14 @@ func (n *Node) StartProgram(program string, env ...string) {
 	argv := slices.Concat(n.Wrapper, []string{program, "--config", n.ConfigFile()})
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = slices.Concat(os.Environ(), n.Env, env)
+	NoError(n.T, addressfile.Remove(n.DataPath()))
 	n.Process = StartProcess(n.T, cmd)
 	n.stop = n.Process.Terminate
 
-	bound := n.Process.WaitOutput(`msg="node is up".* grpc=(\S+) http=(\S+) cluster=(\S+) `)
-	n.keepPorts(bound[1], bound[2], bound[3])
+	configured := addressfile.Addresses{GRPC: n.GRPCAddr(), HTTP: n.HTTPAddr(), Cluster: n.ClusterAddr()}
+	bound, err := n.Process.WaitListening(n.Context(), n.DataPath(), configured)
+	NoError(n.T, err)
+	n.keepPorts(bound.GRPC, bound.HTTP, bound.Cluster)
 }
 
 func (n *Node) startInProcess() {
@@ -204,7 +222,7 @@ func (n *Node) startInProcess() {
 	if n.stop != nil {
 		n.T.Fatal("the node is already running")
 	}
-	running, err := node.New(n.T.Context(), n.Config, "test", n.Config.Log.Logger(&n.log))
+	running, err := node.New(n.T.Context(), n.Config, "test", n.Config.Log.Logger(n.log))
 	NoError(n.T, err)
 	n.keepPorts(running.GRPCAddr(), running.HTTPAddr(), running.ClusterAddr())
 

@@ -5,39 +5,22 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/internal/cli/childnode"
 )
 
 // Buffer is output that is read while it is written.
-type Buffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *Buffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *Buffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.String()
-}
+type Buffer = childnode.Output
 
 // Process is a child process that ends with the test at the latest.
 type Process struct {
+	*childnode.Process
 	Stdout, Stderr Buffer // empty where the command had a writer of its own
 
-	t      testing.TB
-	cmd    *exec.Cmd
-	exited chan struct{}
+	t testing.TB
 }
 
 // StartProcess starts a command. Its standard error is logged if the test fails.
@@ -54,29 +37,19 @@ func StartProcess(t testing.TB, cmd *exec.Cmd) *Process {
 
 func start(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{t: t, cmd: cmd, exited: make(chan struct{})}
+	p := &Process{t: t}
 	if cmd.Stdout == nil {
 		cmd.Stdout = &p.Stdout
 	}
 	if cmd.Stderr == nil {
 		cmd.Stderr = &p.Stderr
 	}
-	cmd.SysProcAttr = childAttributes()
+	cmd.SysProcAttr = ChildAttributes()
 	cmd.WaitDelay = Timeout // for a grandchild that keeps the output open
 
-	started := make(chan error, 1)
-	go func() {
-		// The parent-death signal is sent when the starting thread exits, so keep that thread.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		defer close(p.exited)
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			_ = cmd.Wait() // the exit status is in cmd.ProcessState
-		}
-	}()
-	NoError(t, <-started)
+	var err error
+	p.Process, err = childnode.StartProcess(cmd)
+	NoError(t, err)
 	t.Cleanup(p.Kill)
 	return p
 }
@@ -99,22 +72,10 @@ func MustRun(t testing.TB, cmd *exec.Cmd) string {
 	return stdout
 }
 
-// String returns the command line.
-func (p *Process) String() string { return p.cmd.String() }
-
-// PID returns the process ID.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
-
 // Signal sends a signal.
 func (p *Process) Signal(signal os.Signal) {
 	p.t.Helper()
-	NoError(p.t, p.cmd.Process.Signal(signal))
-}
-
-// Kill sends SIGKILL and waits for the exit. It does nothing to a process that has exited.
-func (p *Process) Kill() {
-	_ = p.cmd.Process.Kill()
-	<-p.exited
+	NoError(p.t, p.Process.Signal(signal))
 }
 
 // Terminate sends SIGTERM, and requires the exit status 0.
@@ -132,8 +93,8 @@ func (p *Process) Wait() int {
 	p.t.Helper()
 	for printed := 0; ; {
 		select {
-		case <-p.exited:
-			return p.cmd.ProcessState.ExitCode()
+		case <-p.Exited():
+			return p.State().ExitCode()
 		case <-time.After(Timeout):
 		}
 		stdout := p.Stdout.String()
@@ -150,9 +111,9 @@ func (p *Process) Eventually(what string, check func() error) {
 	Eventually(p.t, what, func() error {
 		p.t.Helper()
 		select {
-		case <-p.exited:
+		case <-p.Exited():
 			if err := check(); err != nil {
-				p.t.Fatalf("%s ended (%v) before %s: %v\n%s", p, p.cmd.ProcessState, what, err, &p.Stdout)
+				p.t.Fatalf("%s ended (%v) before %s: %v\n%s", p, p.State(), what, err, &p.Stdout)
 			}
 			return nil
 		default:

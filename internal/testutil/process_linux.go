@@ -4,8 +4,8 @@ import (
 	"syscall"
 )
 
-// childAttributes has the kernel kill a child when the test binary dies. The child also gets its own session: Linux
+// ChildAttributes has the kernel kill a child when the test binary dies. The child also gets its own session: Linux
 // shares the CPU between sessions first, so other tests do not starve a node's low-priority inference threads.
-func childAttributes() *syscall.SysProcAttr {
+func ChildAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -6,5 +6,5 @@ import (
 	"syscall"
 )
 
-// childAttributes returns none: assayd is supported only on Linux.
-func childAttributes() *syscall.SysProcAttr { return nil }
+// ChildAttributes returns none: assayd is supported only on Linux.
+func ChildAttributes() *syscall.SysProcAttr { return nil }

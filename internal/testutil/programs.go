@@ -13,9 +13,7 @@ import (
 // start their siblings.
 func Program(t testing.TB, name string) string {
 	t.Helper()
-	dir, err := programtest.Build("cmd/...")
-	NoError(t, err)
-	return filepath.Join(dir, name)
+	return filepath.Join(programtest.Build(t, "cmd/..."), name)
 }
 
 // Command returns a command of one of our programs. Nodes that it starts do not profile their models, which would add

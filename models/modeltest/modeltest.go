@@ -1,4 +1,4 @@
-// Package modeltest gives tests a copy of the shipped board model that loads quickly.
+// Package modeltest gives tests two models for boards: a tiny one, and a copy of the shipped one that loads quickly.
 package modeltest
 
 import (
@@ -10,17 +10,18 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
+const boardVersion = "pcb-pair/1"
+
 // Dir returns a new model repository, for models.dir, whose pcb-pair@1 hides the shipped one. Graph, golden set and
 // answers are the same. It has no int8 variant and no batch above 2, so loading runs 8 samples instead of 26.
 func Dir(t testing.TB) string {
 	t.Helper()
-	const version = "pcb-pair/1"
 	root := t.TempDir()
-	files, err := fs.Sub(models.Shipped().FS, version)
+	files, err := fs.Sub(models.Shipped().FS, boardVersion)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.CopyFS(filepath.Join(root, version), files); err != nil {
+	if err := os.CopyFS(filepath.Join(root, boardVersion), files); err != nil {
 		t.Fatal(err)
 	}
 	manifest, err := fs.ReadFile(files, models.ManifestFile)
@@ -28,7 +29,7 @@ func Dir(t testing.TB) string {
 		t.Fatal(err)
 	}
 	manifest = SmallBatches(models.WithoutSections(manifest, "variants"))
-	if err := os.WriteFile(filepath.Join(root, version, models.ManifestFile), manifest, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(root, boardVersion, models.ManifestFile), manifest, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return root

@@ -9,7 +9,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 import uuid
 
@@ -18,6 +17,9 @@ from PIL import Image
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 ASSAYD = ROOT / "bin/assayd"
+
+sys.path.append(str(ROOT / "scripts"))
+from child_node import ChildNode  # noqa: E402
 
 
 def run(*command):
@@ -76,9 +78,10 @@ def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD, serials=No
 
 
 class Client:
-    def __init__(self, log, data=None):
+    def __init__(self, child, data):
         self.data = data
-        self.grpc, self.http = (re.search(rf'msg="node is up".* {key}=(\S+)', log)[1] for key in ("grpc", "http"))
+        self.grpc = child.grpc
+        self.http = child.http
 
     def stream(self, images):
         """Returns the answer to each image, and the seconds that all took."""
@@ -157,27 +160,11 @@ class Client:
 @contextlib.contextmanager
 def node(home, assayd=ASSAYD, more=()):
     """Runs a fresh node with one inference thread on the newest version. more are further settings."""
-    with tempfile.TemporaryDirectory() as data, open(home / "node.log", "w") as log:
-        settings = [
-            f"node.data_dir={data}",
-            f"models.dir={home}/models",
-            f"recipes.dir={home}/recipes",
-            "listen.grpc=127.0.0.1:0",
-            "listen.http=127.0.0.1:0",
-            "inference.threads=1",
-            *more,
-        ]
-        if not any(home.glob("models/part/*/model.int8.onnx")):  # with one graph and one thread there is no choice
-            settings.append("inference.measure=0s")
-        process = subprocess.Popen([assayd, *(f"--set={s}" for s in settings)], stderr=log)
-        try:
-            text, deadline = "", time.monotonic() + 600
-            while "node is up" not in text or "recipe is active" not in text:
-                if process.poll() is not None or time.monotonic() > deadline:
-                    sys.exit("the node did not start: " + text[-2000:])
-                time.sleep(0.2)
-                text = (home / "node.log").read_text()
-            yield Client(text, data)
-        finally:
-            process.terminate()
-            process.wait()
+    settings = [f"models.dir={home}/models", f"recipes.dir={home}/recipes", "inference.threads=1", *more]
+    if not any(home.glob("models/part/*/model.int8.onnx")):  # with one graph and one thread there is no choice
+        settings.append("inference.measure=0s")
+    log = home / "node.log"
+    log.unlink(missing_ok=True)
+    with tempfile.TemporaryDirectory() as data, ChildNode(assayd, data, log, settings, older=assayd != ASSAYD) as child:
+        child.wait_until(lambda: "recipe is active" in log.read_text())
+        yield Client(child, data)

@@ -2,23 +2,23 @@
 # make test SUITE=NAME. test/README.md says when to run which.
 . "$(dirname "$0")/choose.sh"
 
-choice_short() { # The quick unit tests; under two minutes on two cores
+choice_short() { # Only the quick unit tests of make test
   scripts/test.sh short
 }
 
-choice_static() { # Part of make test: lint, generated files, documentation, and builds for other systems
+choice_static() { # Tier: go vet, lint, generated files, documentation, and builds for other systems
   scripts/test.sh static
 }
 
-choice_unit() { # Part of make test: unit tests of Go and of the page
+choice_unit() { # Tier: all unit tests of Go and of the page, and the race detector
   scripts/test.sh unit
 }
 
-choice_e2e() { # Part of make test: real nodes and programs
+choice_e2e() { # Tier: all tests with real nodes and programs
   scripts/test.sh e2e
 }
 
-choice_browser() { # Part of make test: the page in Chromium
+choice_browser() { # Tier: all tests of the page in Chromium
   scripts/test.sh browser
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // The belt is an armed station that never waits. Its PLC knows nodes b and a, and its camera nodes b and c.
@@ -23,7 +24,7 @@ const (
 func (n *node) beltSettings() []string {
 	return []string{
 		"plc.allow=127.0.0.1",
-		"plc.modbus.listen=" + n.addr(modbusPort),
+		"plc.modbus.listen=" + n.Addr(modbusPort),
 		"plc.modbus.stations=[{unit: 1, line: " + lineName + ", station: " + beltStation + "}]",
 		"arming.timeout=1s",
 		"arming.settle=100ms",
@@ -43,10 +44,10 @@ func (p *plant) startBelt(ctx context.Context, l *line) {
 	cfg.Station = beltStation
 	cfg.Camera = views[0]
 	cfg.Recipe = "views-1"
-	cfg.Addrs = []string{p.b.addr(grpcPort), p.c.addr(grpcPort)}
+	cfg.Addrs = []string{p.b.Addr(testbed.GRPCPort), p.c.Addr(testbed.GRPCPort)}
 	stream, err := camera.NewStream(cfg, p.log.With("station", beltStation))
 	p.must(err)
-	l.belt = belt{&plc{addrs: [2]string{p.b.addr(modbusPort), p.a.addr(modbusPort)}}, stream}
+	l.belt = belt{&plc{addrs: [2]string{p.b.Addr(modbusPort), p.a.Addr(modbusPort)}}, stream}
 	p.must(stream.Connect(ctx))
 	l.sending.Go(func() { l.belt.plc.run(ctx, p.ledger.checkSlots) })
 	l.sending.Go(func() {

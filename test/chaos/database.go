@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // The scenarios of this file are the database's own life: an old primary, upgrades, poolers and connection limits.
@@ -27,17 +26,11 @@ func (p *plant) require(ok bool, format string, args ...any) {
 
 // count runs a query for one number at the primary.
 func (p *plant) count(query string) int {
-	out, err := p.primary.Command(p.ctx, "psql", "-XAtc", query, "postgres").CombinedOutput()
+	out, err := p.Database.Command(p.ctx, "psql", "-XAtc", query, "postgres").CombinedOutput()
 	p.require(err == nil, "%s: %v: %s", query, err, out)
 	n, err := strconv.Atoi(strings.TrimSpace(string(out)))
 	p.must(err)
 	return n
-}
-
-func (n *node) shutDown() {
-	n.ending.Store(true)
-	n.signal(syscall.SIGTERM)
-	<-n.ended
 }
 
 func (p *plant) awaitLogged(text string) {
@@ -46,41 +39,36 @@ func (p *plant) awaitLogged(text string) {
 
 // oldPrimary boots the old primary after a failover. Node b was off meanwhile, and reaches only the old primary.
 func oldPrimary(p *plant) {
-	p.b.shutDown()
+	p.b.ShutDown()
 	p.wait(0.5) // for the replica
 	p.promote()
 	p.expectOthers(2)
-	p.startDatabase()
+	p.StartDatabase()
 	p.cut(p.b.host, databaseHost("replica", p.replica))
-	p.b.launch()
+	p.b.Launch()
 	p.await("node b to refuse the old primary", func() bool {
 		return strings.Contains(string(p.b.get("/v1/members", 5*time.Second).body), "a failover has begun timeline 2")
 	})
 	p.expectOthers(3)
 	p.heal()
-	p.c.kill() // its first host is the old primary
-	p.c.launch()
+	p.c.Kill() // its first host is the old primary
+	p.c.Launch()
 	p.expectYes(3)
 }
 
 // acceptRestore restores a backup from before a failover. Node c is off, and returns with the higher timeline.
 func acceptRestore(p *plant) {
-	backup := p.primary.DataDir() + "-backup"
-	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.BackUpDatabase()
 	p.promote()
 	p.expectYes(1)
-	p.c.kill()
+	p.c.Kill()
 	p.must(p.replica.Kill())
-	p.must(os.RemoveAll(p.primary.DataDir()))
-	p.must(os.Rename(backup, p.primary.DataDir()))
-	p.startDatabase()
+	p.RestoreDatabase()
+	p.StartDatabase()
 	p.await("node a to refuse the restored database", func() bool {
 		return strings.Contains(string(p.a.get("/v1/members", 5*time.Second).body), "assayd record accept")
 	})
-	accept := exec.CommandContext(p.ctx, p.Assayd, "record", "accept", "--set", "node.data_dir="+p.a.dataDir(),
-		"--set", "record.url="+p.url, "--set", "record.password_file="+p.primary.PasswordFile())
-	accept.Env = append(os.Environ(), "ASSAY_CLOCK_FILE="+p.a.path(".clock"))
-	p.run(accept)
+	p.a.AcceptDatabase()
 	p.c.start()
 	p.expectYes(3)
 }
@@ -118,7 +106,7 @@ func upgrade(p *plant) {
 
 	dumping, endDump := context.WithCancel(p.ctx)
 	defer endDump()
-	dump := p.primary.Command(dumping, "pg_dump", "postgres")
+	dump := p.Database.Command(dumping, "pg_dump", "postgres")
 	_, err := dump.StdoutPipe() // nobody reads it, so the dump keeps its locks
 	p.must(err)
 	p.must(dump.Start())
@@ -127,18 +115,18 @@ func upgrade(p *plant) {
 			WHERE application_name = 'pg_dump' AND relation = 'results'::regclass`) > 0
 	})
 	p.ledger.timeStations(everyStation)
-	p.b.shutDown()
-	p.b.env = []string{"ASSAY_MIGRATIONS=" + next}
-	p.b.launch()
+	p.b.ShutDown()
+	p.b.Env = append(p.b.Env, "ASSAY_MIGRATIONS="+next)
+	p.b.Launch()
 	p.awaitLogged("the migration waits for a table")
-	p.c.shutDown()
+	p.c.ShutDown()
 	p.c.start()
 	p.expectYes(4)
 	endDump()
 	_ = dump.Wait() // it was killed
 	p.b.awaitReady()
 	p.ledger.timeStations(everyStation)
-	p.c.shutDown()
+	p.c.ShutDown()
 	p.c.start()
 	p.awaitLogged("has a newer schema")
 	p.expectYes(2)
@@ -146,7 +134,7 @@ func upgrade(p *plant) {
 
 // failoverStopped is a lossy failover while node b is shut down.
 func failoverStopped(p *plant) {
-	p.b.shutDown()
+	p.b.ShutDown()
 	p.expectYes(2)
 	p.cut(p.db, databaseHost("replica", p.replica))
 	p.wait(1)
@@ -173,7 +161,7 @@ func firstFrame(p *plant) {
 		cfg.Station = fmt.Sprint("new-", i)
 		cfg.Camera = views[0]
 		cfg.Recipe = "views-1"
-		cfg.Addrs = []string{p.b.addr(grpcPort)}
+		cfg.Addrs = []string{p.b.Addr(testbed.GRPCPort)}
 		stream, err := camera.NewStream(cfg, p.log)
 		p.must(err)
 		p.must(stream.Connect(p.ctx))
@@ -187,9 +175,9 @@ func firstFrame(p *plant) {
 		outcome, err := ticket.Settled(p.ctx)
 		p.must(err)
 		took := time.Since(began)
-		p.b.signal(syscall.SIGSTOP)
+		p.b.Freeze()
 		registered := p.count("SELECT count(*) FROM registrations WHERE station = '" + cfg.Station + "'")
-		p.b.signal(syscall.SIGCONT)
+		p.b.Thaw()
 		p.log.Info("a first frame is confirmed", "took", took)
 		p.require(outcome.Recorded && registered == 1, "station %s: %+v, %d registrations",
 			cfg.Station, outcome, registered)
@@ -205,8 +193,7 @@ func sixteenNodes(p *plant) {
 	all := p.nodes
 	for _, size := range []int{12, 16} {
 		for len(all) < size {
-			port := 7100 + 10*len(all)
-			n := &node{plant: p, host: host{fmt.Sprint("n", len(all)), port, ""}}
+			n := p.adopt(p.AddNode(fmt.Sprint("n", len(all))))
 			n.start()
 			go n.pollInterlock(time.Second, p.ledger.pickRejected)
 			all = append(all[:len(all):len(all)], n)
@@ -223,7 +210,7 @@ func sixteenNodes(p *plant) {
 }
 
 func addPooler(p *plant) {
-	pooler, err := p.primary.StartPooler(p.ctx, "session") // it ends with the namespace
+	pooler, err := p.Database.StartPooler(p.ctx, "session") // it ends with the namespace
 	p.must(err)
-	p.url = strings.Replace(p.url, p.primary.Addr(), pooler.Addr(), 1)
+	p.DatabaseURL = strings.Replace(p.DatabaseURL, p.Database.Addr(), pooler.Addr(), 1)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 const (
@@ -68,7 +69,7 @@ func (p *plant) startLine() {
 			cfg.Recipe = fmt.Sprint("views-", len(s.homes))
 			cfg.MaxFrames = 4096 // the line never waits
 			for k := range p.nodes {
-				cfg.Addrs = append(cfg.Addrs, p.nodes[(home+k)%len(p.nodes)].addr(grpcPort))
+				cfg.Addrs = append(cfg.Addrs, p.nodes[(home+k)%len(p.nodes)].Addr(testbed.GRPCPort))
 			}
 			stream, err := camera.NewStream(cfg, p.log)
 			p.must(err)

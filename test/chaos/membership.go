@@ -13,15 +13,16 @@ import (
 
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // firstNodeOff starts the other nodes while the first one is off. Only the database tells them of each other.
 func firstNodeOff(p *plant) {
 	for _, n := range p.nodes {
-		n.kill()
+		n.Kill()
 	}
-	p.b.launch()
-	p.c.launch()
+	p.b.Launch()
+	p.c.Launch()
 	p.b.awaitMembers(2)
 	p.c.awaitMembers(2)
 	p.b.awaitReady()
@@ -48,7 +49,7 @@ func (n *node) awaitMembers(count int) {
 
 // asAdmin calls a node through its control.sock.
 func (n *node) asAdmin(call func(context.Context, assayv1.AccessServiceClient) error) {
-	conn, err := proto.Connect("unix:" + filepath.Join(n.dataDir(), "control.sock"))
+	conn, err := proto.Connect("unix:" + filepath.Join(n.DataDir(), "control.sock"))
 	n.plant.must(err)
 	defer conn.Close()
 	n.plant.must(call(n.plant.ctx, assayv1.NewAccessServiceClient(conn)))
@@ -60,7 +61,7 @@ func securePages(p *plant) {
 	file := filepath.Join(p.Dir, "admin.key")
 	p.must(os.WriteFile(file, []byte(key), 0o600))
 	for _, n := range p.nodes {
-		n.settings = append(n.settings, fmt.Sprint("listen.http=0.0.0.0:", n.mark+httpPort),
+		n.Settings = append(n.Settings, fmt.Sprint("listen.http=0.0.0.0:", n.mark+testbed.HTTPPort),
 			"access.admin_key_file="+file)
 	}
 	// Each of these nodes has a CA of its own.
@@ -86,7 +87,7 @@ func (t secureTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // that the node has set.
 func (n *node) browse(method, path, content string, session *http.Cookie) (status int, set *http.Cookie) {
 	p := n.plant
-	r, err := http.NewRequestWithContext(p.ctx, method, "https://"+n.addr(httpPort)+path, strings.NewReader(content))
+	r, err := http.NewRequestWithContext(p.ctx, method, "https://"+n.Addr(testbed.HTTPPort)+path, strings.NewReader(content))
 	p.must(err)
 	r.Header.Set("Content-Type", "application/json")
 	if session != nil {
@@ -135,7 +136,7 @@ func (p *plant) wantSession(what string, session *http.Cookie, want bool, nodes 
 func loginSurvivesKill(p *plant) {
 	anna := p.b.logIn("anna")
 	ben := p.b.logIn("ben")
-	p.b.kill()
+	p.b.Kill()
 	p.wantSession("of a node that was killed", anna, true, p.a, p.c)
 	p.wantSession("of a node that was killed", ben, true, p.a, p.c)
 	p.expectYes(3)
@@ -156,13 +157,10 @@ func loginSurvivesKill(p *plant) {
 // logoutSurvivesRestore restores a backup that has a session, and lacks its logout.
 func logoutSurvivesRestore(p *plant) {
 	anna := p.b.logIn("anna")
-	backup := p.primary.DataDir() + "-backup"
-	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.BackUpDatabase()
 	p.b.browse(http.MethodPost, "/v1/logout", "", anna)
-	p.killDatabase()
-	p.must(os.RemoveAll(p.primary.DataDir()))
-	p.must(os.Rename(backup, p.primary.DataDir()))
-	p.startDatabase()
+	p.RestoreDatabase()
+	p.StartDatabase()
 	p.wantSession("that was logged out", anna, false, p.nodes...)
 	p.expectYes(4)
 	p.wantSession("that was logged out", anna, false, p.nodes...)

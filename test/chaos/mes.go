@@ -15,9 +15,9 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	protobuf "google.golang.org/protobuf/proto"
 
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-
 	"github.com/assay-vision/assay/inspection/syncutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // mes follows the changes of parts as docs/how-to/mes.md says.
@@ -40,7 +40,7 @@ func (n *node) get(path string, timeout time.Duration) reply {
 func (n *node) call(method, path, content string, timeout time.Duration) reply {
 	ctx, cancel := context.WithTimeout(n.plant.ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.addr(httpPort)+path, strings.NewReader(content))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.Addr(testbed.HTTPPort)+path, strings.NewReader(content))
 	n.plant.must(err)
 	response, err := n.plant.client.Do(request)
 	if err != nil {

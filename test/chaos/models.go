@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // pushedProduct names a model, its recipe and its station. No node has them in a folder.
@@ -23,7 +24,7 @@ const pushedProduct = "pushed"
 // camera fails over to c, which must have got both from elsewhere. The running line changes its model too.
 func modelPushed(p *plant) {
 	p.ledger.timeStations(everyStation)
-	p.c.kill()
+	p.c.Kill()
 	digest := p.b.pushAndActivate(pushedProduct, "1")
 	p.b.pushAndActivate("tiny", "2")
 	const recipe = `{"by": "chaos", "reason": "a new product", ` +
@@ -35,12 +36,12 @@ func modelPushed(p *plant) {
 	cfg.Station = pushedProduct
 	cfg.Camera = views[0]
 	cfg.Recipe = pushedProduct
-	cfg.Addrs = []string{p.b.addr(grpcPort), p.c.addr(grpcPort)}
+	cfg.Addrs = []string{p.b.Addr(testbed.GRPCPort), p.c.Addr(testbed.GRPCPort)}
 	stream, err := camera.NewStream(cfg, p.log)
 	p.must(err)
 	p.expectProduct(stream, "before", digest)
 
-	p.b.kill()
+	p.b.Kill()
 	p.c.start()
 	p.await("node c to have the product", func() bool {
 		var list assayv1.ListRecipesResponse
@@ -52,7 +53,7 @@ func modelPushed(p *plant) {
 	})
 	p.expectProduct(stream, "after", digest)
 	p.must(stream.Close(p.ctx))
-	p.b.launch()
+	p.b.Launch()
 	p.expectYes(3)
 }
 
@@ -93,7 +94,7 @@ func (n *node) mustPost(path, body string) {
 // pushAndActivate pushes the model "tiny" under a name, with a digest of its own, and returns that.
 func (n *node) pushAndActivate(name, version string) string {
 	p := n.plant
-	conn, err := grpc.NewClient(n.addr(grpcPort), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(n.Addr(testbed.GRPCPort), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	p.must(err)
 	defer conn.Close()
 	push, err := assayv1.NewModelServiceClient(conn).PushModel(p.ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // waitTimeout bounds each wait that is not measured.
@@ -31,22 +32,21 @@ type Config struct {
 
 // plant is one scenario's processes. Like a test, its methods end the scenario at the first error.
 type plant struct {
-	Config
+	*testbed.Testbed
 	scenario scenario
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	log      *slog.Logger
 	client   *http.Client
 
-	primary, replica *pgserver.Server
-	db               host // the primary
-	url              string
-	nodes            []*node
-	a, b, c          *node
-	line             *line
-	mes              mes
-	changes          recipeChanges
-	ledger           *ledger
+	replica *pgserver.Server
+	db      host // the primary
+	nodes   []*node
+	a, b, c *node
+	line    *line
+	mes     mes
+	changes recipeChanges
+	ledger  *ledger
 }
 
 var errFinished = errors.New("the scenario is finished")
@@ -59,7 +59,6 @@ func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 		return Row{Scenario: name, Error: "this is no scenario, or it has no namespaces of its own: run `make chaos`"}
 	}
 	p := &plant{
-		Config:   cfg,
 		scenario: scenarios[i],
 		log:      log,
 		ledger:   newLedger(),
@@ -70,6 +69,14 @@ func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	defer end(nil)
 	p.ctx = ctx
 	p.end = end
+	p.Testbed = testbed.New(ctx, testbed.Config{
+		Assayd:  cfg.Assayd,
+		Models:  cfg.Models,
+		Dir:     cfg.Dir,
+		Address: nodeAddress,
+		Log:     log,
+		Fail:    p.must,
+	})
 	audited := make(chan Row, 1)
 	go func() {
 		p.start()
@@ -95,9 +102,8 @@ func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 }
 
 func (p *plant) start() {
-	for i, name := range []string{"a", "b", "c"} {
-		port := 7100 + 10*i
-		p.nodes = append(p.nodes, &node{plant: p, host: host{name, port, fmt.Sprint(port, "-", port+gossipPort)}})
+	for _, n := range p.Nodes {
+		p.nodes = append(p.nodes, p.adopt(n))
 	}
 	p.a = p.nodes[0]
 	p.b = p.nodes[1]
@@ -105,15 +111,13 @@ func (p *plant) start() {
 	p.startNetwork()
 	p.command("mount", "-t", "tmpfs", "shm", "/dev/shm") // a killed PostgreSQL leaves files there
 	p.writeRecipes()
-	var err error
-	p.primary, err = pgserver.Start(p.ctx)
-	p.must(err)
-	p.db, p.url = databaseHost("database", p.primary), p.primary.URL("postgres")
+	p.CreateDatabase()
+	p.db = databaseHost("database", p.Database)
 	if p.scenario.prepare != nil {
 		p.scenario.prepare(p)
 	}
 	for _, n := range p.nodes {
-		n.launch()
+		n.Launch()
 	}
 	for _, n := range p.nodes {
 		n.awaitReady()
@@ -182,13 +186,7 @@ func (p *plant) must(err error) {
 }
 
 func (p *plant) command(program string, args ...string) {
-	p.run(exec.CommandContext(p.ctx, program, args...))
-}
-
-func (p *plant) run(cmd *exec.Cmd) {
-	if out, err := cmd.CombinedOutput(); err != nil {
-		p.must(fmt.Errorf("%s: %w: %s", cmd, err, out))
-	}
+	p.Run(exec.CommandContext(p.ctx, program, args...))
 }
 
 func (p *plant) wait(seconds float64) {

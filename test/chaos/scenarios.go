@@ -1,9 +1,7 @@
 package chaos
 
 import (
-	"os"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -105,9 +103,9 @@ func Scenarios() (names []string) {
 }
 
 func kill(p *plant) {
-	p.b.kill()
+	p.b.Kill()
 	p.expectYes(4)
-	p.b.launch()
+	p.b.Launch()
 	p.expectYes(3)
 }
 
@@ -121,18 +119,18 @@ func killUnshipped(p *plant) {
 	p.isolateB()
 	p.expectOthers(5)
 	p.cut(p.b.host, clients)
-	p.b.kill()
+	p.b.Kill()
 	p.expectYes(4)
 	p.heal()
-	p.b.launch()
+	p.b.Launch()
 	p.expectYes(3)
 }
 
 func freeze(p *plant) {
-	p.b.signal(syscall.SIGSTOP)
+	p.b.Freeze()
 	p.ledger.timeStations(everyStation)
 	p.wait(5)
-	p.b.signal(syscall.SIGCONT)
+	p.b.Thaw()
 	p.expectYes(3)
 }
 
@@ -186,51 +184,46 @@ func (p *plant) moveCameras() {
 	p.wait(4)
 }
 
-func smallDisk(p *plant) {
-	p.must(os.Mkdir(p.b.dataDir(), 0o700))
-	p.command("mount", "-t", "tmpfs", "-o", "size=128m,mode=700", "disk", p.b.dataDir())
-}
+func smallDisk(p *plant) { p.b.MountDisk("128m") }
 
 func diskFull(p *plant) {
 	p.ledger.timeStations(everyStation)
 	p.await("cameras to leave the full disk", func() bool {
-		p.b.fillDisk()
+		p.b.FillDisk()
 		return p.line.connectionCount() > uint64(len(p.line.streams))
 	})
 	p.expectYes(4)
-	p.must(os.Remove(p.b.filler()))
+	p.b.FreeDisk()
 	p.expectYes(3)
 }
 
 func diskLost(p *plant) {
-	p.b.kill()
-	p.must(os.RemoveAll(p.b.dataDir()))
-	p.b.launch()
+	p.b.LoseDisk()
+	p.b.Launch()
 	p.expectYes(5)
 }
 
 // diskLostUnshipped is the known limit: frames are lost, and none of their parts may pass.
 func diskLostUnshipped(p *plant) {
 	away := time.Now()
-	p.killDatabase()
+	p.KillDatabase()
 	p.wait(6)
-	p.b.kill()
-	p.must(os.RemoveAll(p.b.dataDir()))
+	p.b.LoseDisk()
 	p.wait(0.5)
 	p.ledger.diskLost(victim, away)
-	p.startDatabase()
-	p.b.launch()
+	p.StartDatabase()
+	p.b.Launch()
 	p.expectYes(5)
 }
 
 func diskRestored(p *plant) {
-	p.b.signal(syscall.SIGSTOP) // a snapshot of one moment
-	p.command("cp", "-a", p.b.dataDir(), p.b.path("-backup"))
-	p.b.signal(syscall.SIGCONT)
+	p.b.Freeze() // a snapshot of one moment
+	p.command("cp", "-a", p.b.DataDir(), p.b.Path("-backup"))
+	p.b.Thaw()
 	p.expectYes(4)
-	p.b.kill()
-	p.command("cp", "-aT", p.b.path("-backup"), p.b.dataDir()) // in place: the files keep their identity
-	p.b.launch()
+	p.b.Kill()
+	p.command("cp", "-aT", p.b.Path("-backup"), p.b.DataDir()) // in place: the files keep their identity
+	p.b.Launch()
 	p.expectYes(5)
 }
 
@@ -247,8 +240,8 @@ func clocks(p *plant) {
 	p.cut(p.db, p.b.host, p.c.host)
 	p.cut(p.a.host, p.b.host, p.c.host)
 	p.wait(4)
-	p.b.kill()
-	p.c.kill()
+	p.b.Kill()
+	p.c.Kill()
 	p.heal()
 	p.expectYes(3)
 	for _, n := range p.nodes {
@@ -259,21 +252,11 @@ func clocks(p *plant) {
 	p.expectYes(3)
 }
 
-func (p *plant) killDatabase() {
-	p.log.Info("FAULT: the database is killed")
-	p.must(p.primary.Kill())
-}
-
-func (p *plant) startDatabase() {
-	p.must(p.primary.Restart(p.ctx))
-	p.log.Info("the database is back")
-}
-
 func databaseKilled(p *plant) {
 	for _, seconds := range []float64{0, 3} { // within the lease, and beyond it
-		p.killDatabase()
+		p.KillDatabase()
 		p.wait(seconds)
-		p.startDatabase()
+		p.StartDatabase()
 		p.expectYes(3)
 	}
 }
@@ -287,13 +270,13 @@ func databaseAway(p *plant) {
 
 func addReplica(p *plant) {
 	var err error
-	p.replica, err = p.primary.StartReplica(p.ctx)
+	p.replica, err = p.Database.StartReplica(p.ctx)
 	p.must(err)
-	p.url = strings.Replace(p.url, p.primary.Addr(), p.primary.Addr()+","+p.replica.Addr(), 1)
+	p.DatabaseURL = strings.Replace(p.DatabaseURL, p.Database.Addr(), p.Database.Addr()+","+p.replica.Addr(), 1)
 }
 
 func (p *plant) promote() {
-	p.killDatabase()
+	p.KillDatabase()
 	p.must(p.replica.Promote(p.ctx))
 	p.log.Info("the replica is promoted")
 }
@@ -326,13 +309,10 @@ func failoverCut(p *plant) {
 }
 
 func databaseRestored(p *plant) {
-	backup := p.primary.DataDir() + "-backup"
-	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.BackUpDatabase()
 	p.expectYes(8)
-	p.killDatabase()
-	p.must(os.RemoveAll(p.primary.DataDir()))
-	p.must(os.Rename(backup, p.primary.DataDir()))
-	p.startDatabase()
+	p.RestoreDatabase()
+	p.StartDatabase()
 	p.expectYes(4)
 	p.awaitLostCommits()
 }
@@ -342,18 +322,18 @@ func powerCut(p *plant) {
 	p.isolateB()
 	p.wait(4)
 	for _, n := range p.nodes {
-		n.kill()
+		n.Kill()
 	}
-	p.killDatabase()
+	p.KillDatabase()
 	p.stopLine(0)
 	p.heal()
-	p.a.launch()
-	p.c.launch()
+	p.a.Launch()
+	p.c.Launch()
 	p.wait(1)
-	p.startDatabase()
+	p.StartDatabase()
 	p.ledger.timeStations(everyStation)
 	p.startLine()
 	p.expectYes(7)
-	p.b.launch()
+	p.b.Launch()
 	p.expectYes(3)
 }

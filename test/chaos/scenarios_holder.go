@@ -3,18 +3,18 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"syscall"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // beltHolder returns what a node knows of the belt's holder.
 func (n *node) beltHolder() *assayv1.StationHolder {
 	p := n.plant
-	conn, err := proto.Connect(n.addr(grpcPort))
+	conn, err := proto.Connect(n.Addr(testbed.GRPCPort))
 	p.must(err)
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(p.ctx, waitTimeout)
@@ -76,7 +76,7 @@ func (p *plant) expectNoLoss(since time.Time) {
 func holderKilled(p *plant) {
 	p.holderIsB()
 	killed := time.Now()
-	p.b.kill()
+	p.b.Kill()
 	term := p.expectTakeover(killed, maxTimeToPass)
 	back := time.Now()
 	p.b.start()
@@ -96,15 +96,13 @@ func holderKilled(p *plant) {
 func holderStopped(p *plant) {
 	p.holderIsB()
 	stopped := time.Now()
-	p.b.ending.Store(true)
-	p.b.signal(syscall.SIGTERM)
-	<-p.b.ended
+	p.b.ShutDown()
 	p.await("another holder", func() bool {
 		h := p.a.beltHolder()
 		return h.GetNode() != "" && h.GetNode() != p.b.name
 	})
 	if p.logged("was not handed over") {
-		p.must(fmt.Errorf("node b has not given the belt up: read %s", p.b.path(".log")))
+		p.must(fmt.Errorf("node b has not given the belt up: read %s", p.b.Path(".log")))
 	}
 	p.expectTakeover(stopped, maxTimeToPass)
 	p.expectYes(2)
@@ -147,9 +145,9 @@ func holderCutOff(p *plant) {
 // holderFrozen stops the holder with unread writes of the PLC and frames of the camera in its sockets.
 func holderFrozen(p *plant) {
 	p.holderIsB()
-	p.b.signal(syscall.SIGSTOP)
+	p.b.Freeze()
 	term := p.expectTakeover(time.Now(), 2*maxTimeToPass)
-	p.b.signal(syscall.SIGCONT)
+	p.b.Thaw()
 	p.expectYes(3)
 	p.awaitBelt(time.Now())
 	p.expectTerm(term)

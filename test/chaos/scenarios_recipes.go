@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // faintRecipe passes the defects of paintFaint. It has a station of its own, which the ledger does not know.
@@ -36,7 +37,7 @@ func paintFaint() inspection.Image {
 // oldFile tightens thresholds while node b is off. It returns with its old file, and then with an edit of that.
 func oldFile(p *plant) {
 	p.awaitFaint("before", inspection.Pass)
-	p.b.kill()
+	p.b.Kill()
 	var seen assayv1.GetRecipeResponse
 	p.must(p.a.get("/v1/recipes/faint/revisions/0", waitTimeout).decode(&seen))
 	change := fmt.Sprintf(`{"digest": %q, "class": "*", "thresholds": {"reviewAt": 0.06, "rejectAt": 0.06}, `+
@@ -45,12 +46,12 @@ func oldFile(p *plant) {
 		p.must(fmt.Errorf("tighten the thresholds: status %d: %s", r.status, r.body))
 	}
 	p.expectYes(1)
-	p.b.launch()
+	p.b.Launch()
 	p.awaitFaint("unchanged", inspection.Fail)
 
-	p.b.kill()
+	p.b.Kill()
 	p.writeFaintRecipe(faintRecipe + "# edited\n")
-	p.b.launch()
+	p.b.Launch()
 	p.awaitFaint("edited", inspection.Fail)
 	p.await("the refusal of the edit", func() bool {
 		return p.logged("the edit of faint.yaml is refused")
@@ -66,7 +67,7 @@ func (p *plant) awaitFaint(lot string, want inspection.Verdict) {
 	cfg.Station = "faint"
 	cfg.Camera = views[0]
 	cfg.Recipe = "faint"
-	cfg.Addrs = []string{p.b.addr(grpcPort)}
+	cfg.Addrs = []string{p.b.Addr(testbed.GRPCPort)}
 	cfg.ReadyWait = 0
 	cfg.BackoffMax = cfg.BackoffMin
 	cfg.HomeRetry = 200 * time.Millisecond

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 const (
@@ -19,13 +20,14 @@ const (
 	escapedLot = "escaped"
 	lotSize    = 2000
 	keepAll    = "keep: {pass: all}\n"
+	slowModel  = "ASSAY_FAILPOINT=sleep:4ms"
 )
 
 // slowFaintLine keeps the images of the recipe "faint", and slows the models so that a replay lasts some seconds.
 func slowFaintLine(p *plant) {
 	p.writeFaintRecipe(faintRecipe + keepAll)
 	for _, n := range p.nodes {
-		n.env = []string{"ASSAY_FAILPOINT=sleep:4ms"}
+		n.Env = append(n.Env, slowModel)
 	}
 }
 
@@ -38,9 +40,9 @@ func replayKilled(p *plant) {
 
 // replayRestarted does the same to a node of its own with SQLite, which must go on after its restart.
 func replayRestarted(p *plant) {
-	const port = 7130
-	d := &node{plant: p, host: host{"d", port, fmt.Sprint(port, "-", port+gossipPort)}, env: p.a.env}
-	d.settings = []string{"record.url=", "record.password_file=", "listen.cluster=", "cluster.local_ca_file="}
+	d := p.adopt(p.AddNode("d"))
+	d.Env = append(d.Env, slowModel)
+	d.Settings = append(d.Settings, "record.url=", "record.password_file=", "listen.cluster=", "cluster.local_ca_file=")
 	d.start()
 	p.sendLot(d)
 	p.replayAndContain(d, d, d.start)
@@ -56,7 +58,7 @@ func (p *plant) sendLot(n *node) {
 	cfg.Station = "faint"
 	cfg.Camera = views[0]
 	cfg.Recipe = "faint"
-	cfg.Addrs = []string{n.addr(grpcPort)}
+	cfg.Addrs = []string{n.Addr(testbed.GRPCPort)}
 	stream, err := camera.NewStream(cfg, p.log)
 	p.must(err)
 	const atOnce = 8
@@ -109,7 +111,7 @@ func (p *plant) replayAndContain(victim, witness *node, afterKill func()) {
 		return len(before) > lotSize/10 &&
 			slices.ContainsFunc(before, func(im *assayv1.ReplayImage) bool { return im.GetNode() == victim.name })
 	})
-	victim.kill()
+	victim.Kill()
 	if len(before) > lotSize/2*9/10 {
 		p.must(fmt.Errorf("the replay was nearly done before the kill, with %d changed verdicts", len(before)))
 	}
@@ -139,7 +141,7 @@ func (p *plant) replayAndContain(victim, witness *node, afterKill func()) {
 			p.must(fmt.Errorf("the containment was %v before the kill", c.GetState()))
 		}
 	}
-	victim.kill()
+	victim.Kill()
 	held := c.GetAffected().GetHeldFrames()
 	afterKill()
 	p.await("the holds", reaches(assayv1.ContainmentState_CONTAINMENT_STATE_APPLIED))

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // unread is what a code reader of the plant sends in place of a serial. No node knows it by default.
@@ -24,8 +24,8 @@ func noReadOnOneNode(p *plant) {
 		})
 	}
 	p.cut(p.c.host, p.db)
-	p.b.kill()
-	p.b.settings = append(p.b.settings, "parts.no_read="+unread)
+	p.b.Kill()
+	p.b.Settings = append(p.b.Settings, "parts.no_read="+unread)
 	p.b.start()
 	p.heal()
 	for _, n := range []*node{p.c, p.a, p.b} { // c first, and without a pause, to catch it before it has caught up
@@ -52,7 +52,7 @@ func (p *plant) measureUnread() {
 	cfg.Station = "reader"
 	cfg.Camera = views[0]
 	cfg.Recipe = "views-1"
-	cfg.Addrs = []string{p.a.addr(grpcPort)}
+	cfg.Addrs = []string{p.a.Addr(testbed.GRPCPort)}
 	stream, err := camera.NewStream(cfg, p.log)
 	p.must(err)
 	p.must(stream.Connect(p.ctx))
@@ -73,21 +73,20 @@ func (n *node) askForUnread() (status int) {
 
 // shortRetentionJoins replaces node b by an empty PC whose configuration would delete the plant's history.
 func shortRetentionJoins(p *plant) {
-	p.b.kill()
-	p.must(os.RemoveAll(p.b.dataDir()))
-	p.b.settings = append(p.b.settings, "retention.days=1", "retention.image_days=1")
+	p.b.LoseDisk()
+	p.b.Settings = append(p.b.Settings, "retention.days=1", "retention.image_days=1")
 	for range 2 { // at its second start it has read its configuration before
 		p.b.start()
 		const warning = "section retention in the node's configuration is not used"
 		if !bytes.Contains(p.b.get("/readyz", waitTimeout).body, []byte(warning)) || !p.logged(warning) {
 			p.must(fmt.Errorf("the status or the log of node b does not say %q", warning))
 		}
-		p.b.kill()
+		p.b.Kill()
 	}
 	p.b.start()
 	p.expectYes(4)
 	const changes = "SELECT count(*) FROM config_revisions WHERE kind = 'settings' AND name = 'retention'"
-	out, err := p.primary.Command(p.ctx, "psql", "-At", "-d", "postgres", "-c", changes).Output()
+	out, err := p.Database.Command(p.ctx, "psql", "-At", "-d", "postgres", "-c", changes).Output()
 	if p.must(err); string(bytes.TrimSpace(out)) != "1" {
 		p.must(fmt.Errorf("the plant's retention has %s revisions, want only the first", out))
 	}

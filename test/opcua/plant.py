@@ -1,14 +1,10 @@
 """A node and assay-opcua as child processes, with the keys and certificates that a plant would have."""
 
 import asyncio
-import contextlib
-import ctypes
 import datetime
 import json
 import os
 import pathlib
-import random
-import signal
 import socket
 import subprocess
 import sys
@@ -24,7 +20,9 @@ PROGRAMS = pathlib.Path(os.environ.get("ASSAY_PROGRAMS", ROOT / "bin"))
 LINE = "line-1"
 PATIENCE = 120  # seconds for any one step
 CLIENT_URI = "urn:assay:test-client"
-PR_SET_PDEATHSIG = 1
+
+sys.path.append(str(ROOT / "scripts"))
+from child_node import ChildNode, end_with_parent, free_address  # noqa: E402
 
 
 class Failure(Exception):
@@ -50,21 +48,8 @@ async def until(what, attempt, tolerate=(), pause=0.02):
     raise Failure(f"timed out waiting until {what}; the last error: {last}")
 
 
-def end_with_parent():
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
-def free_address():
-    """The port is below the ephemeral range, so no connection takes it while its server restarts."""
-    while True:
-        port = random.SystemRandom().randrange(15000, 30000)
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return f"127.0.0.1:{port}"
-
-
 class Program:
-    """A server, which can be killed and started again."""
+    """A server other than a node, which can be killed and started again."""
 
     def __init__(self, log, command, up, **options):
         self.log = log
@@ -90,6 +75,20 @@ class Program:
     def kill(self):
         self.process.kill()
         self.process.wait()
+
+
+class Node(ChildNode):
+    """A node that is started as a Program is. Other tasks go on while it starts."""
+
+    async def start(self):
+        # Not in another thread: Linux would kill the node when that thread ends.
+        self.launch()
+
+        async def listens():
+            check(self.process.poll() is None, "assayd has ended")
+            return self.listens()
+
+        await until("assayd listens", listens)
 
 
 class Plant:
@@ -130,17 +129,17 @@ class Plant:
     async def add_node(self, name, data, stations, *settings):
         """The node's one recipe is in the plant's folder `recipes`."""
         settings = [
-            f"node.data_dir={data}",
             f"recipes.dir={self.folder}/recipes",
             f"listen.grpc={free_address()}",
-            "listen.http=127.0.0.1:0",
             "access.require=always",
             "inference.measure=0",
             "images.min_free=0",
             "arming.stations=" + ",".join(f"{LINE}/{station}" for station in stations),
             *settings,
         ]
-        node = await self.start(name, [PROGRAMS / "assayd", *(f"--set={s}" for s in settings)], 'msg="node is up"')
+        node = Node(PROGRAMS / "assayd", data, self.folder / f"{name}.log", settings)
+        self.programs.append(node)
+        await node.start()
 
         async def active():  # a new recipe cannot be selected before
             return 'msg="recipe is active"' in node.log.read_text()

@@ -56,7 +56,7 @@ async function decideDefect(review: ReviewPage, index: number, kind: string): Pr
   await expect(review.footer).not.toContainText('Saving')
 }
 
-test.describe('a new operator', () => {
+test.describe('a new operator', { tag: '@smoke' }, () => {
   test.use({ operator: '' })
 
   test('all boards are decided by keyboard, with a reload and an undo in between', async ({

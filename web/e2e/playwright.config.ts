@@ -12,7 +12,7 @@ function findChromium(): string {
   const candidates = names.flatMap((name) => dirs.map((dir) => join(dir, name)))
   const path = process.env.CHROMIUM ?? candidates.find(existsSync)
   if (!path) {
-    throw new Error('no Chromium on PATH: run "scripts/setup.sh tests", or set CHROMIUM to one')
+    throw new Error('no Chromium on PATH: run "scripts/setup.sh check", or set CHROMIUM to one')
   }
   return path
 }
@@ -36,8 +36,10 @@ export default defineConfig({
     viewport: { width: 1280, height: 1024 },
     // A node that requires logins serves HTTPS with a self-signed certificate.
     ignoreHTTPSErrors: true,
-    // The trace has a DOM snapshot of each step. A screencast would add little, and costs much CPU.
-    trace: { mode: 'retain-on-failure', screenshots: false },
+    // A trace has a DOM snapshot of each step, which costs much CPU also in the tests that pass. So
+    // only a run of single files records one, and a failure in any other run leaves a screenshot.
+    trace: { mode: fullSize ? 'retain-on-failure' : 'off', screenshots: false },
+    screenshot: 'only-on-failure',
     launchOptions: {
       executablePath: findChromium(),
       args: ['--disable-gpu', '--disable-quic'],

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/tools/code/codetest"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 func texts(t testing.TB, im *image.Gray, spec Spec) (all []string) {
@@ -54,6 +55,7 @@ func markOf(spec Spec, text string, x, y, degrees float64) codetest.Mark {
 }
 
 func TestReadsAtAnyAngleInBothPolarities(t *testing.T) {
+	testenv.Need(t, Load())
 	for name, spec := range specs {
 		for _, degrees := range []float64{0, 12, 45, 90, 163, 290} {
 			im := codetest.Draw(t, 400, 380, markOf(spec, "PC00001234", 205, 190, degrees))
@@ -69,6 +71,7 @@ func TestReadsAtAnyAngleInBothPolarities(t *testing.T) {
 
 // The second code is found although the first needs no preparation.
 func TestReadsEachDistinctCode(t *testing.T) {
+	testenv.Need(t, Load())
 	for name, spec := range specs {
 		for second, want := range map[string][]string{"PC2": {"PC1", "PC2"}, "PC1": {"PC1"}} {
 			im := codetest.Draw(t, 520, 300, markOf(spec, "PC1", 130, 150, 0), markOf(spec, second, 390, 150, 35))
@@ -80,6 +83,7 @@ func TestReadsEachDistinctCode(t *testing.T) {
 }
 
 func TestReadsBarsOnAnyGround(t *testing.T) {
+	testenv.Need(t, Load())
 	spec := specs["code128"]
 	for _, degrees := range []float64{0, 3, 40, 90} {
 		sin, cos := math.Sincos(degrees * math.Pi / 180)
@@ -105,6 +109,7 @@ func TestReadsBarsOnAnyGround(t *testing.T) {
 
 // codetest's encoder has no ECI, so testdata/symbols.py has drawn these.
 func TestTheSerialFollowsWhatASymbolStates(t *testing.T) {
+	testenv.Need(t, Load())
 	for name, want := range map[string]struct{ serial, detail string }{
 		"datamatrix-iso8859-5": {serial: "СН77"},
 		"datamatrix-big5":      {serial: "許000025"}, // its second byte is a backslash
@@ -143,6 +148,7 @@ func TestTheSerialFollowsWhatASymbolStates(t *testing.T) {
 }
 
 func TestReadsOnlyItsFormat(t *testing.T) {
+	testenv.Need(t, Load())
 	for drawn, of := range specs {
 		im := codetest.Draw(t, 260, 200, markOf(of, "PC1", 130, 100, 0))
 		for name, spec := range specs {
@@ -154,6 +160,7 @@ func TestReadsOnlyItsFormat(t *testing.T) {
 }
 
 func TestKeepsSeparatorsAndBrackets(t *testing.T) {
+	testenv.Need(t, Load())
 	const fields = "0104012345678901" + "10A(21)B\x1d" + "21S7"
 	for _, name := range []string{"datamatrix", "code128"} {
 		for text, gs1 := range map[string]bool{"\x1d" + fields: true, fields: false} {
@@ -167,6 +174,7 @@ func TestKeepsSeparatorsAndBrackets(t *testing.T) {
 }
 
 func TestReadsOnlyWithinASubImage(t *testing.T) {
+	testenv.Need(t, Load())
 	for name, spec := range specs {
 		im := codetest.Draw(t, 500, 220, markOf(spec, "PC1", 120, 110, 0), markOf(spec, "PC2", 375, 115, 20))
 		before := slices.Clone(im.Pix)
@@ -181,6 +189,7 @@ func TestReadsOnlyWithinASubImage(t *testing.T) {
 }
 
 func TestSmallImagesHaveNoCode(t *testing.T) {
+	testenv.Need(t, Load())
 	for name, spec := range specs {
 		for _, size := range []image.Point{{0, 0}, {1, 300}, {8, 8}, {9, 300}, {300, 21}} {
 			if got := texts(t, codetest.Draw(t, size.X, size.Y), spec); got != nil {

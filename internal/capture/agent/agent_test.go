@@ -13,15 +13,11 @@ import (
 	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
 )
 
-func slow(t *testing.T) {
+func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	t.Parallel()
-}
-
-func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
-	slow(t)
 	s := newAgentFixture(t)
 	s.writeImage("a/1.png")
 	s.writeImage("b/1.png")
@@ -57,7 +53,10 @@ func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 }
 
 func TestStatusReportsFolderOutage(t *testing.T) {
-	slow(t)
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
 	s := newAgentFixture(t)
 	s.start("a: {recipe: a, watch: {dir: a}}")
 	s.await("away", func() bool { return s.camera("a").State == camera.Away })
@@ -70,7 +69,7 @@ func TestStatusReportsFolderOutage(t *testing.T) {
 
 // offline starts a camera while the node is away, and takes images until three have their fallback.
 func offline(t *testing.T) (s *agentFixture, entry string) {
-	slow(t)
+	t.Parallel()
 	s = newAgentFixture(t)
 	s.nodeAway.Store(true)
 	entry = "top: {recipe: old, budget: 1ms, keep_frames: 2, genicam: {trigger: software, device: " +
@@ -87,6 +86,9 @@ func offline(t *testing.T) (s *agentFixture, entry string) {
 }
 
 func TestReloadDuringAnOutageLosesNoRecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	s, entry := offline(t)
 	old, _ := s.findRunner("top")
 	s.configure(strings.Replace(entry, "old", "new", 1))
@@ -115,7 +117,10 @@ func TestStopDuringAnOutageIsAnError(t *testing.T) {
 }
 
 func TestLineScanYieldsLabelledParts(t *testing.T) {
-	slow(t)
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
 	cam := gvtest.Start(t, gvtest.Config{
 		LineScan: true,
 		Frames: func(n int) (gvtest.Frame, bool) {
@@ -133,7 +138,10 @@ func TestLineScanYieldsLabelledParts(t *testing.T) {
 }
 
 func TestCheckReportsFailures(t *testing.T) {
-	slow(t)
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
 	s := newAgentFixture(t)
 	device := func(cfg gvtest.Config) string { return "device: " + gvtest.Start(t, cfg).Address() }
 	lossy := gvtest.Config{Frames: func(int) (gvtest.Frame, bool) {

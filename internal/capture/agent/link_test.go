@@ -74,7 +74,10 @@ func largestPreview() *assayv1.AgentCommand {
 }
 
 func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
-	slow(t)
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
 	device := gvtest.Start(t, gvtest.Config{})
 	device.Set("GainAuto", 1)
 	s := newAgentFixture(t)
@@ -202,7 +205,10 @@ func replyIsStalled() bool {
 }
 
 func TestFramesDoNotWaitForPreviews(t *testing.T) {
-	slow(t)
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
 	s := newAgentFixture(t)
 	s.start("top: {recipe: r, watch: {dir: top, poll: 10ms}}")
 	c := s.console()

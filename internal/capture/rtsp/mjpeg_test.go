@@ -30,7 +30,7 @@ func cjpeg(t testing.TB, n, width, height int, options ...string) []byte {
 	cmd.Stdin = bytes.NewReader(append(fmt.Appendf(nil, "P6 %d %d 255\n", width, height), pixels...))
 	file, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("cjpeg (`scripts/setup.sh tests` installs it): %v", err)
+		t.Fatalf("cjpeg (`scripts/setup.sh check` installs it): %v", err)
 	}
 	return file
 }

@@ -1,17 +1,18 @@
-// Package childnode runs assayd as a child process, for the demos, for trying an imported model, and for tests
-// of the command line.
+// Package childnode runs assayd as a child process. It is the launcher of all Go code: the demos, the trial of an
+// imported model, the tests and the benchmarks.
 package childnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -20,10 +21,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/assay-vision/assay/internal/addressfile"
+	"github.com/assay-vision/assay/internal/cli"
 	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-
-	"github.com/assay-vision/assay/internal/cli"
 )
 
 const (
@@ -36,15 +37,44 @@ const (
 	reportInterval = 15 * time.Second
 )
 
-// errEnded comes with the node's log.
-var errEnded = errors.New("the node ended")
+// Config says how an assayd is started.
+type Config struct {
+	// Program is the path of assayd.
+	Program string
+	// Settings are key=value pairs, as for --set. A later pair overrides an earlier one with the same key. They must
+	// include node.data_dir. The node binds port 0 on loopback, unless they state other addresses.
+	Settings []string
+	// Env is added to the environment of this program.
+	Env []string
+	// Log receives the node's standard error. If it is nil, Node.Log collects it.
+	Log io.Writer
+	// Attributes replace the default ones, with which the node is drained when this program ends in any way.
+	Attributes *syscall.SysProcAttr
+}
 
-// Node is an assayd that this program started. It ends with this program, however that ends.
+func (c Config) allSettings() []string {
+	return append([]string{"listen.grpc=127.0.0.1:0", "listen.http=127.0.0.1:0"}, c.Settings...)
+}
+
+// setting returns the value that the node gets for a key, or "" if the key is not set.
+func (c Config) setting(key string) (value string) {
+	for _, setting := range c.allSettings() {
+		if rest, found := strings.CutPrefix(setting, key+"="); found {
+			value = rest
+		}
+	}
+	return value
+}
+
+// Node is an assayd that this program started.
 type Node struct {
-	cmd        *exec.Cmd
-	log        *nodeLog
-	done       chan struct{}
-	GRPC, HTTP string
+	*Process
+	// Addresses are those of the settings at first. WaitListening replaces them by the ones that the node has bound.
+	addressfile.Addresses
+	// Log is what the node has logged in all its starts, unless Config.Log receives it.
+	Log Output
+
+	config Config
 }
 
 // Program returns the path of the assayd beside this program.
@@ -64,79 +94,77 @@ func Start(ctx context.Context, program, dir string, progress func(string), sett
 	}
 	if err := n.WaitReady(ctx, progress); err != nil {
 		n.Stop()
-		if !errors.Is(err, errEnded) {
-			err = fmt.Errorf("%w\n%s", err, n.log)
+		if !errors.Is(err, ErrEnded) { // which has the log already
+			err = fmt.Errorf("%w\n%s", err, &n.Log)
 		}
 		return nil, err
 	}
 	return n, nil
 }
 
-// Launch starts an assayd, and returns when it listens. It binds port 0 unless settings, which are key=value pairs, say
-// otherwise.
+// Launch starts an assayd whose data and recipes are in dir, and returns when it listens. See Config.Settings.
 func Launch(ctx context.Context, program, dir string, settings ...string) (*Node, error) {
 	if _, err := os.Stat(program); err != nil {
 		return nil, fmt.Errorf("there is no assayd: run 'make build' first: %w", err)
-	}
-	n := &Node{
-		cmd:  exec.Command(program),
-		log:  newNodeLog(),
-		done: make(chan struct{}),
 	}
 	defaults := []string{
 		"node.name=demo",
 		"node.data_dir=" + filepath.Join(dir, "data"),
 		"recipes.dir=" + filepath.Join(dir, "recipes"),
-		"listen.grpc=127.0.0.1:0",
-		"listen.http=127.0.0.1:0",
-		// The addresses are read from the log, whatever the environment says about it.
-		"log.level=info",
-		"log.format=text",
 	}
-	for _, s := range slices.Concat(defaults, settings) {
-		n.cmd.Args = append(n.cmd.Args, "--set", s)
+	n, err := Spawn(Config{Program: program, Settings: append(defaults, settings...)})
+	if err != nil {
+		return nil, err
 	}
-	n.cmd.Stderr = n.log
-	n.cmd.SysProcAttr = childAttributes()
-	if err := n.start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", program, err)
-	}
-	select {
-	case bound := <-n.log.bound:
-		n.GRPC = bound.grpc
-		n.HTTP = bound.http
-		return n, nil
-	case <-n.done:
-		return nil, n.endedError()
-	case <-time.After(readyTimeout):
-		n.Kill()
-		return nil, fmt.Errorf("the node does not listen after %v:\n%s", readyTimeout, n.log)
-	case <-ctx.Done():
+	if err := n.WaitListening(ctx); err != nil {
 		n.Stop()
-		return nil, ctx.Err()
+		return nil, fmt.Errorf("%w\n%s", err, &n.Log)
 	}
+	return n, nil
 }
 
-func (n *Node) endedError() error {
-	return fmt.Errorf("%w with %v:\n%s", errEnded, n.cmd.ProcessState, n.log)
+// Spawn starts an assayd, and does not wait for it.
+func Spawn(config Config) (*Node, error) {
+	n := &Node{config: config}
+	n.GRPC = config.setting("listen.grpc")
+	n.HTTP = config.setting("listen.http")
+	n.Cluster = config.setting("listen.cluster")
+	if err := n.Restart(); err != nil {
+		return nil, err
+	}
+	return n, nil
 }
 
-// start runs the program from a locked thread, because Pdeathsig fires when the starting thread exits.
-func (n *Node) start() error {
-	started := make(chan error, 1)
-	cmd := n.cmd
-	done := n.done
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		started <- err
-		if err == nil {
-			_ = cmd.Wait()
-			close(done)
-		}
-	}()
-	return <-started
+// Restart starts a node that has ended again, with the same settings and data, and does not wait for it. Its clients
+// find it again only if it was started with FixedPorts.
+func (n *Node) Restart() error {
+	c := n.config
+	if err := addressfile.Remove(c.setting("node.data_dir")); err != nil {
+		return err
+	}
+	cmd := exec.Command(c.Program)
+	for _, setting := range c.allSettings() {
+		cmd.Args = append(cmd.Args, "--set", setting)
+	}
+	cmd.Env = append(os.Environ(), c.Env...)
+	cmd.Stderr = cmp.Or[io.Writer](c.Log, &n.Log)
+	cmd.SysProcAttr = cmp.Or(c.Attributes, childAttributes())
+	process, err := StartProcess(cmd)
+	if err == nil {
+		n.Process = process
+	}
+	return err
+}
+
+// WaitListening waits until the node listens, and updates its addresses.
+func (n *Node) WaitListening(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	bound, err := n.Process.WaitListening(ctx, n.config.setting("node.data_dir"), n.Addresses)
+	if err == nil {
+		n.Addresses = bound
+	}
+	return err
 }
 
 // Dial connects to the node, which runs on this machine and needs no credential.
@@ -173,8 +201,8 @@ func (n *Node) WaitReady(ctx context.Context, progress func(string)) error {
 			reportedAt = time.Now()
 		}
 		select {
-		case <-n.done:
-			return n.endedError()
+		case <-n.Exited():
+			return fmt.Errorf("%w with %v:\n%s", ErrEnded, n.State(), &n.Log)
 		case <-deadline:
 			return fmt.Errorf("the node is not ready after %v: %s", readyTimeout, why)
 		case <-ctx.Done():
@@ -198,35 +226,6 @@ func readiness(ctx context.Context, conn *grpc.ClientConn) (reasons []string, wa
 		return nil, false, err
 	}
 	return status.GetReasons(), slices.ContainsFunc(list.GetRecipes(), (*assayv1.Recipe).GetLoading), nil
-}
-
-// Kill sends SIGKILL and waits for the node to exit.
-func (n *Node) Kill() {
-	_ = n.cmd.Process.Kill()
-	<-n.done
-}
-
-// Restart starts a node that has ended with the same settings and data. It must have been launched with FixedPorts.
-func (n *Node) Restart() error {
-	old := n.cmd
-	n.cmd = exec.Command(old.Path, old.Args[1:]...)
-	n.done = make(chan struct{})
-	n.cmd.Stderr = old.Stderr
-	n.cmd.SysProcAttr = old.SysProcAttr
-	if err := n.start(); err != nil {
-		return fmt.Errorf("start %s again: %w", old.Path, err)
-	}
-	return nil
-}
-
-// Stop drains the node, and kills it if that takes more than a minute.
-func (n *Node) Stop() {
-	_ = n.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-n.done:
-	case <-time.After(drainTimeout):
-		n.Kill()
-	}
 }
 
 // FixedPorts returns the settings for a node that will be restarted. Its clients must find it at the same addresses,

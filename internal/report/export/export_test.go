@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,26 +112,6 @@ func TestParquetIsStreamedAndAFailureLeavesNoFooter(t *testing.T) {
 	}
 	if !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 || bytes.HasSuffix(data, []byte("PAR1")) {
 		t.Errorf("got %v and %d bytes, want the error and no footer", err, len(data))
-	}
-}
-
-// BenchmarkParquetMemory fails if the live heap grows with the number of rows.
-func BenchmarkParquetMemory(b *testing.B) {
-	for b.Loop() {
-		heap := map[int]int64{}
-		_, err := exportUntilFailure(b, 8, func(group int, _ *os.File) {
-			var m runtime.MemStats
-			runtime.GC()
-			runtime.GC() // empties sync.Pools
-			runtime.ReadMemStats(&m)
-			heap[group] = int64(m.HeapAlloc)
-		})
-		if !errors.Is(err, inspection.ErrNotReady) {
-			b.Fatalf("got %v, want the store's error", err)
-		}
-		if heap[8]-heap[2] > 2<<20 {
-			b.Errorf("memory grows with the rows; live bytes by row group: %v", heap)
-		}
 	}
 }
 

@@ -63,7 +63,7 @@ func (s *Server) StartPooler(ctx context.Context, mode string) (*Pooler, error) 
 	var log bytes.Buffer
 	p.cmd.Stderr = &log
 	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start PgBouncer: %w: run `scripts/setup.sh tests`", err)
+		return nil, fmt.Errorf("start PgBouncer: %w: run `scripts/setup.sh check`", err)
 	}
 	go func() {
 		defer close(p.exited)

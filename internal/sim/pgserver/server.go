@@ -69,7 +69,7 @@ func (s *Server) Promote(ctx context.Context) error {
 
 // start copies the data of primary, or with nil begins without any.
 func (s *Server) start(ctx context.Context, primary *Server) (_ *Server, err error) {
-	if s.bin, err = findPrograms(); err != nil {
+	if s.bin, err = FindPrograms(); err != nil {
 		return nil, err
 	}
 	if s.dir, err = os.MkdirTemp("", "assay-postgres-"); err != nil {
@@ -84,7 +84,8 @@ func (s *Server) start(ctx context.Context, primary *Server) (_ *Server, err err
 	return s, nil
 }
 
-func findPrograms() (string, error) {
+// FindPrograms returns the folder of PostgreSQL's programs. The error says how to install them.
+func FindPrograms() (string, error) {
 	if found, _ := filepath.Glob("/usr/lib/postgresql/[1-9][0-9]/bin/initdb"); len(found) > 0 {
 		return filepath.Dir(found[len(found)-1]), nil
 	}

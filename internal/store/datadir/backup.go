@@ -16,11 +16,11 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
-
 	_ "modernc.org/sqlite" // the driver for CopyDatabase
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/addressfile"
 )
 
 // lostAndFound is in the root of a file system that is otherwise empty.
@@ -207,6 +207,7 @@ func isExcluded(name string) bool {
 	excluded := []string{
 		formatFile,
 		lockFile,
+		addressfile.Name,
 		ReserveFile,
 		RestoredDir,
 		lostAndFound,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // noTimeouts lifts the time limits that a test on a busy machine would exceed. A later parameter overrides them.
@@ -21,29 +22,55 @@ var (
 	shared   = sync.OnceValues(func() (*pgserver.Server, error) {
 		return pgserver.Start(context.Background(), settings...)
 	})
-	schemas atomic.Int64
+	databases atomic.Int64
 )
 
-// Database returns an empty database for the store. It is a schema on a server that all tests of the process share,
-// so advisory locks and notification channels are shared too.
+// Database returns a database that has the store's schema and no data. It is a copy of a template, which takes a
+// fraction of the time of a migration. It is on a server that all tests of the process share, and is dropped with the
+// test.
 func Database(t testing.TB) postgres.Config {
 	t.Helper()
-	skipIfShort(t)
+	needPostgreSQL(t)
+	if err := createTemplate(); err != nil {
+		t.Fatal(err)
+	}
+	return copyOf(t, migratedTemplate, newIdentity)
+}
+
+// EmptyDatabase is Database without any table, for the tests of migrations.
+func EmptyDatabase(t testing.TB) postgres.Config {
+	t.Helper()
+	needPostgreSQL(t)
+	return copyOf(t, "template0", "")
+}
+
+// copyOf copies a template on the shared server, and runs SQL in the copy.
+func copyOf(t testing.TB, template, prepare string) postgres.Config {
+	t.Helper()
 	s, err := shared()
 	if err != nil {
 		t.Fatal(err)
 	}
-	name := fmt.Sprint("test", schemas.Add(1))
-	if err := s.Exec(t.Context(), "postgres", "CREATE SCHEMA "+name); err != nil {
-		t.Fatal(err)
+	run := func(database, sql string) {
+		if err := s.Exec(context.Background(), database, sql); err != nil {
+			t.Fatalf("%s: %v", sql, err)
+		}
 	}
-	return postgres.Config{URL: s.URL("postgres") + noTimeouts + "&search_path=" + name, PasswordFile: s.PasswordFile()}
+	name := fmt.Sprint("test", databases.Add(1))
+	run("postgres", "CREATE DATABASE "+name+" TEMPLATE "+template)
+	t.Cleanup(func() { run("postgres", "DROP DATABASE "+name+" WITH (FORCE)") })
+	run(name, prepare)
+	return configOf(s, name)
+}
+
+func configOf(s *pgserver.Server, database string) postgres.Config {
+	return postgres.Config{URL: s.URL(database) + noTimeouts, PasswordFile: s.PasswordFile()}
 }
 
 // Server returns a server that the test may kill, and its empty database. It is closed with the test.
 func Server(t testing.TB) (*pgserver.Server, postgres.Config) {
 	t.Helper()
-	skipIfShort(t)
+	needPostgreSQL(t)
 	s, err := pgserver.Start(t.Context(), settings...)
 	if err != nil {
 		t.Fatal(err)
@@ -53,12 +80,14 @@ func Server(t testing.TB) (*pgserver.Server, postgres.Config) {
 			t.Errorf("close PostgreSQL: %v", err)
 		}
 	})
-	return s, postgres.Config{URL: s.URL("postgres") + noTimeouts, PasswordFile: s.PasswordFile()}
+	return s, configOf(s, "postgres")
 }
 
-func skipIfShort(t testing.TB) {
+func needPostgreSQL(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs PostgreSQL")
 	}
+	_, missing := pgserver.FindPrograms()
+	testenv.Need(t, missing)
 }

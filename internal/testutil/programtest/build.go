@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // Failpoints is the build tag that lets ASSAY_FAILPOINT inject faults. No shipped program has it.
@@ -23,25 +25,27 @@ var builds sync.Map
 // Program returns the path of the program in a package such as "cmd/assayd". See Build.
 func Program(t testing.TB, pkg string, tags ...string) string {
 	t.Helper()
-	dir, err := Build(pkg, tags...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Join(dir, path.Base(pkg))
+	return filepath.Join(Build(t, pkg, tags...), path.Base(pkg))
 }
 
 // Build builds the programs that match a pattern such as "cmd/...", with OpenCV and any further tags, and returns their
 // directory. The tests of all packages share it and must not change it. Go links a program again only if its sources
-// have changed.
-func Build(pattern string, tags ...string) (dir string, err error) {
+// have changed. The test cache does not see those sources, so Build disables it.
+func Build(t testing.TB, pattern string, tags ...string) (dir string) {
+	t.Helper()
+	testenv.DisableCache(t)
 	once, _ := builds.LoadOrStore(fmt.Sprint(pattern, tags), sync.OnceValues(func() (string, error) {
 		return build(pattern, tags)
 	}))
-	return once.(func() (string, error))()
+	dir, err := once.(func() (string, error))()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 func build(pattern string, tags []string) (string, error) {
-	root := Root()
+	root := testenv.Root()
 	dir := filepath.Join(root, "build", strings.Join(append([]string{"test-programs"}, tags...), "-"))
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return "", err

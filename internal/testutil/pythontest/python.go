@@ -4,6 +4,7 @@ package pythontest
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/internal/testutil/programtest"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // Command is a run of Python, in which the client can be imported as it stands in the checkout. args are Python's own.
@@ -38,7 +39,7 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 			append([]string{"-m", "pip", "install", "--no-compile", "--target", fresh},
 				strings.Fields(requirement)...)...)
 		if err != nil && strings.Contains(said, "connection broken by") {
-			skip(t, "PyPI cannot be reached: "+requirement+" is missing\n"+said)
+			testenv.Need(t, fmt.Errorf("PyPI cannot be reached: %s is missing\n%s", requirement, said))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -51,15 +52,16 @@ func CommandWith(ctx context.Context, t testing.TB, requirement string, args ...
 }
 
 // Source is the client's folder.
-func Source() string { return filepath.Join(programtest.Root(), "clients", "python") }
+func Source() string { return filepath.Join(testenv.Root(), "clients", "python") }
 
 // python returns the Python of a virtual environment into which the client was installed, made once and kept in .tools.
 // The test is skipped where there is no Python, or where none can be had because this machine is offline; not so in CI.
 func python(ctx context.Context, t testing.TB) string {
 	t.Helper()
+	testenv.DisableCache(t) // it does not see the files that Python reads
 	system, err := exec.LookPath("python3")
 	if err != nil {
-		skip(t, "there is no python3: the Python client is not tested")
+		testenv.Need(t, errors.New("there is no python3: install python3-venv to test the Python client"))
 	}
 	project, err := os.ReadFile(filepath.Join(Source(), "pyproject.toml"))
 	if err != nil {
@@ -69,7 +71,7 @@ func python(ctx context.Context, t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tools := filepath.Join(programtest.Root(), ".tools", "camera-client")
+	tools := filepath.Join(testenv.Root(), ".tools", "camera-client")
 	home := filepath.Join(tools, fmt.Sprintf("%x", sha256.Sum256([]byte(string(project)+version)))[:16])
 	program := filepath.Join(home, "bin", "python")
 	if exec.Command(program, "-c", "import grpc, google.protobuf").Run() == nil {
@@ -94,7 +96,7 @@ func python(ctx context.Context, t testing.TB) string {
 	}
 	said, err := run(ctx, t, filepath.Join(fresh, "bin", "python"), "-m", "pip", "install", "--prefer-binary", source)
 	if err != nil && strings.Contains(said, "connection broken by") {
-		skip(t, "PyPI cannot be reached: the Python client is not tested\n"+said)
+		testenv.Need(t, fmt.Errorf("PyPI cannot be reached: the Python client is not tested\n%s", said))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -105,14 +107,6 @@ func python(ctx context.Context, t testing.TB) string {
 		}
 	}
 	return program
-}
-
-func skip(t testing.TB, why string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
 }
 
 // run runs a program to its end and returns what it printed.

@@ -248,7 +248,7 @@ func TestEvalMeasuresAveragePrecisionOfACOCOSet(t *testing.T) {
 
 func TestEvalRejectsUnknownClassesBeforeSending(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	set := filepath.Join(t.TempDir(), "set.json")
 	text := `{"images": [{"id": 1, "file_name": "missing.png", "width": 9, "height": 9}],
 "categories": [{"id": 1, "name": "teapot"}],

@@ -14,7 +14,7 @@ import (
 // camera sent.
 func TestResultsWritesOriginalImagesOfFalseCalls(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	demo := testutil.Series(t, synthetic.SetDemo)
 	dir := t.TempDir()
 	sent := map[string][]byte{}
@@ -33,10 +33,10 @@ func TestResultsWritesOriginalImagesOfFalseCalls(t *testing.T) {
 		testutil.WriteFile(t, filepath.Join(dir, serial+".jpg"), sent[serial])
 	}
 	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), frames)
-	n.MustAssay("stream", "-r", "demo-board", dir)
+	n.MustAssay("stream", "--line", n.Line, "-r", "demo-board", dir)
 	results := n.Results()
 	list, err := results.ListResults(t.Context(),
-		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Serial: "B"}})
+		&assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{Line: n.Line, Serial: "B"}})
 	if err != nil || len(list.GetResults()) != 1 {
 		t.Fatalf("%d results, %v; want 1", len(list.GetResults()), err)
 	}
@@ -52,7 +52,7 @@ func TestResultsWritesOriginalImagesOfFalseCalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := filepath.Join(t.TempDir(), "good")
-	out := n.MustAssay("results", "--recipe", "demo-board", "--false-calls", good)
+	out := n.MustAssay("results", "--line", n.Line, "--recipe", "demo-board", "--false-calls", good)
 	testutil.WantText(t, out, "1 false calls", "teach")
 	files, err := os.ReadDir(good)
 	if err != nil || len(files) != 1 {

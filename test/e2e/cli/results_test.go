@@ -28,12 +28,14 @@ func boardFolder(t *testing.T, n int) string {
 
 func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	dir := boardFolder(t, 2)
 	send := []string{
 		"--addr",
 		n.GRPCAddr(),
 		"stream",
+		"--line",
+		n.Line,
 		"-r",
 		"demo-board",
 		"--view",
@@ -58,7 +60,7 @@ func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 
 	for _, columns := range []int{80, 120} {
 		out, errs, status = testutil.AssayWithEnv(t, []string{fmt.Sprintf("COLUMNS=%d", columns)}, "--addr",
-			n.GRPCAddr(), "results")
+			n.GRPCAddr(), "results", "--line", n.Line)
 		if status != 0 {
 			t.Fatalf("results: exit status %d\n%s", status, errs)
 		}
@@ -73,13 +75,13 @@ func TestUnjudgedFramesShowTheirReason(t *testing.T) {
 
 func TestResultsPagesByToken(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
-	n.MustAssay("stream", "-q", "-r", "demo-board", "--boards", "3")
+	n := testutil.SharedDemoNode(t)
+	n.MustAssay("stream", "--line", n.Line, "-q", "-r", "demo-board", "--boards", "3")
 	seen := map[string]bool{}
 	cursor, pages := "", 0
 	for pages < 5 {
 		pages++
-		out := n.MustAssay("--json", "results", "--limit", "2", "--page-token", cursor)
+		out := n.MustAssay("--json", "results", "--line", n.Line, "--limit", "2", "--page-token", cursor)
 		cursor = ""
 		for line := range strings.Lines(out) {
 			var l struct {
@@ -105,9 +107,9 @@ func TestResultsPagesByToken(t *testing.T) {
 
 func TestStreamReportsAnUnknownRecipe(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	dir := boardFolder(t, 1)
-	_, errs, status := n.Assay("stream", "-r", "no-such", dir)
+	_, errs, status := n.Assay("stream", "--line", n.Line, "-r", "no-such", dir)
 	if status != 1 {
 		t.Errorf("exit status %d, want 1", status)
 	}

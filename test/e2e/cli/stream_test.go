@@ -75,21 +75,21 @@ func TestStreamReportsEveryFileOfAFolder(t *testing.T) {
 // Frames without a recipe would be gaps in the record for ever.
 func TestStreamWithoutARecipeWritesNothing(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	for _, command := range []string{"stream", "bench"} {
-		_, errs, status := n.Assay(command, boardFolder(t, 1))
+		_, errs, status := n.Assay(command, "--line", n.Line, boardFolder(t, 1))
 		if status != 2 {
 			t.Errorf("%s: exit status %d, want 2", command, status)
 		}
 		testutil.WantText(t, errs, "--recipe", "demo-board")
 	}
-	out, _, _ := n.Assay("results", "--simulated", "include")
+	out, _, _ := n.Assay("results", "--line", n.Line, "--simulated", "include")
 	testutil.WantText(t, out, "No result matches")
 }
 
 func TestStreamShowsAndRecordsEveryImage(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	dir := t.TempDir()
 	series := testutil.Series(t, synthetic.SetTest)
 	demo := testutil.Series(t, synthetic.SetDemo)
@@ -104,10 +104,10 @@ func TestStreamShowsAndRecordsEveryImage(t *testing.T) {
 	}
 	testutil.WriteFile(t, filepath.Join(dir, "frames.csv"), csv)
 
-	out := n.MustAssay("stream", "-r", "demo-board", dir)
+	out := n.MustAssay("stream", "--line", n.Line, "-r", "demo-board", dir)
 	testutil.WantText(t, out, "S-0", "S-4", "5 frames", "5 judged by the model")
 
-	rows := n.MustAssay("--json", "results", "--lot", "LOT-7", "--ascending")
+	rows := n.MustAssay("--json", "results", "--line", n.Line, "--lot", "LOT-7", "--ascending")
 	lines := strings.Split(strings.TrimSpace(rows), "\n")
 	if len(lines) != 5 {
 		t.Fatalf("%d results of the lot, want 5:\n%s", len(lines), rows)
@@ -131,7 +131,7 @@ func TestStreamShowsAndRecordsEveryImage(t *testing.T) {
 	data, _ := wrong.JPEG(95)
 	other := t.TempDir()
 	testutil.WriteFile(t, filepath.Join(other, "x.jpg"), data)
-	out, errs, status := n.Assay("stream", "-r", "demo-board", "--reference", "nobody", other)
+	out, errs, status := n.Assay("stream", "--line", n.Line, "-r", "demo-board", "--reference", "nobody", other)
 	if status != 3 {
 		t.Errorf("unknown reference: exit status %d, want 3", status)
 	}

@@ -10,11 +10,11 @@ import (
 
 func TestPrintedTimeWorksAsAFilter(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	run := func(args ...string) string {
 		t.Helper()
 		out, errs, status := testutil.AssayWithEnv(t, []string{"TZ=Asia/Kolkata"},
-			append([]string{"--addr", n.GRPCAddr()}, args...)...)
+			append(args, "--addr", n.GRPCAddr(), "--line", n.Line)...)
 		if status != 0 {
 			t.Fatalf("assay %v: exit status %d\n%s%s", args, status, out, errs)
 		}
@@ -34,7 +34,7 @@ func TestPrintedTimeWorksAsAFilter(t *testing.T) {
 			t.Errorf("assay %s --to %s lists the row of that time:\n%s", list, at, before)
 		}
 
-		_, body := n.Get("/v1/" + list + "?from=" + at) // with its plus sign unescaped, as pasted
+		_, body := n.Get("/v1/" + list + "?line=" + n.Line + "&from=" + at) // with its plus sign unescaped, as pasted
 		testutil.WantText(t, body, serial)
 	}
 }

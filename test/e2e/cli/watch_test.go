@@ -14,8 +14,8 @@ import (
 func startWatch(t *testing.T, n *testutil.Node, dir string) *testutil.Process {
 	t.Helper()
 	reference := testutil.RenderBoard(t, n.Series, 0).Reference
-	return testutil.StartProcess(t,
-		n.AssayCommand("stream", "-r", "demo-board", "--reference", reference, "--view", "top", "--watch", dir))
+	return testutil.StartProcess(t, n.AssayCommand("stream", "--line", n.Line,
+		"-r", "demo-board", "--reference", reference, "--view", "top", "--watch", dir))
 }
 
 // interrupt sends SIGINT and returns the exit status.
@@ -35,7 +35,7 @@ func countWaitingImages(t *testing.T, dir string) int {
 // A watched folder is streamed until somebody interrupts, and what is recorded is moved away.
 func TestStreamWatchesAFolder(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	dir := boardFolder(t, 1)
 	w := startWatch(t, n, dir)
 	w.Eventually("the image is moved", func() error {
@@ -51,7 +51,7 @@ func TestStreamWatchesAFolder(t *testing.T) {
 // A line that stood still is no fault.
 func TestWatchInterruptedWithoutImagesSucceeds(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	w := startWatch(t, n, t.TempDir())
 	w.WaitOutput("SERIAL")
 	if status := interrupt(w); status != 0 || w.Stderr.String() != "" {
@@ -62,7 +62,7 @@ func TestWatchInterruptedWithoutImagesSucceeds(t *testing.T) {
 // An interrupt with images in flight, then a restart, gives one result of each part.
 func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartDemoNode(t)
+	n := testutil.SharedDemoNode(t)
 	const parts = 40
 	dir := boardFolder(t, parts)
 	for left, starts := parts, 0; left > 0; starts++ {
@@ -79,7 +79,7 @@ func TestInterruptedWatchRecordsNoPartTwice(t *testing.T) {
 		}
 		left = countWaitingImages(t, dir)
 	}
-	rows, errs, status := n.Assay("--json", "results", "--all")
+	rows, errs, status := n.Assay("--json", "results", "--line", n.Line, "--all")
 	if got := strings.Count(rows, `"serial":"B-`); status != 0 || got != parts {
 		t.Errorf("exit status %d, %d results of %d parts\n%s", status, got, parts, errs)
 	}

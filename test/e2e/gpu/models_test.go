@@ -3,7 +3,6 @@
 package gpu_test
 
 import (
-	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/parts"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
 )
@@ -58,7 +58,7 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 
 func TestYOLOXGivesTheVerdictsOfTheCPU(t *testing.T) {
 	const name = "yolox-nano"
-	data := cmp.Or(os.Getenv("INSPECTION_DATA"), testutil.RepoPath("../shared/data"))
+	data := testenv.DataDir(t)
 	graph, err := os.ReadFile(filepath.Join(data, "models/yolox_nano/yolox_nano_coco80_416.onnx"))
 	if err != nil {
 		t.Skipf("yolox_nano is NOT tested, because its graph is not here: set INSPECTION_DATA (%v)", err)

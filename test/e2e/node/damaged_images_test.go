@@ -80,7 +80,7 @@ func jpegBomb(data []byte) []byte {
 
 func TestDamagedImagesNeverPass(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.SharedNode(t)
 	s := n.NewCamera("cam-1")
 	whole := [2]inspection.Frame{n.GoodBoard(inspection.FormatJPEG), n.BadBoard(inspection.FormatJPEG)}
 	want := [2]inspection.Verdict{n.Judge(s, whole[0]).Verdict, n.Judge(s, whole[1]).Verdict}

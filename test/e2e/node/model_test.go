@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/models/modeltest"
 	"github.com/assay-vision/assay/proto"
@@ -269,10 +270,7 @@ func TestThirdPartyModelsMatchTheirReferenceOutput(t *testing.T) {
 // startWithExampleModel starts a node with an example model and its recipe, laid out as docs/how-to/models.md says.
 func startWithExampleModel(t *testing.T, model string, ref reference) *testutil.Node {
 	t.Helper()
-	root := os.Getenv("INSPECTION_DATA")
-	if root == "" {
-		root = testutil.RepoPath("../shared/data")
-	}
+	root := testenv.DataDir(t)
 	graph, err := os.ReadFile(filepath.Join(root, ref.Graph.Path))
 	if err != nil {
 		t.Skipf("the graph of %s is not here: set INSPECTION_DATA (%v)", model, err)

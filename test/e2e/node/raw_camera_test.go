@@ -25,7 +25,7 @@ func newRawCamera(n *testutil.Node, name, session string) *rawCamera {
 	c := &rawCamera{
 		t:   n.T,
 		rpc: rpc,
-		key: inspection.FrameKey{Line: "line-1", Station: "aoi", Camera: name, Session: session},
+		key: inspection.FrameKey{Line: n.Line, Station: "aoi", Camera: name, Session: session},
 	}
 	hello := &assayv1.Hello{
 		Line:    c.key.Line,

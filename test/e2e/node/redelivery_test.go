@@ -38,7 +38,7 @@ func TestRedeliveryIsAnsweredFromTheRecord(t *testing.T) {
 
 func TestDifferentImageUnderTheSameKeyIsAConflict(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.SharedNode(t)
 	good := n.GoodBoard(inspection.FormatPNG)
 	c := newRawCamera(n, "cam-1", session)
 	if a := c.deliver(good, 1, 1); a.Verdict != inspection.Pass {
@@ -66,7 +66,7 @@ func TestDifferentImageUnderTheSameKeyIsAConflict(t *testing.T) {
 
 func TestPoisonFrameIsKeptWithoutInference(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.SharedNode(t)
 	good := n.GoodBoard(inspection.FormatPNG)
 	c := newRawCamera(n, "cam-1", session)
 	if a := c.deliver(good, 1, 2); a.Verdict != inspection.Pass {
@@ -88,7 +88,7 @@ func TestPoisonFrameIsKeptWithoutInference(t *testing.T) {
 
 func TestAnnouncementsAndDropsAreRecorded(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.SharedNode(t)
 	c := newRawCamera(n, "cam-1", session)
 	if a := c.deliver(n.GoodBoard(inspection.FormatPNG), 1, 1); a.Verdict != inspection.Pass {
 		t.Fatalf("the good board is %v, want PASS", a.Verdict)
@@ -141,7 +141,7 @@ func TestAnnouncementsAndDropsAreRecorded(t *testing.T) {
 
 func TestUnknownRecipeIsRecordedAsUndetermined(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.SharedNode(t)
 	s := n.NewCamera("cam-1")
 	f := n.Board(0, inspection.FormatPNG)
 	f.Recipe = "borads"

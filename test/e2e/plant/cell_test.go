@@ -132,10 +132,10 @@ func (c *cell) ask(node int, s *station, serial string) *assayv1.CheckInterlockR
 	if err != nil {
 		return nil
 	}
-	c.checkPart("the interlock of node "+n.name, answer.GetAllowed(), s, serial, wholePanel)
+	c.checkPart("the interlock of node "+n.Name, answer.GetAllowed(), s, serial, wholePanel)
 	for board, unit := range answer.GetUnits() {
 		if !answer.GetAllowed() {
-			c.checkPart("the interlock of node "+n.name, unit.GetGood(), s, serial, board)
+			c.checkPart("the interlock of node "+n.Name, unit.GetGood(), s, serial, board)
 		}
 	}
 	return answer
@@ -211,7 +211,7 @@ func (c *cell) awaitRecipes() {
 					return got.GetRef().GetName() == r.name && got.GetRef().GetRevision() >= r.number && got.GetReady()
 				})
 				if !isLoaded {
-					return errors.Join(fmt.Errorf("node %s lacks revision %d of %s", n.name, r.number, r.name), err)
+					return errors.Join(fmt.Errorf("node %s lacks revision %d of %s", n.Name, r.number, r.name), err)
 				}
 			}
 			return nil

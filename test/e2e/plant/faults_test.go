@@ -5,20 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 const offlineAnswers = "assay_store_offline_answers_total"
@@ -38,24 +36,19 @@ func (p *plant) kill(n *node) {
 	}
 	p.isSettled = false
 	n.Kill()
-	n.isOff = true
-	n.isFrozen = false
 }
 
 func (p *plant) shutDown(n *node) {
 	if n.runs() {
 		p.isSettled = false
-		n.Process.Signal(syscall.SIGTERM)
-		n.Process.Wait() // with another fault it may report what it could not finish
-		p.kill(n)
+		n.ShutDown()
 	}
 }
 
 func (p *plant) freeze(n *node) {
 	if n.runs() {
 		p.isSettled = false
-		n.Process.Signal(syscall.SIGSTOP)
-		n.isFrozen = true
+		n.Freeze()
 	}
 }
 
@@ -70,16 +63,15 @@ func (p *plant) isolate(n *node) {
 }
 
 func (p *plant) fillDisk(n *node) {
-	if n.disk != nil {
+	if n.Disk != nil {
 		p.isSettled = false
-		n.disk.Fill()
-		n.isFull = true
+		n.FillDisk()
 	}
 }
 
 func (p *plant) killDatabase(*node) {
 	p.isSettled = false
-	testutil.NoError(p.t, p.database.Kill())
+	p.bed.KillDatabase()
 	p.isDatabaseOff = true
 }
 
@@ -95,35 +87,36 @@ func (p *plant) mend(*node) {
 		}
 	}
 	if p.isDatabaseOff {
-		testutil.NoError(p.t, p.database.Restart(p.t.Context()))
+		p.bed.StartDatabase()
 		p.isDatabaseOff = false
 	}
 	p.peers.isCut.Store(false)
 	for _, n := range p.nodes {
 		n.database.isCut.Store(false)
-		if n.isFull {
-			n.disk.Free()
-		}
-		if n.isFrozen {
-			n.Process.Signal(syscall.SIGCONT)
-		}
-		n.isFull = false
-		n.isFrozen = false
+		n.FreeDisk()
+		n.Thaw()
 	}
 	for _, n := range p.nodes {
-		if !n.isOff {
-			continue
+		if n.IsOff() {
+			p.launch(n)
 		}
-		if n.Process != nil {
-			n.earlierLog += n.Log()
-		}
-		p.whileAsking(func() { n.StartProgram(program("assayd")) })
-		n.conn = n.Conn()
-		n.isOff = false
 	}
 }
 
-func (p *plant) backupDir() string { return p.database.DataDir() + "-backup" }
+// launch starts a node, and connects to it afresh, so that no call waits for the backoff of the old connection.
+func (p *plant) launch(n *node) {
+	if n.conn != nil {
+		_ = n.conn.Close()
+	}
+	conn, err := proto.Connect(n.Addr(testbed.GRPCPort), proto.DialOptions()...)
+	testutil.NoError(p.t, err)
+	p.t.Cleanup(func() { _ = conn.Close() })
+	n.isStarting = true
+	n.Launch()
+	p.whileAsking(n.WaitListening)
+	n.conn = conn
+	n.isStarting = false
+}
 
 func (p *plant) backUp(*node) {
 	if p.isDatabaseOff {
@@ -131,11 +124,7 @@ func (p *plant) backUp(*node) {
 	}
 	p.backedUp = time.Now()
 	p.hasReplica = true
-	testutil.NoError(p.t, os.RemoveAll(p.backupDir()))
-	backup := p.database.Command(p.t.Context(), "pg_basebackup", "-D", p.backupDir(), "-c", "fast", "--no-sync")
-	if out, err := backup.CombinedOutput(); err != nil {
-		p.t.Fatalf("back up the database: %v: %s", err, out)
-	}
+	p.bed.BackUpDatabase()
 }
 
 // loseCommits leaves the database off, with the data of the last backup. The guide wants all nodes running for that.
@@ -143,18 +132,16 @@ func (p *plant) loseCommits() {
 	p.mend(nil)
 	p.settle(nil)
 	p.eachCell((*cell).expectRestore)
-	p.killDatabase(nil)
+	p.isSettled = false
+	p.isDatabaseOff = true
 	p.hasReplica = false
-	testutil.NoError(p.t, os.RemoveAll(p.database.DataDir()))
-	testutil.MustRun(p.t, exec.Command("cp", "-a", p.backupDir(), p.database.DataDir()))
+	p.bed.RestoreDatabase()
 }
 
 func (p *plant) restore(n *node) {
 	p.loseCommits()
 	p.mend(nil)
-	p.whileAsking(func() {
-		testutil.MustRun(p.t, exec.Command(program("assayd"), "--config", n.ConfigFile(), "record", "accept"))
-	})
+	p.whileAsking(n.AcceptDatabase)
 }
 
 // failOver differs from restore in that nobody tells the nodes. Only the present primary's backup is a replica of it.
@@ -164,9 +151,9 @@ func (p *plant) failOver(n *node) {
 		return
 	}
 	p.loseCommits()
-	testutil.NoError(p.t, os.WriteFile(filepath.Join(p.database.DataDir(), "standby.signal"), nil, 0o600))
+	p.bed.MakeDatabaseStandby()
 	p.mend(nil)
-	p.whileAsking(func() { testutil.NoError(p.t, p.database.Promote(p.t.Context())) })
+	p.whileAsking(func() { testutil.NoError(p.t, p.bed.Database.Promote(p.t.Context())) })
 }
 
 // settle waits until each node acts as its faults demand.
@@ -182,7 +169,7 @@ func (p *plant) settle(*node) {
 			switch {
 			case p.isHealthy(n):
 				p.await(-1, "a node without a fault recovers", func() error { return p.checkRecovered(n) })
-				n.offlineAnswers = n.Metric(offlineAnswers)
+				n.offlineAnswers = p.metric(n, offlineAnswers)
 			case p.isCutOff(n):
 				p.awaitRefusal(n)
 			}
@@ -205,17 +192,17 @@ func (p *plant) checkRecovered(n *node) error {
 	}
 	for _, warning := range list.GetWarnings() {
 		ofOthers := slices.ContainsFunc(p.nodes, func(other *node) bool {
-			return !p.isHealthy(other) && regexp.MustCompile(`node `+other.name+`\b`).MatchString(warning)
+			return !p.isHealthy(other) && regexp.MustCompile(`node `+other.Name+`\b`).MatchString(warning)
 		})
 		if unshipped.MatchString(warning) && !ofOthers {
-			return fmt.Errorf("node %s warns: %s", n.name, warning)
+			return fmt.Errorf("node %s warns: %s", n.Name, warning)
 		}
 	}
 	if p.hasNoFault() && len(list.GetMembers()) < nodeCount {
-		return fmt.Errorf("node %s knows %d members", n.name, len(list.GetMembers()))
+		return fmt.Errorf("node %s knows %d members", n.Name, len(list.GetMembers()))
 	}
-	if n.Metric("assay_store_journal_backlog") > 0 {
-		return errors.New("node " + n.name + " has not shipped its journal")
+	if p.metric(n, "assay_store_journal_backlog") > 0 {
+		return errors.New("node " + n.Name + " has not shipped its journal")
 	}
 	return nil
 }
@@ -225,7 +212,7 @@ func (p *plant) awaitRefusal(n *node) {
 	for began := time.Now(); time.Since(began) < *patience/4 && syncutil.Sleep(p.ctx, 100*time.Millisecond); {
 		// A status that began before the node knew of its loss waits for the database.
 		ctx, cancel := context.WithTimeout(p.ctx, time.Second)
-		answer, _ := testutil.Request(ctx, http.MethodGet, "http://"+n.HTTPAddr()+"/readyz", nil, "")
+		answer, _ := testutil.Request(ctx, http.MethodGet, "http://"+n.Addr(testbed.HTTPPort)+"/readyz", nil, "")
 		if cancel(); strings.Contains(answer.Body, "while another node has it") {
 			return
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/hermes"
 	"github.com/assay-vision/assay/internal/sim/hermessim"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // hop is `assay hermes hop` with the machines on both sides. A person takes each board out after its offer.
@@ -43,7 +44,7 @@ func (c *cell) startHop() *hop {
 	addr := testutil.PrivateAddr(t)
 	process := testutil.StartProcess(t, exec.Command(program("assay"), "hermes", "hop",
 		"--line", s.line, "--station", s.name, "--upstream", listener.Addr().String(), "--listen", addr,
-		"--allow", "127.0.0.0/8", "--trigger", agent.URL, "--resume", "0", "--addr", c.plant.nodes[c.home].Addr()))
+		"--allow", "127.0.0.0/8", "--trigger", agent.URL, "--resume", "0", "--addr", c.plant.nodes[c.home].Addr(testbed.GRPCPort)))
 
 	var downstream net.Conn
 	process.Eventually("the hop listens", func() error {

@@ -3,6 +3,7 @@ package plant
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,46 +17,45 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 // Each node has a loopback address of its own, so its ports can be fixed.
 const (
-	grpcPort     = ":14000"
-	httpPort     = ":14001"
-	gossipPort   = ":14002"
-	databasePort = ":14003" // of its link
+	firstPort    = 14000
+	databasePort = testbed.SparePort // of its link
 	firstPLCPort = 14010
 )
 
-func nodeName(i int) string { return string(rune('a' + i)) }
-
-// node is an assayd process with its faults.
+// node is a node of the testbed, with its links to the database and to the other nodes.
 type node struct {
-	*testutil.Node
-	name       string
-	host       string
+	*testbed.Node
 	advertised string // the host under which other nodes reach it, through plant.peers
 	conn       *grpc.ClientConn
 	database   link
-	disk       *testutil.SmallDisk // nil without root
-	earlierLog string
 
-	isOff, isFrozen, isFull bool
-	offlineAnswers          int // its counter when the plant last settled
+	isStarting     bool // it has a process, which does not listen yet
+	offlineAnswers int  // its counter when the plant last settled
 }
 
-func (n *node) runs() bool { return !n.isOff && !n.isFrozen }
+func (n *node) runs() bool { return n.IsRunning() && !n.isStarting }
+
+// advertisedAddr returns the address under which other nodes reach one of the node's ports.
+func (n *node) advertisedAddr(port int) string { return fmt.Sprint(n.advertised, ":", firstPort+port) }
+
+func (p *plant) metric(n *node, series string) int {
+	return testutil.Metric(p.t, n.Addr(testbed.HTTPPort), series)
+}
 
 // plant is the cluster with its cells. Its state changes only while no cell works.
 type plant struct {
-	t        *testing.T
-	database *pgserver.Server
-	nodes    []*node
-	peers    link
-	cells    []*cell
-	trace    testutil.Buffer
+	t     *testing.T
+	bed   *testbed.Testbed
+	nodes []*node
+	peers link
+	cells []*cell
+	trace testutil.Buffer
 
 	ctx    context.Context // ends with the scenario
 	cancel context.CancelFunc
@@ -87,6 +87,11 @@ func play(t *testing.T, s scenario, logs string) *failure {
 	p := &plant{t: t}
 	p.ctx, p.cancel = context.WithCancel(t.Context())
 	defer p.cancel()
+	defer func() { // also after t.Fatal
+		if p.first.Load() != nil || t.Failed() || *keepLogs {
+			p.saveLogs(logs)
+		}
+	}()
 	p.start(s.cells)
 	for p.step < len(s.operations) && p.ctx.Err() == nil {
 		first := p.step
@@ -102,26 +107,31 @@ func play(t *testing.T, s scenario, logs string) *failure {
 	}
 	p.eachCell(func(c *cell) { c.audit(c.runs) })
 	totals.operations.Add(int64(p.step))
-	f := p.first.Load()
-	if f != nil || *keepLogs {
-		p.saveLogs(logs)
-	}
-	return f
+	return p.first.Load()
 }
 
 func (p *plant) start(cells []layout) {
-	var err error
-	p.database, err = pgserver.Start(p.ctx, "fsync=off") // its machine never loses power
-	testutil.NoError(p.t, err)
-	p.t.Cleanup(func() { testutil.NoError(p.t, p.database.Close()) })
 	models := p.t.TempDir()
 	tiny := os.DirFS(testutil.RepoPath("benchmarks", "models", "tiny"))
 	testutil.NoError(p.t, os.CopyFS(filepath.Join(models, "tiny"), tiny))
+	p.bed = testbed.New(p.t.Context(), testbed.Config{
+		Assayd:  program("assayd"),
+		Models:  models,
+		Dir:     testutil.ShortTempDir(p.t),
+		Address: func(int) (string, int) { return testutil.LoopbackHost(p.t), firstPort },
+		Log:     slog.New(slog.NewTextHandler(&p.trace, nil)),
+		Fail: func(err error) {
+			p.cancel()
+			p.t.Fatal(err)
+		},
+	})
+	p.t.Cleanup(p.bed.Close)
+	p.bed.CreateDatabase("fsync=off") // its machine never loses power
 	for i, l := range cells {
 		p.cells = append(p.cells, newCell(p, i, l))
 	}
-	for i := range nodeCount {
-		p.nodes = append(p.nodes, p.newNode(nodeName(i), models))
+	for _, n := range p.bed.Nodes {
+		p.nodes = append(p.nodes, p.adopt(n))
 	}
 	p.mend(nil)
 	p.eachCell((*cell).setUp)
@@ -133,14 +143,15 @@ func (p *plant) start(cells []layout) {
 	p.backUp(nil)
 }
 
-func (p *plant) newNode(name, models string) *node {
+// adopt gives a node of the testbed its links, its stations and its disk.
+func (p *plant) adopt(added *testbed.Node) *node {
 	t := p.t
-	n := &node{name: name, host: testutil.LoopbackHost(t), advertised: testutil.LoopbackHost(t), isOff: true}
-	n.database.forwardTCP(t, n.host+databasePort, p.database.Addr())
-	for _, port := range []string{grpcPort, httpPort, gossipPort} {
-		p.peers.forwardTCP(t, n.advertised+port, n.host+port)
+	n := &node{Node: added, advertised: testutil.LoopbackHost(t)}
+	n.database.forwardTCP(t, n.Addr(databasePort), p.bed.Database.Addr())
+	for _, port := range []int{testbed.GRPCPort, testbed.HTTPPort, testbed.GossipPort} {
+		p.peers.forwardTCP(t, n.advertisedAddr(port), n.Addr(port))
 	}
-	p.peers.forwardUDP(t, n.advertised+gossipPort, n.host+gossipPort)
+	p.peers.forwardUDP(t, n.advertisedAddr(testbed.GossipPort), n.Addr(testbed.GossipPort))
 	var armed, ports []string
 	for _, c := range p.cells {
 		s := c.stations[lastStation]
@@ -151,16 +162,19 @@ func (p *plant) newNode(name, models string) *node {
 			ports = append(ports, fmt.Sprintf("{listen: %q, line: %s, station: %s}", c.plcAddr(n), s.line, s.name))
 		}
 	}
-	n.Node = testutil.NewEmptyChildNode(t,
-		"node.name="+name, "models.dir="+models, "recipes.dir=", "inference.threads=1", "parts.max_runs=0",
-		"listen.grpc="+n.host+grpcPort, "listen.http="+n.host+httpPort, "listen.cluster="+n.host+gossipPort,
-		"cluster.advertise="+n.advertised, "record.password_file="+p.database.PasswordFile(),
-		"record.url="+strings.Replace(p.database.URL("postgres"), p.database.Addr(), n.host+databasePort, 1),
-		"arming.stations=["+strings.Join(armed, ",")+"]", "arming.timeout=2s", "arming.settle=100ms",
-		"plc.allow=127.0.0.0/8", "plc.text.stations=["+strings.Join(ports, ",")+"]")
+	n.Settings = []string{
+		"recipes.dir=",
+		"cluster.advertise=" + n.advertised,
+		"record.url=" + strings.Replace(p.bed.DatabaseURL, p.bed.Database.Addr(), n.Addr(databasePort), 1),
+		"arming.stations=[" + strings.Join(armed, ",") + "]",
+		"arming.timeout=2s",
+		"arming.settle=100ms",
+		"plc.allow=127.0.0.0/8",
+		"plc.text.stations=[" + strings.Join(ports, ",") + "]",
+	}
+	n.Attributes = testutil.ChildAttributes()
 	if canMount {
-		n.disk = testutil.MountSmallDisk(t, "96m")
-		n.Config.Node.DataDir = filepath.Join(n.disk.Dir, "data")
+		n.MountDisk("96m")
 	}
 	return n
 }
@@ -181,7 +195,7 @@ func (p *plant) eachCell(do func(*cell)) {
 
 // isHealthy reports whether a node has no fault that keeps it from recording.
 func (p *plant) isHealthy(n *node) bool {
-	return n.runs() && !n.isFull && !n.database.isCut.Load() && !p.isDatabaseOff
+	return n.runs() && !n.IsFull() && !n.database.isCut.Load() && !p.isDatabaseOff
 }
 
 // isOnline reports whether all that a node confirms is in the database, unless the plant hasStalled.
@@ -206,7 +220,7 @@ func (p *plant) healthyNodes(first int) []*node {
 // machine causes that. It is then a cut-off node, with the documented ways to a false yes.
 func (p *plant) hasStalled() bool {
 	for _, n := range p.nodes {
-		if p.isOnline(n) && n.Metric(offlineAnswers) != n.offlineAnswers {
+		if p.isOnline(n) && p.metric(n, offlineAnswers) != n.offlineAnswers {
 			p.stalled.Store(true)
 		}
 	}
@@ -267,9 +281,10 @@ func (c *cell) logf(format string, args ...any) {
 }
 
 func (p *plant) saveLogs(dir string) {
-	testutil.NoError(p.t, os.MkdirAll(dir, 0o750))
+	p.t.Log("the logs are in", dir)
 	testutil.WriteFile(p.t, filepath.Join(dir, "trace.log"), p.trace.String())
 	for _, n := range p.nodes {
-		testutil.WriteFile(p.t, filepath.Join(dir, n.name+".log"), n.earlierLog+n.Log())
+		log, _ := os.ReadFile(n.Path(".log")) // a node that was never launched has none
+		testutil.WriteFile(p.t, filepath.Join(dir, n.Name+".log"), log)
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 const (
-	nodeCount      = 3
+	nodeCount      = testbed.NodeCount
 	stationCount   = 3  // of a cell: two twins, and one behind them
 	roundLength    = 16 // of the work between two faults, in inspections
 	partsInProcess = 3  // a cell's operations concern its newest parts
@@ -140,7 +142,7 @@ type operation struct {
 }
 
 func (op operation) String() string {
-	text := strings.NewReplacer("{node}", "node "+nodeName(op.node), "{station}", stationNames[op.station], "{part}",
+	text := strings.NewReplacer("{node}", "node "+testbed.NodeName(op.node), "{station}", stationNames[op.station], "{part}",
 		fmt.Sprint("part ", op.part), "{look}", op.look.String()).Replace(op.text)
 	if op.fault != nil {
 		return strings.ToUpper(text)

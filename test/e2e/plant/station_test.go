@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+	"github.com/assay-vision/assay/test/testbed"
 )
 
 const (
@@ -59,7 +60,7 @@ func (c *cell) connect() {
 		cfg.Line = s.line
 		cfg.Station = s.name
 		cfg.Camera = "camera"
-		cfg.Addrs = []string{c.homeOf(i).advertised + grpcPort}
+		cfg.Addrs = []string{c.homeOf(i).advertisedAddr(testbed.GRPCPort)}
 		cfg.BackoffMax = time.Second
 		cfg.ResendMax = time.Second
 		cfg.HomeRetry = 3 * time.Second
@@ -77,11 +78,11 @@ func (c *cell) connect() {
 // cameraOptions lead a camera past the link between the nodes, and note which node answers it.
 func (p *plant) cameraOptions(s *station) []grpc.DialOption {
 	nodeAt := func(addr string) *node {
-		isThere := func(n *node) bool { return strings.HasSuffix(addr, n.advertised+grpcPort) }
+		isThere := func(n *node) bool { return strings.HasSuffix(addr, n.advertisedAddr(testbed.GRPCPort)) }
 		return p.nodes[slices.IndexFunc(p.nodes, isThere)]
 	}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", nodeAt(addr).host+grpcPort)
+		return new(net.Dialer).DialContext(ctx, "tcp", nodeAt(addr).Addr(testbed.GRPCPort))
 	}
 	watch := func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
 		open grpc.Streamer, options ...grpc.CallOption,
@@ -161,7 +162,7 @@ func (c *cell) trigger(s *station, serial string, l look) *run {
 		c.noteDefect(r)
 	}
 	if r.node != nil {
-		event := fmt.Sprintf("node %s tells the camera of %s PASS for %s", r.node.name, s.name, serial)
+		event := fmt.Sprintf("node %s tells the camera of %s PASS for %s", r.node.Name, s.name, serial)
 		c.check(r.toldPass, c.againstCamera(r, p), event)
 	}
 	return r
@@ -221,12 +222,12 @@ func (c *cell) send(r *run) (answer inspection.Answer) {
 			r.judge = judge
 		}
 	}
-	c.logf("    %s %s: node %s: %v %s, recorded: %v, %+v %s", r.serial, r.id, r.node.name, outcome.Verdict,
+	c.logf("    %s %s: node %s: %v %s, recorded: %v, %+v %s", r.serial, r.id, r.node.Name, outcome.Verdict,
 		outcome.Reason, answer.Recorded, r.judge, answer.Judgement.Detail)
 	return answer
 }
 
-func (c *cell) plcAddr(n *node) string { return fmt.Sprint(n.host, ":", firstPLCPort+c.index) }
+func (c *cell) plcAddr(n *node) string { return fmt.Sprint(n.Host, ":", firstPLCPort+c.index) }
 
 // conveyByPLC speaks the text protocol. The station simulation has the PLCs that break the handshake.
 func (c *cell) conveyByPLC(op operation, serial string, trigger func() *run) bool {

@@ -127,7 +127,7 @@ func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
 	waitAlarms(n,
 		slices.DeleteFunc(ruleKinds(), func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace })...)
 	n.Kill()
-	disk.Fill()
+	testutil.NoError(t, disk.Fill())
 	n.Start().WaitReady()
 	waitAlarms(n, ruleKinds()...)
 	metrics := n.Metrics()
@@ -135,7 +135,7 @@ func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
 		t.Error("the metrics lack the alarm no_frames")
 	}
 
-	disk.Free()
+	testutil.NoError(t, disk.Free())
 	mes.up.Store(true)
 	setLot("")
 	judge(n.GoodBoard(inspection.FormatJPEG), "GOOD-1", 0)

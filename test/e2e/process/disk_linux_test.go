@@ -33,7 +33,7 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 	byNode := 0
 	late := 0
 	for refusedInRow := 0; refusedInRow < refusals; {
-		disk.Fill() // each time, because the node frees its ballast
+		testutil.NoError(t, disk.Fill()) // each time, because the node frees its ballast
 		if len(tickets) > 200 {
 			checkAnswersAreRecorded(n, tickets, refused)
 			t.Fatalf("%d frames on a full disk, and no %d in a row were refused", len(tickets), refusals)
@@ -82,7 +82,7 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 		t.Error("the node's log does not say that nothing can be recorded")
 	}
 
-	disk.Free()
+	testutil.NoError(t, disk.Free())
 	src.Budget = 0
 	tickets = append(tickets, src.Send(stream, after)...)
 	outcomes := testutil.WaitSettled(t, tickets...)

@@ -1,6 +1,7 @@
 package process_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // TestRecordedAnswerIsSentAfterFsync watches the system calls of the real program from the camera's frames to its
@@ -29,7 +31,7 @@ func TestRecordedAnswerIsSentAfterFsync(t *testing.T) {
 	const frames = 30
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		t.Skip("strace is not installed: apt-get install strace to see the system calls of an answer")
+		testenv.Need(t, errors.New("strace is not installed: apt-get install strace to see the system calls of an answer"))
 	}
 	if out, err := exec.Command(strace, "-f", "-o", os.DevNull, "true").CombinedOutput(); err != nil {
 		t.Skipf("strace cannot trace here (is ptrace forbidden?): %v: %s", err, out)

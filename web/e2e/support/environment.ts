@@ -9,7 +9,8 @@ function pathFrom(variable: string): string | undefined {
   return value ? resolve(root, value) : undefined
 }
 
-export const binDir = resolve(root, 'bin')
+/** The folder with the programs under test. */
+export const binDir = pathFrom('E2E_PROGRAMS') ?? resolve(root, 'bin')
 
 /** The limit of one wait, in milliseconds. */
 export const waitTimeout = Number(process.env.E2E_TIMEOUT_MS ?? 120_000)

@@ -85,10 +85,13 @@ export class AssayNode {
     mkdirSync(this.path(this.settings['recipes.dir']), { recursive: true })
     if (existsSync(this.path(modelsDir))) this.settings['models.dir'] ??= modelsDir
     const args = Object.entries(this.settings).flatMap(([k, v]) => ['--set', `${k}=${v}`])
+    const addressFile = this.path('data/addresses.json')
+    rmSync(addressFile, { force: true }) // a node that was killed has left its own behind
     this.server = new Program('assayd', args, this.dir)
     this.programs.push(this.server)
 
-    const { http, grpc } = await this.server.waitForRecord('http')
+    await this.server.waitUntil(() => existsSync(addressFile))
+    const { http, grpc } = JSON.parse(readFileSync(addressFile, 'utf8')) as Record<string, string>
     const scheme = this.settings['access.require'] === 'always' ? 'https' : 'http'
     this.url = `${scheme}://${http}/`
     this.grpcAddress = grpc

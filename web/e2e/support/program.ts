@@ -46,13 +46,14 @@ export class Program {
   /** Waits for the first JSON line that has the given field, and returns that line. */
   async waitForRecord(field: string): Promise<LogRecord> {
     const find = () => this.records().find((record) => field in record)
-    await expect
-      .poll(() => Boolean(find()) || !running.has(this.child), { intervals: [20] })
-      .toBe(true)
+    await this.waitUntil(() => Boolean(find()))
+    return find()!
+  }
 
-    const record = find()
-    if (!record) throw new Error(`${this.child.spawnfile} ended early:\n${this.stderr}`)
-    return record
+  /** Waits until a condition holds, and fails if the program ends first. */
+  async waitUntil(holds: () => boolean): Promise<void> {
+    await expect.poll(() => holds() || !running.has(this.child), { intervals: [20] }).toBe(true)
+    if (!holds()) throw new Error(`${this.child.spawnfile} ended early:\n${this.stderr}`)
   }
 
   type(line: string): void {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 const controlPort = 3956
@@ -75,9 +77,11 @@ type Camera struct {
 	random     *rand.Rand
 }
 
-// Start starts a camera that stops when the test ends. Under Isolate it is Discoverable.
+// Start starts a camera that stops when the test ends. Under Isolate it is Discoverable. Start ends the test at once
+// if Aravis is missing, because the test would otherwise wait in vain for the camera's images.
 func Start(t testing.TB, cfg Config) *Camera {
 	t.Helper()
+	testenv.Need(t, loadAravis())
 	cfg.Discoverable = cfg.Discoverable || isolated()
 	c, err := Open(cfg)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/capture/video/child"
 	"github.com/assay-vision/assay/internal/testutil/programtest"
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // The size of the frames of Encode, in pixels.
@@ -22,21 +23,13 @@ const (
 	Height = 128
 )
 
-func build() (string, error) {
-	if path := os.Getenv(child.PathVariable); path != "" {
-		return path, nil
-	}
-	dir, err := programtest.Build("cmd/assay-video")
-	return filepath.Join(dir, "assay-video"), err
-}
-
 // UseDecoder builds assay-video, once per process, and makes the video sources start that build.
 func UseDecoder(t testing.TB) {
 	t.Helper()
-	path, err := build()
-	if err != nil {
-		t.Fatal(err)
+	if os.Getenv(child.PathVariable) != "" {
+		return
 	}
+	path := programtest.Program(t, "cmd/assay-video")
 	// Not t.Setenv, which parallel tests cannot use. Every caller sets the same value.
 	if err := os.Setenv(child.PathVariable, path); err != nil {
 		t.Fatal(err)
@@ -145,13 +138,16 @@ func Encode(t testing.TB, name string, frames int, args ...string) string {
 // FFmpeg runs ffmpeg with that standard input, and returns its standard output.
 func FFmpeg(t testing.TB, input []byte, args ...string) []byte {
 	t.Helper()
+	if _, err := exec.LookPath("ffmpeg"); err != nil {
+		testenv.Need(t, fmt.Errorf("%w: run `scripts/setup.sh check`", err))
+	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "ffmpeg", slices.Concat([]string{"-v", "error"}, args)...)
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("ffmpeg (`scripts/setup.sh tests` installs it): %v\n%s", err, &stderr)
+		t.Fatalf("ffmpeg: %v\n%s", err, &stderr)
 	}
 	return out
 }

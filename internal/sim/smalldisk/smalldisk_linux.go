@@ -1,0 +1,50 @@
+package smalldisk
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// Disk is a mounted tmpfs.
+type Disk struct {
+	// Dir is the mount point.
+	Dir string
+
+	filler *os.File
+}
+
+// Mount mounts a tmpfs of a size such as "64m" on an existing directory. It fails without root.
+func Mount(dir, size string) (*Disk, error) {
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
+		return nil, err
+	}
+	filler, err := os.OpenFile(filepath.Join(dir, "filler"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return nil, errors.Join(err, syscall.Unmount(dir, 0))
+	}
+	return &Disk{Dir: dir, filler: filler}, nil
+}
+
+// Fill takes all space that is free, to the last byte.
+func (d *Disk) Fill() error {
+	for size := 1 << 16; size > 0; {
+		_, err := d.filler.Write(make([]byte, size))
+		if errors.Is(err, syscall.ENOSPC) {
+			size /= 4
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Free gives back all space that Fill took.
+func (d *Disk) Free() error { return d.filler.Truncate(0) }
+
+// Unmount removes the disk. It detaches it lazily, because a process that is just being started may hold the filler
+// file open until its exec.
+func (d *Disk) Unmount() error {
+	return errors.Join(d.filler.Close(), syscall.Unmount(d.Dir, syscall.MNT_DETACH))
+}

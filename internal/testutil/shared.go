@@ -1,0 +1,94 @@
+package testutil
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/internal/testutil/testenv"
+)
+
+// SharedNode is StartNode for a test that needs only a production line of its own. All such tests of a package use one
+// node, and each gets another Node.Line. The test must not stop or configure the node, or count on what other lines
+// can change, such as the metrics.
+//
+// The package's TestMain must run the tests through WithSharedNodes.
+func SharedNode(t *testing.T) *Node {
+	t.Helper()
+	return share(t, Boards, func(owner testing.TB) *Node { return StartNode(owner) })
+}
+
+// SharedDemoNode is SharedNode for StartDemoNode.
+func SharedDemoNode(t *testing.T) *Node {
+	t.Helper()
+	testenv.DisableCache(t)
+	return share(t, "demo", func(owner testing.TB) *Node { return StartDemoNode(owner) })
+}
+
+var shared struct {
+	sync.Mutex
+	nodes    map[string]*Node // nil outside WithSharedNodes
+	lines    int
+	cleanups []func()
+}
+
+// WithSharedNodes returns tests whose Run stops the shared nodes at its end.
+func WithSharedNodes(m *testing.M) interface{ Run() int } { return sharingTests{m} }
+
+type sharingTests struct{ m *testing.M }
+
+func (s sharingTests) Run() int {
+	shared.nodes = map[string]*Node{}
+	status := s.m.Run()
+	for _, cleanup := range slices.Backward(shared.cleanups) {
+		cleanup()
+	}
+	return status
+}
+
+func share(t *testing.T, kind string, start func(owner testing.TB) *Node) *Node {
+	t.Helper()
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.nodes == nil {
+		t.Fatal("nobody would stop a shared node: run this package's tests through testutil.WithSharedNodes")
+	}
+	if shared.nodes[kind] == nil {
+		shared.nodes[kind] = start(packageScope{t})
+	}
+	shared.lines++
+
+	n := *shared.nodes[kind]
+	n.T = t
+	n.Line = fmt.Sprint("own-line-", shared.lines)
+	n.conns = map[string]*grpc.ClientConn{}
+	n.stop = func() { t.Fatal("other tests use this node too: call StartNode for a node that the test may stop") }
+	t.Cleanup(func() {
+		n.disconnect()
+		if t.Failed() {
+			t.Logf("this test had the line %s of a shared node, which has logged:\n%s", n.Line, n.Log())
+		}
+	})
+	return &n
+}
+
+// packageScope is the test that starts a shared node, except that what it creates lasts until all tests have run.
+type packageScope struct{ testing.TB }
+
+func (packageScope) Cleanup(f func()) { shared.cleanups = append(shared.cleanups, f) }
+
+func (packageScope) Context() context.Context { return context.Background() }
+
+func (packageScope) Failed() bool { return false }
+
+func (p packageScope) TempDir() string {
+	dir, err := os.MkdirTemp("", "assay")
+	NoError(p, err)
+	p.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}

@@ -1,0 +1,85 @@
+"""Runs assayd as a child process. It is the launcher of all Python code: evaluations, benchmarks and tests."""
+
+import contextlib
+import ctypes
+import json
+import pathlib
+import random
+import signal
+import socket
+import subprocess
+import time
+
+PR_SET_PDEATHSIG = 1
+
+
+def end_with_parent():
+    """As the preexec_fn of a child process, has Linux kill that child when this program ends."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def free_address():
+    """The port is below the ephemeral range, so no connection takes it while its server restarts."""
+    while True:
+        port = random.SystemRandom().randrange(15000, 30000)
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return f"127.0.0.1:{port}"
+
+
+class ChildNode:
+    """An assayd, which can be killed and started again. As a context manager, it runs for the length of the block.
+
+    settings are key=value pairs, as for --set, and log is the path of the file to which the node's output is added.
+    After a start, grpc and http are the addresses that the node has bound.
+
+    Set older for a program of version 0.1.0 or earlier. Such a program does not write addresses.json, so the launcher
+    chooses its ports.
+    """
+
+    def __init__(self, program, data, log, settings, older=False):
+        self.log = pathlib.Path(log)
+        self.address_file = pathlib.Path(data) / "addresses.json"
+        self.older = older
+        self.grpc, self.http = (free_address() if older else "127.0.0.1:0" for _ in range(2))
+        settings = [f"node.data_dir={data}", f"listen.grpc={self.grpc}", f"listen.http={self.http}", *settings]
+        self.command = [pathlib.Path(program), *(f"--set={setting}" for setting in settings)]
+        self.process = None
+
+    def launch(self):
+        """Starts the process, and does not wait for it."""
+        self.address_file.unlink(missing_ok=True)  # a node that was killed has left its own behind
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(self.command, stdout=log, stderr=log, preexec_fn=end_with_parent)
+
+    def wait_until(self, condition, timeout=600):
+        """Polls condition until it is true. Raises RuntimeError if the node ends first, or after timeout seconds."""
+        deadline = time.monotonic() + timeout
+        while not condition():
+            if self.process.poll() is not None or time.monotonic() > deadline:
+                raise RuntimeError(f"the node has ended or hangs. Its log ends with:\n{self.log.read_text()[-2000:]}")
+            time.sleep(0.02)
+
+    def listens(self):
+        """Reports whether the launched node listens, and if so updates grpc and http."""
+        with contextlib.suppress(OSError):
+            if self.older:
+                socket.create_connection(self.http.split(":")).close()
+            else:
+                bound = json.loads(self.address_file.read_text())
+                self.grpc, self.http = bound["grpc"], bound["http"]
+            return True
+        return False
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def __enter__(self):
+        self.launch()
+        self.wait_until(self.listens)
+        return self
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        self.process.wait()

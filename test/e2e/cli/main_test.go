@@ -1,0 +1,10 @@
+package cli_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+func TestMain(m *testing.M) { os.Exit(testutil.WithSharedNodes(m).Run()) }

@@ -1,0 +1,129 @@
+// Package testbed is the cluster that the chaos scenarios and the plant simulation put under stress: three assayd
+// processes on one PostgreSQL, and the faults that can hit a process, a disk or the database.
+//
+// The testbed only causes faults. Each of its two users judges the outcome with an oracle of its own, so that a mistake
+// in one oracle cannot hide a fault from the other. Each also cuts the network in its own way: the chaos scenarios drop
+// packets with nftables, which needs root, and the simulation uses proxies, so that every developer can run it.
+package testbed
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+)
+
+// NodeCount is the number of nodes that New creates. They are called a, b and c.
+const NodeCount = 3
+
+// Config says what a testbed is made of.
+type Config struct {
+	// Assayd is the path of the node's program.
+	Assayd string
+	// Models is the nodes' models.dir.
+	Models string
+	// Dir is an empty directory for the nodes' data and logs.
+	Dir string
+	// Address returns where the node with an index listens. The node uses PortCount ports from firstPort on.
+	Address func(index int) (host string, firstPort int)
+	// Log receives an entry for each fault.
+	Log *slog.Logger
+	// Fail ends the scenario and the calling goroutine. The testbed calls it instead of returning errors.
+	Fail func(error)
+}
+
+// Testbed is a database with its nodes. Its methods must not be called concurrently.
+type Testbed struct {
+	Config
+	// Nodes are all nodes, including those that are not running.
+	Nodes []*Node
+	// Database is the server that CreateDatabase has started.
+	Database *pgserver.Server
+	// DatabaseURL is the record.url of the nodes that start from now on.
+	DatabaseURL string
+
+	ctx context.Context
+}
+
+// New returns a testbed with three nodes, and starts nothing. Call CreateDatabase, then launch the nodes.
+func New(ctx context.Context, config Config) *Testbed {
+	b := &Testbed{Config: config, ctx: ctx}
+	for i := range NodeCount {
+		b.AddNode(NodeName(i))
+	}
+	return b
+}
+
+// NodeName returns the name of one of the first nodes: a for the index 0, b for 1, and so on.
+func NodeName(index int) string { return string(rune('a' + index)) }
+
+// Close kills all processes, and removes the database and the small disks.
+func (b *Testbed) Close() {
+	for _, n := range b.Nodes {
+		n.Kill()
+		if n.Disk != nil {
+			b.must(n.Disk.Unmount())
+		}
+	}
+	if b.Database != nil {
+		b.must(b.Database.Close())
+	}
+}
+
+// CreateDatabase starts an empty PostgreSQL. Each setting is name=value, as in postgresql.conf.
+func (b *Testbed) CreateDatabase(settings ...string) {
+	var err error
+	b.Database, err = pgserver.Start(b.ctx, settings...)
+	b.must(err)
+	b.DatabaseURL = b.Database.URL("postgres")
+}
+
+// KillDatabase aborts PostgreSQL without a checkpoint.
+func (b *Testbed) KillDatabase() {
+	b.Log.Info("FAULT: the database is killed")
+	b.must(b.Database.Kill())
+}
+
+// StartDatabase starts PostgreSQL again after KillDatabase, and waits until it answers.
+func (b *Testbed) StartDatabase() {
+	b.must(b.Database.Restart(b.ctx))
+	b.Log.Info("the database is back")
+}
+
+func (b *Testbed) backupDir() string { return b.Database.DataDir() + "-backup" }
+
+// BackUpDatabase takes a base backup of the running database. It replaces the previous backup.
+func (b *Testbed) BackUpDatabase() {
+	b.must(os.RemoveAll(b.backupDir()))
+	b.Run(b.Database.Command(b.ctx, "pg_basebackup", "-D", b.backupDir(), "--checkpoint=fast", "--no-sync"))
+}
+
+// RestoreDatabase kills the database and replaces its data by the last backup, which loses all later commits. The
+// database stays off until StartDatabase.
+func (b *Testbed) RestoreDatabase() {
+	b.KillDatabase()
+	b.must(os.RemoveAll(b.Database.DataDir()))
+	b.Run(exec.CommandContext(b.ctx, "cp", "-a", b.backupDir(), b.Database.DataDir()))
+}
+
+// MakeDatabaseStandby makes the stopped database start as a replica. Promoting it afterwards is a failover.
+func (b *Testbed) MakeDatabaseStandby() {
+	b.must(os.WriteFile(filepath.Join(b.Database.DataDir(), "standby.signal"), nil, 0o600))
+}
+
+// Run runs a command that must succeed.
+func (b *Testbed) Run(cmd *exec.Cmd) {
+	if out, err := cmd.CombinedOutput(); err != nil {
+		b.Fail(fmt.Errorf("%s: %w: %s", cmd, err, out))
+	}
+}
+
+func (b *Testbed) must(err error) {
+	if err != nil {
+		b.Fail(err)
+	}
+}
