@@ -130,6 +130,22 @@ linters:
             - pkg: github.com/assay-vision/assay/internal/node
             - pkg: github.com/assay-vision/assay/internal/server
             - pkg: github.com/assay-vision/assay/internal/store
+        # The interlock gets its facts from others, and knows no store and no protocol.
+        interlock:
+          files:
+            - "${base-path}/internal/interlock/*.go"
+            - "!$test"
+          allow:
+            - $gostd
+            - github.com/assay-vision/assay/inspection
+        # Only tests may declare the interlock's facts clear without looking.
+        interlocktest:
+          files:
+            - "$all"
+            - "!$test"
+            - "!**/*test/*.go"
+          deny:
+            - pkg: github.com/assay-vision/assay/internal/interlock/interlocktest
         # OpenCV has one home.
         opencv:
           files:

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/internal/store"
@@ -181,9 +182,9 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 	stores := openStores(b, dbs...)
 	f.rate = writeRate(b, stores)
 	f.interlock = medianTime(b, 300, func(i int) error {
-		p, err := stores[0].LatestRun(ctx, "L1", "S1", fmt.Sprintf("SN%04d", 100*i+1))
-		if passage := inspection.MayPass(&p, inspection.InterlockConditions{}); err == nil && !passage.Yes {
-			return fmt.Errorf("a good part was refused: %s", passage.Why)
+		got, err := interlocktest.Ask(ctx, stores[0], "L1", "S1", fmt.Sprintf("SN%04d", 100*i+1))
+		if err == nil && !got.Allowed() {
+			return fmt.Errorf("a good part was refused: %s", got.Why())
 		}
 		return err
 	})

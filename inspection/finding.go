@@ -17,8 +17,8 @@ const (
 	FindingContained                    // a containment's hold
 )
 
-// isHold reports whether only a decision on the frame ends the finding.
-func (f Finding) isHold() bool { return f >= FindingHeld }
+// IsHold reports whether only a decision on the frame ends the finding.
+func (f Finding) IsHold() bool { return f >= FindingHeld }
 
 // FrameState is a frame's contribution to its part. It is comparable with ==.
 type FrameState struct {

@@ -116,7 +116,7 @@ func (policy FindingPolicy) clears(run, old *Part, f *ViewFinding) bool {
 
 // wouldClear reports whether run clears a finding of old if it passes. covers says whether it shows that view.
 func (policy FindingPolicy) wouldClear(run, old *Part, f *ViewFinding, covers bool) bool {
-	if f.Kind.isHold() || run.SerialInDoubt || !run.Supersedes(old) {
+	if f.Kind.IsHold() || run.SerialInDoubt || !run.Supersedes(old) {
 		return false
 	}
 	if f.repairedBefore(run) {

@@ -1,7 +1,6 @@
 package inspection
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -173,10 +172,4 @@ func (p *Part) usesRecipe(name string) bool {
 // SameStation reports whether two runs were taken at one station.
 func (p *Part) SameStation(other *Part) bool {
 	return p.Line == other.Line && p.Station == other.Station
-}
-
-func (p *Part) describeSecondProduct() string {
-	return fmt.Sprintf("serial %q is that of a part with %s, and this part has %s: "+
-		"check its code, or set parts.serials_per_product if each product counts its own serials",
-		p.Serial, p.Order.Product, p.Order.SecondProduct)
 }

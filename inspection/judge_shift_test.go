@@ -63,9 +63,7 @@ func TestUnitRegionsMoveWithThePanel(t *testing.T) {
 	j := r.Judge(o).Judgement(Job{Recipe: r}, "node", o.Facts, Timings{}, time.Time{})
 	frame := Result{Frame: Frame{View: o.View}, Judgements: []Judgement{j}}
 	frame.Effective = Effective(frame.Judgements, nil, nil)
-	var part Part
-	part.Add(r.PartSpec(), o.View, j.Verdict)
-	if got := r.UnitsMayPass(&part, InterlockConditions{}, []Result{frame}); got[0].Good || !got[1].Good {
+	if got := r.ExamineUnits([]Result{frame}, nil); got[0].Clean || !got[1].Clean {
 		t.Errorf("got %+v, want unit 1 bad and unit 2 good", got)
 	}
 }

@@ -215,11 +215,9 @@ tools:
 		}
 		o := goodPump("", outputs{"left": finding(), "mark": finding()})
 		j := r.Judge(o).Judgement(inspection.Job{Recipe: r}, "", o.Facts, inspection.Timings{}, time.Time{})
-		var p inspection.Part
-		p.Add(r.PartSpec(), "", j.Verdict)
 		frames := []inspection.Result{{Judgements: []inspection.Judgement{j}}}
-		got := r.UnitsMayPass(&p, inspection.InterlockConditions{}, frames)
-		if got[0].Good != c.leftIsGood || got[1].Good {
+		got := r.ExamineUnits(frames, nil)
+		if got[0].Clean != c.leftIsGood || got[1].Clean {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

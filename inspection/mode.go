@@ -28,9 +28,6 @@ const (
 // SetupRefusal is the reason and remedy for a part that may not pass because its station is in setup mode.
 const SetupRefusal = "the station is in setup mode: let it go live, and measure the part again"
 
-// ErrSetup is the ErrNotFound for a part that has no run at a station in setup mode.
-var ErrSetup = fmt.Errorf("%w: the station is in setup mode", ErrNotFound)
-
 // ModeChange switches a station's mode.
 type ModeChange struct {
 	Line, Station string

@@ -27,6 +27,8 @@ func (r *Recipe) PartSpec() PartSpec {
 
 // Part is one run: the combined frames and verdict of one measurement at one station. A physical part has a Part for
 // each station that it passes, and another for each re-measurement. The zero value is UNDETERMINED.
+//
+// A run with the verdict PASS is no permission for its part to move on. Only the interlock gives that permission.
 type Part struct {
 	ID     ResultID // the result id of the run's first frame
 	Number int64    // increases in recording order
@@ -44,16 +46,8 @@ type Part struct {
 	Verdict  Verdict // the strictest of OwnVerdict and the standing findings of other runs
 	Complete bool    // all required views have arrived
 	Closed   bool    // it timed out while incomplete
-	Restored bool    // the run began before a restore and was not freed; set for the interlock only
 	Replaced bool    // another run decides: a later one, or a worse one that may be later
-	// InDoubt says why the database may lack newer results, with the remedy. It is set for the interlock only.
-	InDoubt string
-	// Stopped is the StopReason if a stop of the station refuses the run. It is set for the interlock only.
-	Stopped string
-	// Suspect means that a SuspectRange refuses the run. It is set for the interlock only.
-	Suspect bool `json:",omitempty"`
-	// Setup means that the run's station is in setup mode now. It is set for the interlock only.
-	Setup bool        `json:"-"`
+
 	Asked []string    // the views that the frames' recipes require
 	Views []ViewTally // the views received, in order of arrival
 
@@ -66,9 +60,6 @@ type Part struct {
 	Master        bool // the serial was that of a master part when the run was recorded; see Challenge
 
 	Rework
-
-	// ClockSet is the sum of the wall clock steps detected since the run began. Its times may be off by that much.
-	ClockSet time.Duration
 
 	Revision uint64 // of its last change
 	Event    uint64 // revision of its last notification, see ShouldNotify; 0: none yet
@@ -216,11 +207,9 @@ func (p *Part) ShouldNotify(before Part) bool {
 
 // Merge adds the frames of r, which turned out to belong to the same run, to p.
 func (p *Part) Merge(r Part) {
-	p.Restored = p.Restored || r.Restored
 	p.Order.merge(r.Order)
 	p.SerialInDoubt = p.SerialInDoubt || r.SerialInDoubt
 	p.Last = later(p.Last, r.Last)
-	p.ClockSet = max(p.ClockSet, r.ClockSet)
 	for _, other := range [...]string{r.Recipe, r.OtherRecipe} {
 		if p.OtherRecipe == "" && other != p.Recipe {
 			p.OtherRecipe = other

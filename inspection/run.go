@@ -155,12 +155,6 @@ func (p *Part) Withdraw(at Instant) {
 // Withdrawn reports whether the part failed in setup mode after the run. That is no finding: any later run ends it.
 func (p *Part) Withdrawn() bool { return p.Order.FailedInSetup != 0 }
 
-// delay returns how long before its receipt the run may have been taken.
-func (o *RunOrder) delay() time.Duration {
-	taken, received := o.StartTimes()
-	return received.Sub(taken)
-}
-
 // Supersedes reports whether p is certainly a later measurement of the same part than old. If the order is uncertain,
 // both runs count. The findings of a superseded run remain standing; see FindingPolicy.Apply.
 func (p *Part) Supersedes(old *Part) bool {

@@ -24,15 +24,6 @@ type SuspectRange struct {
 // Includes reports whether an image that was taken at an instant is suspect.
 func (r SuspectRange) Includes(taken Instant) bool { return r.Taken.refuses(taken) }
 
-// SuspectRefusal says why a run in a SuspectRange is refused, with the remedy.
-const SuspectRefusal = "the station failed its next check with master parts, so the part is suspect: " +
-	"ask an engineer to hold or free it with 'assay challenges'"
-
-// SuspectVeto returns the answer to a good image of a suspect part.
-func SuspectVeto() Veto {
-	return Veto{Verdict: Undetermined, Reason: ReasonSuspect, Detail: SuspectRefusal}
-}
-
 // SuspectWaiver asks to free the parts of one SuspectRange. It names the range, so it frees none that its author has
 // not seen.
 type SuspectWaiver struct {

@@ -24,19 +24,23 @@ func (r *Recipe) Units() []string {
 	return slices.Compact(units)
 }
 
-// UnitsMayPass applies the interlock to each unit of a part. r judged the part, and frames are all its results.
-//
-// A unit of a refused part is good only if all reasons for the refusal are located in other units. A reason without a
-// location, such as a blurred image, counts against all units of its view.
-func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []Result) []UnitResult {
-	whole := MayPass(p, conditions)
-	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
-		p.InDoubt == "" && len(p.Inherited) == 0 && !p.Withdrawn() &&
-		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByOtherRevision)
-	var all []UnitResult
+// UnitEvidence is what the frames of one run show of a unit.
+type UnitEvidence struct {
+	Unit string
+	// Clean means that the unit was seen, and that all faults of the frames are located in other units. A fault without
+	// a location, such as a blurred image, counts against all units of its view.
+	Clean   bool
+	Classes []string // as in UnitResult
+}
+
+// ExamineUnits returns the evidence for each of the recipe's Units. frames are all results of a run, and missing are the
+// views that the run lacks. No unit is clean if another revision of the recipe judged a frame.
+func (r *Recipe) ExamineUnits(frames []Result, missing []string) []UnitEvidence {
+	sameRevision := !slices.ContainsFunc(frames, r.judgedByOtherRevision)
+	var all []UnitEvidence
 	for _, unit := range r.Units() {
-		u := UnitResult{Unit: unit}
-		clean := !slices.ContainsFunc(p.Missing(), func(view string) bool {
+		u := UnitEvidence{Unit: unit}
+		clean := !slices.ContainsFunc(missing, func(view string) bool {
 			return r.affectsUnit(view, unit)
 		})
 		seen := false
@@ -48,7 +52,7 @@ func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []
 			}
 		}
 		slices.Sort(u.Classes)
-		u.Good = whole.Yes || separable && seen && clean
+		u.Clean = sameRevision && seen && clean
 		u.Classes = slices.Compact(u.Classes)
 		all = append(all, u)
 	}

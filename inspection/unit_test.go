@@ -2,7 +2,7 @@ package inspection
 
 import "testing"
 
-func TestUnitsMayPass(t *testing.T) {
+func TestExamineUnits(t *testing.T) {
 	r := boardRecipe()
 	r.Views = []string{"top", "third"}
 	r.ViewUnits = map[string]string{"third": "3"}
@@ -17,7 +17,7 @@ func TestUnitsMayPass(t *testing.T) {
 	for name, c := range map[string]struct {
 		top, third Observation
 		ds         []Disposition // on top
-		change     func(*Part, []Result)
+		change     func([]Result)
 		good       string
 	}{
 		"no defect":        {top: observationOf(), third: observationOf(), good: "123"},
@@ -30,15 +30,13 @@ func TestUnitsMayPass(t *testing.T) {
 		"confirmed":        {top: inFirst, third: observationOf(), ds: []Disposition{{Kind: RealDefect, DefectID: 1}}, good: "23"},
 		"false call":       {top: inFirst, third: inFirst, ds: []Disposition{{Kind: FalseCall, DefectID: 1}}, good: "12"},
 		"judged bad":       {top: inFirst, third: observationOf(), ds: []Disposition{{Kind: JudgedBad}}},
-		"in doubt":         {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.InDoubt = "x" }},
-		"restored":         {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.Restored = true }},
-		"a frame unread":   {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.Add(PartSpec{}, "top", Fail) }},
-		"another revision": {top: inFirst, third: observationOf(), change: func(_ *Part, f []Result) { f[0].Judgements[0].Recipe.Digest = "x" }},
+		"another revision": {top: inFirst, third: observationOf(), change: func(f []Result) { f[0].Judgements[0].Recipe.Digest = "x" }},
 	} {
-		var p Part
+		var missing []string
 		var frames []Result
 		for i, o := range []Observation{c.top, c.third} {
 			if o.View = r.Views[i]; !o.Completed {
+				missing = append(missing, o.View)
 				continue
 			}
 			ruling := r.Judge(o)
@@ -52,18 +50,17 @@ func TestUnitsMayPass(t *testing.T) {
 				f.Dispositions = c.ds
 			}
 			f.Effective = Effective(f.Judgements, nil, f.Dispositions)
-			p.Add(r.PartSpec(), o.View, f.Effective.Verdict)
 			frames = append(frames, f)
 		}
 		if c.change != nil {
-			c.change(&p, frames)
+			c.change(frames)
 		}
 		good := ""
-		for _, u := range r.UnitsMayPass(&p, InterlockConditions{}, frames) {
-			if u.Good {
+		for _, u := range r.ExamineUnits(frames, missing) {
+			if u.Clean {
 				good += u.Unit
 			}
-			if len(c.good) == 2 && len(frames) == 2 && u.Good != (len(u.Classes) == 0) {
+			if len(c.good) == 2 && len(frames) == 2 && u.Clean != (len(u.Classes) == 0) {
 				t.Errorf("%s: got %+v, want a class on the bad unit only", name, u)
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/sim/linesim"
 	"github.com/assay-vision/assay/internal/synthetic"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -316,7 +317,7 @@ func (l *mesLine) checkInterlock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, demo.FrameTimeout)
 	defer cancel()
 	fmt.Fprintf(l.Out, "\nAt packing, the MES asks the interlock of station %s:\n", plcStation)
-	for i, want := range []inspection.Refusal{"", inspection.RefusalNotInspected, inspection.RefusalVerdict} {
+	for i, want := range []interlock.Refusal{"", interlock.RefusalNotInspected, interlock.RefusalVerdict} {
 		serial := mesBoards[i].serial
 		resp, err := assayv1.NewPartServiceClient(l.conn).
 			CheckInterlock(ctx, &assayv1.CheckInterlockRequest{

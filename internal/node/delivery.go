@@ -17,6 +17,7 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 		Version:   n.version,
 		Readiness: n.brokerReadiness,
 		Site:      n.site(),
+		Interlock: n.checkInterlock,
 	}
 	n.outbox, err = delivery.New(
 		ctx,

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
@@ -52,8 +53,8 @@ func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error
 	return "", nil
 }
 
-func (unrecorded) Veto(context.Context, inspection.FrameKey, bool) (inspection.Veto, error) {
-	return inspection.Veto{}, nil
+func (unrecorded) Veto(context.Context, inspection.FrameKey, bool) (interlock.Veto, error) {
+	return interlock.Veto{}, nil
 }
 
 func (unrecorded) Resend(context.Context, *inspection.Frame, string) inspection.Resend {

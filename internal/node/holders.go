@@ -46,7 +46,7 @@ func (n *Node) peerAddress(name string) string {
 func (n *Node) stationRouter() control.Router {
 	return control.Router{
 		Stations:   n.stations,
-		Runs:       n.parts(),
+		Interlock:  n.checkInterlock,
 		Handshakes: func() control.Handshakes { return n.plc },
 		Trigger: func(ctx context.Context, line, station string) error {
 			return n.server.Agents().TriggerStation(ctx, line, station, n.cameras.ListByStation(line, station).All())

@@ -8,39 +8,42 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/pipeline"
-	"github.com/assay-vision/assay/internal/server/api"
 )
 
 // resendTimeout is how long a camera has to resend an unrecorded frame. A run that starts later is valid without it.
 const resendTimeout = 30 * time.Second
 
-// pipelineParts makes the interlock aware of frames that a node has received but not yet recorded.
-type pipelineParts struct {
-	api.Parts
-	node *Node
+// checkInterlock is the node's interlock, which all protocols ask. It may be handed to a component before its sources
+// are open, but it must not be called until they are.
+func (n *Node) checkInterlock(ctx context.Context, q interlock.Question) (interlock.Decision, error) {
+	sources := interlock.Sources{
+		Record:   n.store.InterlockFacts,
+		Frames:   n.pendingFrames,
+		Requests: n.stations.PendingRequests,
+	}
+	return sources.Check(ctx, q)
 }
 
-// parts returns the recorded parts, with all that the node knows beyond the record. Every interlock must ask these.
-func (n *Node) parts() pipelineParts { return pipelineParts{armedParts{n.store, n.stations}, n} }
-
-// LatestRun puts a run in doubt while a frame of its serial is not recorded.
-func (p pipelineParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	// Read the pipeline before the store, so that a frame that is committed in between is seen by at least one read.
-	received, err := p.node.unrecorded(ctx, line, station, serial)
+// pendingFrames is the interlock's source for the frames of a serial that a node has received but not yet recorded.
+// It does not apply to the run of a request, because an armed station counts the frames of each request itself.
+func (n *Node) pendingFrames(ctx context.Context, q interlock.Question) (interlock.Pending, error) {
+	if q.Serial == "" || q.RunID != "" {
+		return interlock.NothingPending, nil
+	}
+	received, err := n.unrecorded(ctx, q.Line, q.Station, q.Serial)
 	if err != nil {
-		return inspection.Part{}, err
+		return nil, err
 	}
-	run, err := p.Parts.LatestRun(ctx, line, station, serial)
-	if err != nil || received.IsZero() || run.InDoubt != "" {
-		return run, err
+	if received.IsZero() {
+		return interlock.NothingPending, nil
 	}
-	taken, _ := run.Order.StartTimes()
-	if taken < p.node.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTimeout) {
-		run.InDoubt = "an image of the part is not recorded yet: ask again, and if its camera is gone, " +
-			"measure the part again in a minute"
-	}
-	return run, nil
+	return func(run *inspection.Part) interlock.Fact {
+		taken, _ := run.Order.StartTimes()
+		resentBy := n.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTimeout)
+		return interlock.ObjectsIf(taken < resentBy)
+	}, nil
 }
 
 var errStillReading = fmt.Errorf("%w: a code at this station is still being read: ask again", inspection.ErrNotReady)

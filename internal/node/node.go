@@ -331,7 +331,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.LocalPeers = n.localCerts
 	}
 	deps.Results = n.store
-	deps.Parts = n.parts()
+	deps.Parts = n.store
+	deps.Interlock = n.checkInterlock
 	deps.Details = n.partDetails()
 	deps.Images = n.imageSource()
 	deps.Stations = n.stationRouter()

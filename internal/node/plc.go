@@ -35,19 +35,9 @@ func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
 func (n *Node) openArming(context.Context) error {
 	c := n.armingConfig(n.settings.Current())
 	n.armed = c
-	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.log, n.reg)
+	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.checkInterlock, n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil
-}
-
-// armedParts makes the interlock aware of requests and faults that are not in the store yet.
-type armedParts struct {
-	api.Parts
-	stations *arming.Stations
-}
-
-func (p armedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	return p.stations.LatestRun(ctx, line, station, serial)
 }
 
 // recipeRevision implements arming.Recipes. The active revision costs no I/O.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // commit records a frame with its judgement and its cached announcements, and hands its image to Images. rec holds the
@@ -174,27 +175,25 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 
 // lateRefusal says why a recorded PASS must not reach the line. It is that of an earlier delivery, or its station was
 // switched, cut off or stopped during the commit. A stop begins so when a camera has just moved here.
-func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repeated bool) inspection.Veto {
+func (c *Coordinator) lateRefusal(f *inFlightFrame, rec inspection.Result, repeated bool) interlock.Veto {
 	if effectForLine(rec).Verdict != inspection.Pass {
-		return inspection.Veto{}
+		return interlock.Veto{}
 	}
-	if c.touchesSetup(&f.job.Frame) {
-		return inspection.Veto{Reason: inspection.ReasonSetup}
-	}
-	if why := c.cutOff(&rec.Frame); why != "" {
-		return inspection.Veto{Reason: inspection.ReasonCutOff, Detail: why}
+	facts := interlock.Facts{
+		Setup:      interlock.ObjectsIf(c.touchesSetup(&f.job.Frame)),
+		CutOffNode: interlock.Objection(c.cutOff(&rec.Frame)),
 	}
 	if _, why := c.challengeOf(&f.job.Frame); why != "" && !repeated && !c.cfg.Challenges.IsMaster(rec.Frame.Serial) {
-		return inspection.Veto{Reason: inspection.ReasonStationStopped, Detail: why}
+		facts.Stopped = interlock.Objection(why)
 	}
-	return inspection.Veto{}
+	return interlock.CameraVeto(facts)
 }
 
 // vetoOf returns what keeps a good image's part from passing. It is not recorded with the frame, which stays good when
 // the finding ends.
-func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated bool) (inspection.Veto, error) {
+func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated bool) (interlock.Veto, error) {
 	if f.job.Frame.Simulated || effectForLine(rec).Verdict != inspection.Pass {
-		return inspection.Veto{}, nil
+		return interlock.Veto{}, nil
 	}
 	return c.store.Veto(c.storeCtx, f.job.Frame.Key, !repeated)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/frozen"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // Store is what the coordinator needs of the store.
@@ -25,7 +26,7 @@ type Store interface {
 	// Resend reports whether the record has this image for the frame's part and view.
 	Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend
 	// Veto returns what stands against the part of a recorded frame. committed: the caller has just committed it.
-	Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error)
+	Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error)
 	frozen.Store
 }
 

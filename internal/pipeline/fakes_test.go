@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 func TestMain(m *testing.M) {
@@ -127,8 +128,8 @@ func (s *memStore) LastImage(context.Context, inspection.FrameKey) (string, erro
 	return s.last()
 }
 
-func (*memStore) Veto(context.Context, inspection.FrameKey, bool) (inspection.Veto, error) {
-	return inspection.Veto{}, nil
+func (*memStore) Veto(context.Context, inspection.FrameKey, bool) (interlock.Veto, error) {
+	return interlock.Veto{}, nil
 }
 
 func (*memStore) Resend(context.Context, *inspection.Frame, string) inspection.Resend {

@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
@@ -100,6 +101,7 @@ type Deps struct {
 	Results    api.Results
 	Images     api.Images
 	Parts      api.Parts
+	Interlock  interlock.CheckFunc
 	Details    api.PartDetails       // nil: parts have no details
 	Queue      api.Queue             // nil: no claims, bulk decisions or event stream
 	Exporter   api.Exporter          // nil: nothing is exported
@@ -140,6 +142,7 @@ func (d *Deps) validate() error {
 		{"Versions", d.Versions == nil},
 		{"Results", d.Results == nil},
 		{"Parts", d.Parts == nil},
+		{"Interlock", d.Interlock == nil},
 		{"JobOrders", d.JobOrders == nil},
 		{"Images", d.Images == nil},
 		{"Status", d.Status == nil},

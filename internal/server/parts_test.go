@@ -18,6 +18,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
@@ -43,16 +45,13 @@ func (p *fakeParts) Part(_ context.Context, id inspection.ResultID) (inspection.
 	return inspection.Part{}, errors.Join(p.err, inspection.ErrNotFound)
 }
 
-func (p *fakeParts) LatestRun(_ context.Context, line, station, serial string) (inspection.Part, error) {
+func (p *fakeParts) check(_ context.Context, q interlock.Question) (interlock.Decision, error) {
 	for _, row := range p.rows {
-		if row.Line == line && row.Station == station && row.Serial == serial {
-			return row, p.err
+		if row.Line == q.Line && row.Station == q.Station && row.Serial == q.Serial {
+			return interlocktest.Decide(q, &row), p.err
 		}
 	}
-	if p.err != nil {
-		return inspection.Part{}, p.err
-	}
-	return inspection.Part{}, inspection.ErrNotFound
+	return interlocktest.Decide(q, nil), p.err
 }
 
 func (p *fakeParts) ListParts(_ context.Context, q inspection.PartQuery) (inspection.PartPage, error) {

@@ -139,12 +139,13 @@ func (w *wiring) recordServices() []service {
 	all := []service{
 		w.Record,
 		&api.PartService{
-			Env:     w.Env,
-			Parts:   w.deps.Parts,
-			Details: w.deps.Details,
-			Results: w.deps.Results,
-			Catalog: w.deps.Catalog,
-			Log:     w.deps.Log,
+			Env:       w.Env,
+			Parts:     w.deps.Parts,
+			Interlock: w.deps.Interlock,
+			Details:   w.deps.Details,
+			Results:   w.deps.Results,
+			Catalog:   w.deps.Catalog,
+			Log:       w.deps.Log,
 		},
 		&api.StatsService{Env: w.Env, Statistics: w.deps.Statistics, Calendar: w.deps.Calendar},
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
@@ -202,7 +203,7 @@ func (t *Tx) insertResult(
 	}
 	err = t.addToPart(to, m, n, revision, result.State())
 	if err == nil && e.Verdict == inspection.Pass && !to.part.Replaced {
-		t.w.vetoes.put(it.Key, to.part.Veto())
+		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.part.Part}))
 	}
 	return n, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // challengeRules are the challenges of the active recipes. They are never changed.
@@ -286,12 +287,12 @@ func selectStop(p *inspection.Part, orOpen bool) Query[storedStop] {
 	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(open), p.Recipe, p.OtherRecipe)
 }
 
-// readChallengeHolds returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
+// readCheckFacts returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
 // that has become a master's. done must be called after them.
-func (s *Store) readChallengeHolds(q Querier, p *partRow) (reads readBatch, done func(context.Context) error) {
-	suspect, suspectDone := s.readSuspect(q, p)
+func (s *Store) readCheckFacts(q Querier, p *partRow, f *interlock.Facts) (reads readBatch, done func(context.Context) error) {
+	suspect, suspectDone := s.readSuspect(q, p, &f.Suspect)
 	reads = readBatch{suspect, selectStop(&p.Part, true).then(func(found []storedStop) {
-		p.Stopped = firstOrZero(found).reason()
+		f.Stopped = interlock.Objection(firstOrZero(found).reason())
 	})}
 
 	known := s.w.challenges.Load().challengeRules
@@ -302,6 +303,7 @@ func (s *Store) readChallengeHolds(q Querier, p *partRow) (reads readBatch, done
 	return reads, func(ctx context.Context) error {
 		rules, err := known.asOf(ctx, q, stamp)
 		p.Master = p.Master || err == nil && rules.masters[p.Serial]
+		f.Master = interlock.ObjectsIf(p.Master)
 		return cmp.Or(err, suspectDone(ctx))
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -102,12 +104,12 @@ func (c *checkedStation) want(phase inspection.ChallengePhase, stopped bool) ins
 	return all[0]
 }
 
-func (c *checkedStation) wantRefusal(serial string, want inspection.Refusal) {
+func (c *checkedStation) wantRefusal(serial string, want interlock.Refusal) {
 	c.t.Helper()
 	key := storetest.Key(1)
-	p, err := c.interlock.LatestRun(c.t.Context(), key.Line, key.Station, serial)
+	got, err := interlocktest.Ask(c.t.Context(), c.interlock, key.Line, key.Station, serial)
 	noError(c.t, err)
-	if got := inspection.MayPass(&p, inspection.InterlockConditions{}); got.Refusal != want {
+	if got.Refusal() != want {
 		c.t.Errorf("%s: got %+v, want refusal %q", serial, got, want)
 	}
 }
@@ -150,7 +152,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.goodCheck()
 	before := c.inspect("before", inspection.Pass)
 	c.wantRefusal("before", "")
-	c.wantRefusal("OK", inspection.RefusalMaster)
+	c.wantRefusal("OK", interlock.RefusalMaster)
 
 	c.inspect("BAD", inspection.Pass)
 	suspect := c.want(inspection.PhaseFailed, true).Suspects[0]
@@ -158,7 +160,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
 	}
 	c.wantAlarms(inspection.AlarmChallengeFailed)
-	c.wantRefusal("before", inspection.RefusalStopped)
+	c.wantRefusal("before", interlock.RefusalStopped)
 	during := c.inspect("during", inspection.Pass)
 	if during.Effective.Reason != inspection.ReasonStationStopped {
 		t.Errorf("a part of the stopped station is %+v", during.Effective)
@@ -179,11 +181,11 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.want(inspection.PhaseGood, false)
 	c.wantAlarms()
 	c.inspect("after", inspection.Pass)
-	c.wantRefusal("before", inspection.RefusalSuspect)
+	c.wantRefusal("before", interlock.RefusalSuspect)
 	c.free(suspect)
 	c.wantRefusal("before", "")
-	c.wantRefusal("during", inspection.RefusalStopped)
-	c.wantRefusal("other", inspection.RefusalStopped)
+	c.wantRefusal("during", interlock.RefusalStopped)
+	c.wantRefusal("other", interlock.RefusalStopped)
 	c.wantRefusal("after", "")
 }
 
@@ -241,7 +243,7 @@ func TestMastersAreNoProducts(t *testing.T) {
 	if !p.Master || p.Run != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
 		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
 	}
-	c.wantRefusal("BAD", inspection.RefusalMaster)
+	c.wantRefusal("BAD", interlock.RefusalMaster)
 	for what, tc := range map[string]struct {
 		query string
 		want  int64
@@ -270,7 +272,7 @@ func TestARunOfASerialThatBecameAMasterIsRefused(t *testing.T) {
 	c.inspect("OK", inspection.Pass)
 	c.wantRefusal("OK", "")
 	c.release("every: 8h")
-	c.wantRefusal("OK", inspection.RefusalMaster)
+	c.wantRefusal("OK", interlock.RefusalMaster)
 }
 
 func TestOverdueCheck(t *testing.T) {
@@ -304,7 +306,7 @@ func TestOverdueCheck(t *testing.T) {
 	c.release("") // an overdue stop is the recipe's own wish
 	c.wantAlarms()
 	c.inspect("free", inspection.Pass)
-	c.wantRefusal("stopped", inspection.RefusalStopped)
+	c.wantRefusal("stopped", interlock.RefusalStopped)
 	c.wantRefusal("free", "")
 }
 
@@ -322,7 +324,7 @@ func TestGraceCountsFromTheFirstProduct(t *testing.T) {
 	c.inspect("in grace", inspection.Pass, in(weekend+14*time.Minute))
 	c.wantRefusal("in grace", "")
 	c.inspect("late", inspection.Pass, in(weekend+16*time.Minute))
-	c.wantRefusal("late", inspection.RefusalStopped)
+	c.wantRefusal("late", interlock.RefusalStopped)
 }
 
 func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
@@ -376,7 +378,7 @@ func TestAStopEndsWithItsCheckAndNotWithItsRecord(t *testing.T) {
 	c.inspect("OK", inspection.Pass, minute(3))
 	c.inspect("during", inspection.Pass, minute(2))
 	c.inspect("after", inspection.Pass, minute(4))
-	c.wantRefusal("during", inspection.RefusalStopped)
+	c.wantRefusal("during", interlock.RefusalStopped)
 	c.wantRefusal("after", "")
 }
 
@@ -414,7 +416,7 @@ func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
 	c.inspect("BAD", inspection.Fail, next)
 	c.inspect("OK", inspection.Pass, next)
 	c.wantRefusal("proven", "")
-	c.wantRefusal("doubted", inspection.RefusalSuspect)
+	c.wantRefusal("doubted", interlock.RefusalSuspect)
 }
 
 func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
@@ -443,8 +445,8 @@ func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
 			t.Errorf("order %v: a hold of %+v would reach the parts after the good check", order, r)
 		}
 		c.wantRefusal("proven", "")
-		c.wantRefusal("suspect", inspection.RefusalSuspect)
-		c.wantRefusal("stopped", inspection.RefusalStopped)
+		c.wantRefusal("suspect", interlock.RefusalSuspect)
+		c.wantRefusal("stopped", interlock.RefusalStopped)
 		c.wantRefusal("after", "")
 		c.wantAlarms()
 	}
@@ -473,7 +475,7 @@ func TestALateGoodCheckSplitsAStop(t *testing.T) {
 	c.inspect("BAD", bad, minute(2))
 	c.inspect("between", good, minute(3))
 	c.goodCheck()
-	c.wantRefusal("between", inspection.RefusalSuspect)
+	c.wantRefusal("between", interlock.RefusalSuspect)
 }
 
 func TestAGoodCheckCountsIfItWasTakenBeforeARelease(t *testing.T) {

@@ -22,7 +22,7 @@ const (
 	maxClockReadTime = 100 * time.Millisecond
 )
 
-// WatchClock records and logs a step of the wall clock since the last call, see inspection.Part.ClockSet. Call it about
+// WatchClock records and logs a step of the wall clock since the last call, see interlock.Facts.ClockSteps. Call it about
 // once a second. System suspend counts as a step. The first call compares the clock with the last recorded result.
 func (s *Store) WatchClock(ctx context.Context) error {
 	w := &s.clock
@@ -76,9 +76,9 @@ func (s *Store) recordClockStep(ctx context.Context, by time.Duration) error {
 }
 
 // readClockSteps is a read of the sum of all clock steps since a run was recorded.
-func readClockSteps(p *partRow) batchedRead {
+func readClockSteps(p *partRow, steps *time.Duration) batchedRead {
 	const query = "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= $1"
 	return SelectValues[int64](query, p.n).then(func(sum []int64) {
-		p.ClockSet = time.Duration(firstOrZero(sum)) * time.Microsecond
+		*steps = time.Duration(firstOrZero(sum)) * time.Microsecond
 	})
 }

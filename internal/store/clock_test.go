@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // A clock that was set back while no node ran is noticed by what was recorded last, and what comes then is not in
@@ -41,11 +42,11 @@ func TestWatchClockDetectsAStepDuringDowntime(t *testing.T) {
 	}
 	set := func(s *Store, serial string) time.Duration {
 		t.Helper()
-		p, err := s.LatestRun(t.Context(), "l", "s", serial)
+		facts, err := s.InterlockFacts(t.Context(), interlock.Question{Line: "l", Station: "s", Serial: serial})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return p.ClockSet
+		return facts.ClockSteps
 	}
 	s := start(24 * time.Hour)
 	measure(s, 1, "SN1")

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // An applied containment refuses a part until each of its frames in the scope is judged clean, has its hold, or was
@@ -84,28 +85,28 @@ func candidateQueries(d Dialect) (texts []string) {
 	return texts
 }
 
-// containmentRefusal says why a containment refuses a run, or returns "". candidates are of containmentCandidates.
-func (s *Store) containmentRefusal(
+// containmentFact says whether a containment refuses a run. candidates are of containmentCandidates.
+func (s *Store) containmentFact(
 	ctx context.Context,
 	q Querier,
 	p *partRow,
 	candidates []frameOfRun,
-) (string, error) {
+) (interlock.Fact, error) {
 	for _, f := range candidates {
 		if f.run != p.n { // it reaches as far as its hold would
 			other, err := partByNumber(f.run).First(ctx, q)
 			if err != nil {
-				return "", err
+				return interlock.Fact{}, err
 			}
 			if other == nil || other.Carrier || !s.w.rules.Load().Findings.SamePart(&p.Part, &other.Part) {
 				continue
 			}
 		}
 		if why, err := frameRefusal(ctx, q, f.frame); why != "" || err != nil {
-			return why, err
+			return interlock.Objection(why), err
 		}
 	}
-	return "", nil
+	return interlock.Clear(), nil
 }
 
 func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
@@ -141,21 +142,6 @@ func frameRefusal(ctx context.Context, q Querier, frame int64) (string, error) {
 		}
 	}
 	return "", err
-}
-
-// containmentVeto is the camera's form of containmentRefusal. It is REVIEW, as the hold would be.
-func (s *Store) containmentVeto(ctx context.Context, q Querier, p *partRow) (v inspection.Veto, _ error) {
-	candidates, err := containmentCandidates(q.Dialect(), p).All(ctx, q)
-	if err != nil {
-		return v, err
-	}
-	why, err := s.containmentRefusal(ctx, q, p, candidates)
-	if why != "" {
-		v.Verdict = inspection.Review
-		v.Reason = inspection.ReasonFinding
-		v.Detail = "this image is good, but " + why
-	}
-	return v, err
 }
 
 // HasOpenContainment reports whether an applied containment may refuse parts that have no hold. It does no I/O, and

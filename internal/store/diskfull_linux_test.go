@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -122,13 +124,13 @@ func TestInterlockRefusesWhileTheDiskIsFull(t *testing.T) {
 	filler := fill(t, disk)
 	for seq := uint64(2); s.Commit(t.Context(), []inspection.Entry{storetest.Entry(seq, inspection.Fail)}) == nil; seq++ {
 	}
-	_, bySerial := s.LatestRun(t.Context(), "L1", "S1", "SN0001")
-	_, byRunID := s.NamedRun(t.Context(), "L1", "S1", "run-1")
+	_, bySerial := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SN0001")
+	_, byRunID := s.InterlockFacts(t.Context(), interlock.Question{Line: "L1", Station: "S1", RunID: "run-1"})
 	if !errors.Is(bySerial, inspection.ErrNotReady) || !errors.Is(byRunID, inspection.ErrNotReady) {
 		t.Errorf("on a full disk: got %v and %v, want ErrNotReady", bySerial, byRunID)
 	}
 	noError(t, os.Remove(filler))
-	if p, err := s.LatestRun(t.Context(), "L1", "S1", "SN0001"); err != nil || p.Verdict != inspection.Pass {
+	if p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SN0001"); err != nil || p.Verdict != inspection.Pass {
 		t.Errorf("with space again: got %s, %v; want PASS", p.Verdict, err)
 	}
 }

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -117,13 +119,13 @@ func (f *factory) repair(serial, station string) {
 func (f *factory) passesAt(serial, stations string) {
 	f.t.Helper()
 	for station := range factoryRecipes {
-		p, err := f.s.LatestRun(background, "L1", station, serial)
+		got, err := interlocktest.Ask(background, f.s, "L1", station, serial)
 		if !errors.Is(err, inspection.ErrNotFound) {
 			f.must(err)
 		}
 		want := strings.Contains(stations, station)
-		got := inspection.MayPass(&p, inspection.InterlockConditions{})
-		if got.Yes != want || (p.Verdict == good) != want {
+		p := cmp.Or(got.Run(), &inspection.Part{})
+		if got.Allowed() != want || (p.Verdict == good) != want {
 			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
 		}
 	}

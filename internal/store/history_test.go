@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
@@ -39,8 +40,8 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 		}
 	}
 	for _, held := range []bool{true, false} {
-		p, err := s.LatestRun(ctx, "l", "s", "SN1")
-		if err != nil || p.Restored != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
+		p, err := s.InterlockFacts(ctx, interlock.Question{Line: "l", Station: "s", Serial: "SN1"})
+		if err != nil || p.Restored.Objects() != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
 		check(s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))

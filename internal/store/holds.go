@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // hold keeps a serial from passing on its runs so far, because the shared database lacks something about it.
@@ -53,16 +54,22 @@ func lastHoldQuery(serial string) Query[hold] {
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-// stops reports whether the hold, which may be the zero value, keeps a run from passing. What was lost may be a finding
-// if the serial had a run before, at any station. It then takes a repair.
-func (h hold) stops(ctx context.Context, q Querier, p *partRow) (bool, error) {
-	if began, _ := p.Order.StartTimes(); h.since == 0 || began <= h.since {
-		return h.since != 0, nil
+// fact says whether the hold, which may be the zero value, keeps a run from passing. What was lost may be a finding
+// if the serial had a run before, at any station. The part then needs a repair.
+func (h hold) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, error) {
+	if h.since == 0 {
+		return interlock.Clear(), nil
+	}
+	if began, _ := p.Order.StartTimes(); began <= h.since {
+		return interlock.Objection(h.reason), nil
 	}
 	runs, err := selectParts(currentRuns(q.Dialect(), "$1"), p.Serial).All(ctx, q)
 	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Run > 1 || r.Order.Start <= h.since })
 	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
-	return ranBefore && !repaired && !p.Carrier, err
+	if ranBefore && !repaired && !p.Carrier {
+		return interlock.Objection(h.reason), err
+	}
+	return interlock.Clear(), err
 }
 
 // holdWarningsQuery describes the last holds of the past week.

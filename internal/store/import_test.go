@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -259,7 +260,7 @@ func TestIntegrationImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 
 	for _, source := range []string{backup, dir} {
 		s := importInto(t, pgtest.Database(t), source, t.TempDir())
-		wantRefusal(t, s, "A", inspection.RefusalRestored)
+		wantRefusal(t, s, "A", interlock.RefusalRestored)
 		record(t, s, storetest.TakenNow(storetest.RunEntry(2, "A", "2", good), s))
 		wantRefusal(t, s, "A", "")
 	}

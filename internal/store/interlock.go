@@ -6,46 +6,15 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
-// LatestRun returns the run of a serial at a station that decides, with all that the interlock must know of it. It is
-// one transaction and asks no other node. ErrNotFound if there is no run, ErrNotReady while a shared database is
-// away or the node cannot record.
-func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	run, err := s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q Querier) (*partRow, error) {
-		where := stationSerial{line, station, serial}
-		return s.readRun(ctx, q, where, latestRunQuery(q.Dialect(), where), true)
-	})
-	// Parts may have been recorded under the text before it was listed. The read has brought the rules up to date.
-	if s.w.rules.Load().isNoRead(serial) {
-		return inspection.Part{}, fmt.Errorf("store: %q stands for a code that was not read: %w",
-			serial, inspection.ErrNotFound)
-	}
-	return run, err
-}
-
-// NamedRun is LatestRun for the run with a run id. It also finds a run that was replaced or has no serial.
-func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
-	from := s.dialect().Indexed("parts p", "parts_run") + `
-		WHERE p.run_id = $1 AND p.line = $2 AND p.station = $3 AND p.run_id <> '' AND p.views <> '[]'
-		ORDER BY p.serial DESC, p.n DESC LIMIT 1`
-	return s.interlockRun(ctx, line, station, runID, func(ctx context.Context, q Querier) (*partRow, error) {
-		p, err := selectParts(from, runID, line, station).First(ctx, q)
-		if p == nil {
-			return nil, cmp.Or(err, inspection.ErrNotFound)
-		}
-		return s.readRun(ctx, q, stationSerial{line, station, p.Serial}, partByNumber(p.n), false)
-	})
-}
-
-// interlockRun calls read in one transaction. name identifies the run in errors.
-func (s *Store) interlockRun(
-	ctx context.Context,
-	line, station, name string,
-	read func(context.Context, Querier) (*partRow, error),
-) (inspection.Part, error) {
+// InterlockFacts reads the run that a question is about, and all that the record knows against it. It reads one
+// snapshot, and asks no other node. The error wraps inspection.ErrNotReady while a shared database is away or the node
+// cannot record. A part without a run is no error.
+func (s *Store) InterlockFacts(ctx context.Context, about interlock.Question) (interlock.Facts, error) {
 	if err := s.checkRecording(ctx); err != nil {
-		return inspection.Part{}, err
+		return interlock.Facts{}, err
 	}
 	limited := ctx
 	cancel := context.CancelFunc(func() {})
@@ -53,15 +22,15 @@ func (s *Store) interlockRun(
 		limited, cancel = context.WithTimeout(ctx, shortTimeout)
 	}
 	defer cancel()
-	var p *partRow
+	var facts interlock.Facts
 	err := s.nodePool.Snapshot(limited, func(q Querier) (err error) {
 		shared, ok := pipelineOf(q)
 		if !ok {
-			p, err = read(limited, q)
+			facts, err = s.readFacts(limited, q, about)
 			return err
 		}
 		applyRules := s.w.rules.prefetch(shared)
-		if p, err = read(limited, q); err != nil {
+		if facts, err = s.readFacts(limited, q, about); err != nil {
 			return err
 		}
 		return applyRules(limited)
@@ -71,10 +40,19 @@ func (s *Store) interlockRun(
 			inspection.ErrNotReady, shortTimeout)
 	}
 	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
+		name := cmp.Or(about.RunID, about.Serial)
+		return interlock.Facts{}, fmt.Errorf("store: part %q at %s/%s: %w", name, about.Line, about.Station, err)
 	}
-	return p.toPart(), nil
+	// Check the no-read list last: the serial may have been added to the list after the part was recorded, and the
+	// snapshot has brought the list up to date.
+	if asksBySerial(about) && s.w.rules.Load().isNoRead(about.Serial) {
+		return interlock.Facts{NotInspected: interlock.ObjectsIf(true)}, nil
+	}
+	return facts, nil
 }
+
+// asksBySerial reports whether a question is about the deciding run of a serial, and not about a run that it names.
+func asksBySerial(about interlock.Question) bool { return about.RunID == "" && about.Number == 0 }
 
 // DiskReserve is the free space, in bytes, that a commit needs: the write-ahead log grows by pages.
 const DiskReserve = 1 << 20
@@ -105,78 +83,74 @@ func (s *Store) tryWrite(ctx context.Context) error {
 	})
 }
 
-// readRun reads a run of a serial with all that may keep it from passing. bySerial says that the caller asks for the
-// serial's deciding run, and not for a run id.
-func (s *Store) readRun(
-	ctx context.Context,
-	q Querier,
-	of stationSerial,
-	run Query[*partRow],
-	bySerial bool,
-) (*partRow, error) {
+// runQuery selects the run that a question is about.
+func runQuery(d Dialect, about interlock.Question) Query[*partRow] {
+	switch {
+	case about.Number != 0:
+		const from = "parts p WHERE p.n = $1 AND p.line = $2 AND p.station = $3 LIMIT 1"
+		return selectParts(from, about.Number, about.Line, about.Station)
+	case about.RunID != "":
+		from := d.Indexed("parts p", "parts_run") + `
+			WHERE p.run_id = $1 AND p.line = $2 AND p.station = $3 AND p.run_id <> '' AND p.views <> '[]'
+			ORDER BY p.serial DESC, p.n DESC LIMIT 1`
+		return selectParts(from, about.RunID, about.Line, about.Station)
+	}
+	return latestRunQuery(d, stationSerial{about.Line, about.Station, about.Serial})
+}
+
+// readFacts reads in two batches, each of which is one round trip to a shared database: first the run with the state
+// of its station, and then what depends on the run.
+func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Question) (f interlock.Facts, _ error) {
 	var p *partRow
 	var nodes clusterState
-	var held hold
-	setup := s.InSetup(of.line, of.station)
 	var openContainments int
-	reads := readBatch{run.firstInto(&p), openContainmentsQuery.oneInto(&openContainments)}
+	setup := s.InSetup(about.Line, about.Station)
+	reads := readBatch{runQuery(q.Dialect(), about).firstInto(&p), openContainmentsQuery.oneInto(&openContainments)}
 	if s.cfg.shared() {
-		reads = append(reads, s.readSetup(of.line, of.station, &setup))
-		reads = append(reads, lastHoldQuery(of.serial).firstInto(&held))
-		reads = append(reads, nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", of.line, of.station)...)
+		reads = append(reads, s.readSetup(about.Line, about.Station, &setup))
+		reads = append(reads, nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", about.Line, about.Station)...)
 	}
 	if err := reads.run(ctx, q); err != nil {
-		return nil, err
+		return f, err
 	}
-	switch {
-	case p == nil && setup:
-		return nil, inspection.ErrSetup
-	case p == nil:
-		return nil, inspection.ErrNotFound
-	}
-	p.Setup = setup
-
-	began, _ := p.Order.StartTimes()
-	stopped, err := held.stops(ctx, q, p)
-	if err != nil {
-		return nil, err
-	}
-	if stopped {
-		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"
-	} else if s.cfg.shared() {
-		if doubts := nodes.listDoubts(began, stationName(of.line, of.station)); len(doubts) > 0 {
-			p.InDoubt = doubts[0]
-		}
+	f.Setup = interlock.ObjectsIf(setup)
+	f.NotInspected = interlock.ObjectsIf(p == nil)
+	if p == nil {
+		return f, nil
 	}
 
-	reads = readBatch{readRestoreHold(p), readClockSteps(p)}
-	// A carrier's next request is for another part than the run that was named.
-	if p.Serial != "" && (bySerial || !p.Carrier) {
-		reads = append(reads, readNewerRequest(p))
+	reads = append(p.readResultIDs(q.Dialect()), readRestored(p, &f.Restored), readClockSteps(p, &f.ClockSteps))
+	if p.Serial != "" && (asksBySerial(about) || !p.Carrier) {
+		reads = append(reads, readNewerRequest(p, &f.RequestedAgain))
+	} else { // the next request is for another part
+		f.RequestedAgain = interlock.Clear()
 	}
-	if s.cfg.shared() && p.InDoubt == "" { // the only node of a database knows of each change at once
-		reads = append(reads, readOutdated(q.Dialect(), p))
+	var lost hold
+	if s.cfg.shared() {
+		began, _ := p.Order.StartTimes()
+		f.CutOffNode = interlock.Objection(firstOrZero(nodes.listDoubts(began, stationName(p.Line, p.Station))))
+		reads = append(reads, lastHoldQuery(p.Serial).firstInto(&lost), readOutdated(q.Dialect(), p, &f.Outdated))
+	} else { // the only node of a database knows of each change at once
+		f.CutOffNode = interlock.Clear()
+		f.Outdated = interlock.Clear()
 	}
-	reads = append(reads, p.readResultIDs(q.Dialect())...)
 	var candidates []frameOfRun
 	if openContainments > 0 {
 		reads = append(reads, containmentCandidates(q.Dialect(), p).allInto(&candidates))
 	}
-	holds, done := s.readChallengeHolds(q, p)
-	if err := append(reads, holds...).run(ctx, q); err != nil {
-		return nil, err
-	}
-	contained, err := s.containmentRefusal(ctx, q, p, candidates)
+	checks, finishChecks := s.readCheckFacts(q, p, &f)
+	err := append(reads, checks...).run(ctx, q)
 	if err != nil {
-		return nil, err
+		return f, err
 	}
-	p.InDoubt = cmp.Or(contained, p.InDoubt)
-	return p, done(ctx)
-}
 
-// NumberedRun is NamedRun for a run that was listed, which may have neither serial nor run id.
-func (s *Store) NumberedRun(ctx context.Context, p inspection.Part) (inspection.Part, error) {
-	return s.interlockRun(ctx, p.Line, p.Station, p.Serial, func(ctx context.Context, q Querier) (*partRow, error) {
-		return s.readRun(ctx, q, stationSerial{p.Line, p.Station, p.Serial}, partByNumber(p.Number), false)
-	})
+	if f.LostEvidence, err = lost.fact(ctx, q, p); err != nil {
+		return f, err
+	}
+	if f.Contained, err = s.containmentFact(ctx, q, p, candidates); err != nil {
+		return f, err
+	}
+	err = finishChecks(ctx)
+	f.Run = new(p.toPart())
+	return f, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/internal/store"
@@ -117,11 +118,11 @@ const yes = "the part is PASS"
 
 // ask returns the interlock's sentence, or its error.
 func (n *journalNode) ask(station, serial string) string {
-	p, err := n.store.LatestRun(background, "L1", station, serial)
+	got, err := interlocktest.Ask(background, n.store, "L1", station, serial)
 	if err != nil {
 		return err.Error()
 	}
-	return inspection.MayPass(&p, inspection.InterlockConditions{}).Why
+	return got.Why()
 }
 
 // answers waits for an answer. Unless that is yes, no yes may come before it.

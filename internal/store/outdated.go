@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // ChangeGrace is the time within which a new recipe revision or an activation must have reached a node. What a node
@@ -70,7 +71,7 @@ func replacedModels(instant string) string {
 // readOutdated is a read that puts a run in doubt if one of its frames was judged by a recipe revision, model version
 // or calibration that had been replaced ChangeGrace before the run reached its node.
 // Its verdict does not matter: a FAIL may be cleared, or leave other units of a panel good.
-func readOutdated(d Dialect, p *partRow) batchedRead {
+func readOutdated(d Dialect, p *partRow, fact *interlock.Fact) batchedRead {
 	frames, args := p.framesClause(d)
 	_, received := p.Order.StartTimes()
 	args = append(args, int64(received.Add(-ChangeGrace)))
@@ -101,9 +102,10 @@ func readOutdated(d Dialect, p *partRow) batchedRead {
 			{recalibrated, &o.recalibrated},
 		}
 	}, from, args...).then(func(found []outdatedJudgement) {
+		*fact = interlock.Clear()
 		for _, o := range found {
 			if o.recipeReplaced || o.recalibrated || o.followsReplacedModel() {
-				p.InDoubt = o.doubt()
+				*fact = interlock.Objection(o.doubt())
 			}
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -47,18 +49,20 @@ func TestIntegrationInterlockAndCommitUseTheDatabasesPartRules(t *testing.T) {
 	first := storetest.RunEntry(1, "KEIN CODE", "1", inspection.Pass)
 	at := first.Key
 	must(s.Commit(ctx, []inspection.Entry{first}))
-	_, err = s.LatestRun(ctx, at.Line, at.Station, "KEIN CODE")
+	_, err = interlocktest.DecidingRun(ctx, s, at.Line, at.Station, "KEIN CODE")
 	must(err)
 
 	listNoRead(0, "KEIN CODE")
-	if _, err := s.LatestRun(ctx, at.Line, at.Station, "KEIN CODE"); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := interlocktest.DecidingRun(ctx, s, at.Line, at.Station, "KEIN CODE"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("got %v, want ErrNotFound", err)
 	}
 
 	listNoRead(1, "LEER")
 	s.SetPartRules(store.PartRules{}) // an older revision
 	must(s.Commit(ctx, []inspection.Entry{storetest.RunEntry(2, "LEER", "2", inspection.Pass)}))
-	if run, err := s.NamedRun(ctx, at.Line, at.Station, "2"); err != nil || run.Serial != "" {
-		t.Errorf("got the serial %q, %v; want none", run.Serial, err)
+	facts, err := s.InterlockFacts(ctx, interlock.Question{Line: at.Line, Station: at.Station, RunID: "2"})
+	must(err)
+	if facts.Run.Serial != "" {
+		t.Errorf("got the serial %q, want none", facts.Run.Serial)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
@@ -46,7 +47,7 @@ type relayedShipment struct {
 // frames a second would use up its connections.
 type relayedVeto struct {
 	Key  inspection.FrameKey
-	Veto inspection.Veto
+	Veto interlock.Veto
 }
 
 // roundTrip is the shortest recent round trip to the shared database.

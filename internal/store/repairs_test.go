@@ -9,6 +9,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -27,8 +29,8 @@ func (s *station) run(view string, v inspection.Verdict) inspection.ResultID {
 // refuses checks that the interlock says no, and names the next step.
 func (s *station) refuses(step string) {
 	s.t.Helper()
-	if got := s.ask("A"); got.Yes || !strings.Contains(got.Why, step) {
-		s.t.Fatalf("the interlock says %v (%s), want no, and %q", got.Yes, got.Why, step)
+	if got := s.ask("A"); got.Allowed() || !strings.Contains(got.Why(), step) {
+		s.t.Fatalf("the interlock says %v (%s), want no, and %q", got.Allowed(), got.Why(), step)
 	}
 }
 
@@ -339,10 +341,11 @@ func TestEachRunOfACarrierIsANewPart(t *testing.T) {
 		s.wait(time.Minute)
 		s.upload(im, undated)
 		s.want(false, "the camera is frozen, and the carrier has a new part")
-		earlier, err := s.store.NamedRun(background, "L1", "S1", "6")
+		earlier := interlock.Question{Line: "L1", Station: "S1", RunID: "6"}
+		got, err := interlocktest.Over(s.store).Check(background, earlier)
 		s.must(err)
-		if got := inspection.MayPass(&earlier, inspection.InterlockConditions{}); !got.Yes {
-			s.t.Errorf("the part before, on its way to the ejector: %s", got.Why)
+		if !got.Allowed() {
+			s.t.Errorf("the part before, on its way to the ejector: %s", got.Why())
 		}
 	})
 }
@@ -430,8 +433,8 @@ func TestABoundRunIDServesOnePart(t *testing.T) {
 			unread(s, "bottom")
 			s.refuses("view bottom is missing")
 			bind(s, next, "B")
-			if got := s.ask("B"); !got.Yes {
-				s.t.Errorf("the next part: %s", got.Why)
+			if got := s.ask("B"); !got.Allowed() {
+				s.t.Errorf("the next part: %s", got.Why())
 			}
 		},
 		"the id has expired": func(s *station) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // openRequest records a request of an armed station. It is idempotent.
@@ -48,15 +49,12 @@ func (t *Tx) closeRequest(runID string) error {
 
 // readNewerRequest is a read that puts a run in doubt if its serial was requested again, and that request has no run
 // yet.
-func readNewerRequest(p *partRow) batchedRead {
+func readNewerRequest(p *partRow, fact *interlock.Fact) batchedRead {
 	const query = `SELECT run_id FROM open_requests
 		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
 	began, _ := p.Order.StartTimes()
 	return SelectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
-		if len(newer) > 0 {
-			p.InDoubt = "the part was requested again, and no image of that is recorded yet: " +
-				"ask again, or inspect it again"
-		}
+		*fact = interlock.ObjectsIf(len(newer) > 0)
 	})
 }
 

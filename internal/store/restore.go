@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
@@ -44,13 +45,13 @@ func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, e
 const unwaived = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
 	AND NOT EXISTS (SELECT 1 FROM restore_waivers WHERE restore_revision = r.revision AND serial IN ('', $1))`
 
-// readRestoreHold is a read that sets whether a run was recorded, or may have been taken, before a restore and was not
+// readRestored is a read that sets whether a run was recorded, or may have been taken, before a restore and was not
 // freed since.
-func readRestoreHold(p *partRow) batchedRead {
+func readRestored(p *partRow, fact *interlock.Fact) batchedRead {
 	const query = "SELECT 1 FROM " + unwaived + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := p.Order.StartTimes()
 	return SelectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
-		p.Restored = len(restores) > 0
+		*fact = interlock.ObjectsIf(len(restores) > 0)
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
@@ -32,14 +34,14 @@ func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspe
 }
 
 // wantRefusal asks the interlock; an empty refusal is its yes.
-func wantRefusal(t *testing.T, s *store.Store, serial string, want inspection.Refusal) inspection.Part {
+func wantRefusal(t *testing.T, s *store.Store, serial string, want interlock.Refusal) inspection.Part {
 	t.Helper()
-	p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
+	got, err := interlocktest.Ask(t.Context(), s, "L1", "S1", serial)
 	noError(t, err)
-	if got := inspection.MayPass(&p, inspection.InterlockConditions{}); got.Refusal != want || got.Yes != (want == "") {
+	if got.Refusal() != want || got.Allowed() != (want == "") {
 		t.Errorf("part %s: got %+v, want refusal %q", serial, got, want)
 	}
-	return p
+	return *got.Run()
 }
 
 func copyByHand(_ context.Context, from, to string) error {
@@ -82,7 +84,7 @@ func TestIntegrationARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testin
 			wantRefusal(t, s, "A", "")
 			measureRun(t, s, 2, "A", inspection.Fail)
 			measureRun(t, s, 3, "A", inspection.Fail)
-			lost := wantRefusal(t, s, "A", inspection.RefusalVerdict)
+			lost := wantRefusal(t, s, "A", interlock.RefusalVerdict)
 			noError(t, s.Close())
 			if !c.inPlace {
 				noError(t, os.RemoveAll(dir))
@@ -94,10 +96,10 @@ func TestIntegrationARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testin
 			}
 			noError(t, storetest.Open(t, dir).Close())
 			s = storetest.Open(t, dir)
-			wantRefusal(t, s, "A", inspection.RefusalRestored)
+			wantRefusal(t, s, "A", interlock.RefusalRestored)
 			old := storetest.Entry(1000, inspection.Pass) // taken before the restore: a FAIL after it may be lost
 			noError(t, s.Commit(t.Context(), []inspection.Entry{old}))
-			wantRefusal(t, s, old.Frame.Serial, inspection.RefusalRestored)
+			wantRefusal(t, s, old.Frame.Serial, interlock.RefusalRestored)
 			measureRun(t, s, 4, "A", inspection.Pass)
 			noError(t, s.Close())
 			if p := wantRefusal(t, storetest.Open(t, dir), "A", ""); p.Revision <= lost.Revision {
@@ -145,16 +147,16 @@ func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	}
 	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{Serials: []string{"A"}, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "A", "")
-	wantRefusal(t, s, "B", inspection.RefusalRestored)
+	wantRefusal(t, s, "B", interlock.RefusalRestored)
 	before := s.RestoreWarnings(t.Context())
 	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "B", "")
-	wantRefusal(t, s, "BAD", inspection.RefusalVerdict)
+	wantRefusal(t, s, "BAD", interlock.RefusalVerdict)
 	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {
 		t.Errorf("warnings are %q, then %q; want one, then none", before, after)
 	}
 	noError(t, datadirtest.Copy(t.Context(), second, third))
-	wantRefusal(t, storetest.Open(t, third), "A", inspection.RefusalRestored)
+	wantRefusal(t, storetest.Open(t, third), "A", interlock.RefusalRestored)
 }
 
 func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {

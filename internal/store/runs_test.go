@@ -278,7 +278,7 @@ func TestInterlockRefusesNoReadSerials(t *testing.T) {
 		} {
 			im := s.take("", good)
 			im.serial = serial
-			if s.send(im, byAge); s.ask(serial).Yes != yes {
+			if s.send(im, byAge); s.ask(serial).Allowed() != yes {
 				s.t.Errorf("serial %q: got %+v, want %v", serial, s.ask(serial), yes)
 			}
 		}

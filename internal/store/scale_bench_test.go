@@ -18,6 +18,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -138,8 +139,8 @@ var scaleQueries = []struct {
 	ask  func(ctx context.Context, s scaleStore, day, part int) (bool, error)
 }{
 	{"MayPass", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
-		p, err := s.LatestRun(ctx, scaleLine(day, part), "S1", fmt.Sprintf("%03d-%04d", day, part))
-		return inspection.MayPass(&p, inspection.InterlockConditions{}).Yes == (part%25 != 0), err
+		got, err := interlocktest.Ask(ctx, s, scaleLine(day, part), "S1", fmt.Sprintf("%03d-%04d", day, part))
+		return got.Allowed() == (part%25 != 0), err
 	}},
 	{"ListParts by lot", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
 		page, err := s.ListParts(ctx, inspection.PartQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -102,7 +103,7 @@ func testSerialSearch(t *testing.T, cfg store.Config) {
 	noError(t, err)
 	check("with a serial that was bound later", map[string]string{"4711": "LATE-4711 CD-4711 4711-X"})
 
-	if _, err := s.LatestRun(ctx, "L2", "S1", "4711"); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := interlocktest.DecidingRun(ctx, s, "L2", "S1", "4711"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("the interlock got %v for the end of a serial, want ErrNotFound", err)
 	}
 	if _, err := s.List(ctx, inspection.Query{Search: "4711", Lot: "x"}); !errors.Is(err, inspection.ErrInvalid) {

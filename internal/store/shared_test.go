@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -98,7 +99,7 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		})
 	}
 	noError(t, g.Wait())
-	p, err := watcher.LatestRun(ctx, "L1", "S1", "ONE")
+	p, err := interlocktest.DecidingRun(ctx, watcher, "L1", "S1", "ONE")
 	if err != nil || p.Frames() != frames || p.Verdict != inspection.Fail {
 		t.Errorf("got a part of %d frames, %v, %v; want %d and FAIL", p.Frames(), p.Verdict, err, frames)
 	}
@@ -140,7 +141,7 @@ func TestIntegrationSharedDatabaseRestarts(t *testing.T) {
 	ctx := t.Context()
 	use := func(seq uint64) (write, read error) {
 		write = s.Commit(ctx, []inspection.Entry{storetest.Entry(seq, inspection.Pass)})
-		_, read = s.LatestRun(ctx, "L1", "S1", "SN0001")
+		_, read = interlocktest.DecidingRun(ctx, s, "L1", "S1", "SN0001")
 		return write, read
 	}
 	noError(t, errors.Join(use(1)))

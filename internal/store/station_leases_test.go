@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -49,7 +50,7 @@ func (n *journalNode) answerRequest(serial string, v inspection.Verdict) inspect
 func (n *journalNode) hasVerdict(serial string, want inspection.Verdict) {
 	n.t.Helper()
 	n.eventually(fmt.Sprintf("part %s is %v", serial, want), func() error {
-		p, err := n.store.LatestRun(background, "L1", "A", serial)
+		p, err := interlocktest.DecidingRun(background, n.store, "L1", "A", serial)
 		if err == nil && p.Verdict != want {
 			n.t.Fatalf("part %s is %v, want %v", serial, p.Verdict, want)
 		}

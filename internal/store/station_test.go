@@ -14,6 +14,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -205,21 +207,21 @@ func (s *station) repair() {
 	s.must(err)
 }
 
-func (s *station) ask(serial string) inspection.InterlockResult {
+func (s *station) ask(serial string) interlock.Decision {
 	s.t.Helper()
 	key := storetest.Key(1)
-	p, err := s.store.LatestRun(background, key.Line, key.Station, serial)
+	got, err := interlocktest.Ask(background, s.store, key.Line, key.Station, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return inspection.MayPass(nil, inspection.InterlockConditions{})
+		return got
 	}
 	s.must(err)
-	return inspection.MayPass(&p, inspection.InterlockConditions{})
+	return got
 }
 
 func (s *station) want(yes bool, when string) {
 	s.t.Helper()
-	if got := s.ask("A"); got.Yes != yes {
-		s.t.Fatalf("%s: the interlock says %v (%s), want %v", when, got.Yes, got.Why, yes)
+	if got := s.ask("A"); got.Allowed() != yes {
+		s.t.Fatalf("%s: the interlock says %v (%s), want %v", when, got.Allowed(), got.Why(), yes)
 	}
 }
 

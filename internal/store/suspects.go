@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 func selectSuspects(where string, args ...any) Query[inspection.SuspectRange] {
@@ -96,7 +97,7 @@ func (t *Tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
 // readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
 //
 // A containment records its holds in the background. So a run of a held range stays suspect until it has its own.
-func (s *Store) readSuspect(q Querier, p *partRow) (_ batchedRead, done func(context.Context) error) {
+func (s *Store) readSuspect(q Querier, p *partRow, fact *interlock.Fact) (_ batchedRead, done func(context.Context) error) {
 	const openOrIncluding = `suspect_ranges
 		WHERE line = $1 AND station = $2 AND (until > $3 OR containment = '') AND since <= $4 AND freed = 0`
 	type suspects struct {
@@ -108,9 +109,10 @@ func (s *Store) readSuspect(q Querier, p *partRow) (_ batchedRead, done func(con
 		return []Column{{"containment", &r.containment}, {"until", &r.until}}
 	}, openOrIncluding, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest))
 	return ranges.allInto(&found), func(ctx context.Context) (err error) {
+		suspect := false
 		isEarlier := func(r suspects) bool { return r.until <= p.Order.Start }
 		if slices.ContainsFunc(found, isEarlier) {
-			if p.Suspect, err = s.hasSuspectRun(ctx, q, p); err != nil {
+			if suspect, err = s.hasSuspectRun(ctx, q, p); err != nil {
 				return err
 			}
 		}
@@ -123,8 +125,9 @@ func (s *Store) readSuspect(q Querier, p *partRow) (_ batchedRead, done func(con
 			if err != nil {
 				return err
 			}
-			p.Suspect = p.Suspect || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed)
+			suspect = suspect || !slices.Contains(states, ItemHeld) || slices.Contains(states, ItemListed)
 		}
+		*fact = interlock.ObjectsIf(suspect)
 		return nil
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -89,10 +90,10 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	ranges := c.wantSuspects(2)
 	c.wantRefusal("proven", "")
 	for _, serial := range []string{"first", "again", "second"} {
-		c.wantRefusal(serial, inspection.RefusalSuspect)
+		c.wantRefusal(serial, interlock.RefusalSuspect)
 	}
 	again := c.inspect("again", inspection.Pass, func(e *inspection.Entry) { e.Frame.RunID = "2" })
-	c.wantRefusal("again", inspection.RefusalSuspect)
+	c.wantRefusal("again", interlock.RefusalSuspect)
 	if veto, err := c.s.Veto(t.Context(), again.Frame.Key, true); veto.Reason != inspection.ReasonSuspect {
 		t.Errorf("a suspect that is measured again: got the veto %+v (%v), want SUSPECT", veto, err)
 	}
@@ -114,7 +115,7 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	c.free(ranges[1])
 	c.wantSuspects(1)
 	c.wantRefusal("second", "")
-	c.wantRefusal("first", inspection.RefusalSuspect)
+	c.wantRefusal("first", interlock.RefusalSuspect)
 	const frees = "SELECT count(*) FROM audit_log WHERE action = 'station.free' AND override = 1 AND reason = 'dust'"
 	if n, err := c.s.NumberForTest(t.Context(), frees); n != 1 || err != nil {
 		t.Errorf("got %d audited overrides (%v), want 1", n, err)
@@ -145,12 +146,12 @@ func aHoldTakesOverWithoutAGap(c *checkedStation) {
 
 	c.contain("all", inspection.ContainmentScope{Line: r.Line, Station: r.Station, From: r.From, To: r.To})
 	c.wantSuspects(0)
-	c.wantRefusal("part", inspection.RefusalSuspect)
+	c.wantRefusal("part", interlock.RefusalSuspect)
 	_, err := containments(c.s).WorkOnContainment(t.Context(), "all")
 	noError(t, err)
-	c.wantRefusal("part", inspection.RefusalVerdict)
+	c.wantRefusal("part", interlock.RefusalVerdict)
 	c.inspect("spooled", inspection.Pass, takenAt(r.Taken.Until-1))
-	c.wantRefusal("spooled", inspection.RefusalSuspect)
+	c.wantRefusal("spooled", interlock.RefusalSuspect)
 
 	part, err = c.s.Get(t.Context(), part.ID)
 	noError(t, err)
@@ -161,7 +162,7 @@ func aHoldTakesOverWithoutAGap(c *checkedStation) {
 
 	noError(t, containments(c.s).UndoContainment(t.Context(), "all", containment.Step{By: "ana", Reason: "a mistake"}))
 	c.wantSuspects(1)
-	c.wantRefusal("part", inspection.RefusalSuspect)
+	c.wantRefusal("part", interlock.RefusalSuspect)
 }
 
 func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // maxCachedVetoes bounds vetoCache. Nobody asks for the frames of a backlog.
@@ -16,19 +17,19 @@ const maxCachedVetoes = 4096
 // vetoCache hands the vetoes that a commit has worked out to its frames' answers, which then need no read.
 type vetoCache struct {
 	mu      sync.Mutex
-	byFrame map[inspection.FrameKey]inspection.Veto
+	byFrame map[inspection.FrameKey]interlock.Veto
 }
 
-func (c *vetoCache) put(key inspection.FrameKey, v inspection.Veto) {
+func (c *vetoCache) put(key inspection.FrameKey, v interlock.Veto) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byFrame == nil || len(c.byFrame) >= maxCachedVetoes {
-		c.byFrame = map[inspection.FrameKey]inspection.Veto{}
+		c.byFrame = map[inspection.FrameKey]interlock.Veto{}
 	}
 	c.byFrame[key] = v
 }
 
-func (c *vetoCache) take(key inspection.FrameKey) (inspection.Veto, bool) {
+func (c *vetoCache) take(key inspection.FrameKey) (interlock.Veto, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	v, ok := c.byFrame[key]
@@ -36,17 +37,17 @@ func (c *vetoCache) take(key inspection.FrameKey) (inspection.Veto, bool) {
 	return v, ok
 }
 
-// Veto returns inspection.Part.Veto for the part of a recorded frame. committed says that the caller has just committed
+// Veto returns interlock.CameraVeto for the part of a recorded frame. committed says that the caller has just committed
 // the frame, and accepts the answer as of then. A frame without a part has no veto.
 //
 // While a containment or a suspect range is open, each call reads whether that refuses the part.
-func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
+func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error) {
 	containing := s.HasOpenContainment()
 	suspecting := s.hasOpenSuspects(key)
 	if v, ok := s.w.vetoes.take(key); ok && committed && !containing && !suspecting {
 		return v, nil
 	}
-	var v inspection.Veto
+	var facts interlock.Facts
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
 		p, err := partOfResult(key.ID()).First(ctx, q)
 		if p == nil {
@@ -60,17 +61,21 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 				p = latest
 			}
 		}
-		if suspecting && err == nil {
-			p.Suspect, err = s.hasSuspectRun(ctx, q, p)
+		if suspecting && !suspect && err == nil {
+			suspect, err = s.hasSuspectRun(ctx, q, p)
 		}
-		if v = p.Veto(); suspect && v.Reason == "" {
-			v = inspection.SuspectVeto()
+		facts.Run = &p.Part
+		facts.Suspect = interlock.ObjectsIf(suspect)
+		if !containing || err != nil {
+			return err
 		}
-		if containing && v.Reason == "" && err == nil {
-			v, err = s.containmentVeto(ctx, q, p)
+		candidates, err := containmentCandidates(q.Dialect(), p).All(ctx, q)
+		if err == nil {
+			facts.Contained, err = s.containmentFact(ctx, q, p, candidates)
 		}
 		return err
 	})
+	v := interlock.CameraVeto(facts) // what was read before an error still counts
 	if err != nil {
 		return v, fmt.Errorf("store: read the findings of the frame's part: %w", err)
 	}
@@ -78,7 +83,7 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 }
 
 // Veto is Store.Veto, but there is none while the database is unreachable: the line goes on, and the interlock refuses.
-func (j *Journal) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
+func (j *Journal) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (interlock.Veto, error) {
 	limited, cancel := j.whileLeased(ctx)
 	defer cancel()
 	v, err := j.store.Veto(limited, key, committed)

@@ -42,6 +42,7 @@ func generate(out, programs, descriptors string) error {
 		{"manifest.md", "models.Manifest", writeManifest},
 		{"cameras-file.md", "internal/capture", writeCamerasFile},
 		{"commands.md", "the commands' help", func(p *page) { writeCommands(p, programs) }},
+		{"interlock.md", "internal/interlock", writeInterlock},
 		{"metrics.md", "the metrics' help texts", writeMetrics},
 		{"grpc-api.md", "proto/assay/v1", func(p *page) { writeGRPC(p, protos) }},
 		{"http-api.md", "proto/openapi.yaml", writeHTTP},

@@ -3,13 +3,12 @@ package arming
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // Request is a controller's handle on one part.
@@ -114,17 +113,18 @@ func (r *Request) state(ctx context.Context, last inspection.ArmState) inspectio
 	case p.setup:
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal}
 	}
-	part, err := s.store.NamedRun(ctx, s.name.Line, s.name.Station, p.runID)
+	question := interlock.Question{Line: s.name.Line, Station: s.name.Station, RunID: p.runID, Serial: p.serial}
+	answer, err := s.check(ctx, question)
 	if fault := r.progress().fault; fault != p.fault { // it happened during the read
 		return faultState(fault)
 	}
-	if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+	if err != nil {
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
-	if p.fault == "" && (!part.Complete || part.Frames() < p.frames) {
+	if run := answer.Run(); p.fault == "" && (run == nil || !run.Complete || run.Frames() < p.frames) {
 		return r.incompleteState(p)
 	}
-	return s.decide(ctx, p, &part, last)
+	return s.decidedState(ctx, p, answer, last)
 }
 
 // incompleteState returns the state of a request whose frames are not all in its part.
@@ -141,22 +141,17 @@ func (r *Request) incompleteState(p progress) inspection.ArmState {
 	return faultState(why)
 }
 
-// decide builds the final state of a request from the interlock's answer.
-func (s *Station) decide(
+// decidedState builds the final state of a request from the interlock's answer.
+func (s *Station) decidedState(
 	ctx context.Context,
 	p progress,
-	part *inspection.Part,
+	answer interlock.Decision,
 	last inspection.ArmState,
 ) inspection.ArmState {
-	if part.Serial == "" && p.serial != "" {
-		part.InDoubt = fmt.Sprintf(
-			"%q stands for a code that was not read: bind the part's serial, or inspect it again", p.serial,
-		)
-	}
-	answer := inspection.MayPass(part, inspection.InterlockConditions{})
+	part := cmp.Or(answer.Run(), &inspection.Part{}) // a fault may still be in a journal
 	state := inspection.ArmState{
 		Phase:   inspection.ArmDecided,
-		OK:      answer.Yes,
+		OK:      answer.Allowed(),
 		Verdict: part.Verdict,
 		Part:    part,
 	}
@@ -168,8 +163,8 @@ func (s *Station) decide(
 	} else if err := s.readEvidence(ctx, &state); err != nil {
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
-	if !answer.Yes {
-		state.Why = cmp.Or(p.fault, answer.Why)
+	if !answer.Allowed() {
+		state.Why = cmp.Or(p.fault, answer.Why())
 		if state.Verdict == inspection.Pass {
 			state.Verdict = inspection.Undetermined
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 func TestSetupModeLeavesNoPartAndHarmsNone(t *testing.T) {
@@ -43,7 +44,7 @@ func TestSetupModeLeavesNoPartAndHarmsNone(t *testing.T) {
 		l.want(across(), undetermined)
 		l.wantStored("ACROSS", undetermined)
 		for _, serial := range []string{"TRIED", "MISSED"} {
-			if _, err := l.LatestRun(ctx, "l", "s", serial); !errors.Is(err, inspection.ErrNotFound) {
+			if _, err := interlocktest.DecidingRun(ctx, l, "l", "s", serial); !errors.Is(err, inspection.ErrNotFound) {
 				t.Errorf("%s: got %v, want no part", serial, err)
 			}
 		}

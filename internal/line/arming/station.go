@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 const (
@@ -32,6 +33,7 @@ type Station struct {
 	store    Store
 	recipes  Recipes
 	recorder Recorder
+	check    interlock.CheckFunc
 	hasLease func() bool
 	log      *slog.Logger
 	faults   prometheus.Counter
@@ -180,26 +182,22 @@ func (s *Station) find(match func(*request) bool) *request {
 	return nil
 }
 
-// LatestRun is Store.LatestRun, but marks the run as in doubt while a newer request or a fault of its serial is not
-// recorded yet. This keeps a part that returns to the station from passing on its old verdict.
-func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part, error) {
+// pendingFor takes a snapshot of the station's unrecorded faults, and of its newest request for a serial.
+func (s *Station) pendingFor(serial string) interlock.Pending {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	pending := slices.Clone(s.pending)
 	var newest *request
 	if r := s.find(func(r *request) bool { return r.serial == serial && !r.setup }); r != nil {
 		newest = new(*r)
 	}
-	s.mu.Unlock()
-	p, err := s.store.LatestRun(ctx, s.name.Line, s.name.Station, serial)
-	faulted := slices.ContainsFunc(pending, func(e inspection.Entry) bool {
-		// The serial may have been bound later.
-		return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == p.RunID)
-	})
-	if faulted || newest != nil && !s.covers(&p, newest) {
-		p.InDoubt = cmp.Or(p.InDoubt,
-			"the outcome of a request for this part is not recorded yet: ask again, or inspect the part again")
+	return func(run *inspection.Part) interlock.Fact {
+		faulted := slices.ContainsFunc(pending, func(e inspection.Entry) bool {
+			// The serial may have been bound later.
+			return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == run.RunID)
+		})
+		return interlock.ObjectsIf(faulted || newest != nil && !s.covers(run, newest))
 	}
-	return p, err
 }
 
 // covers reports whether a run contains all images of a request, or started after the request was closed. Checking the

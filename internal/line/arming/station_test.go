@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
 )
@@ -68,15 +70,15 @@ func (l line) want(s inspection.ArmState, v inspection.Verdict) {
 func (l line) wantStored(serial string, v inspection.Verdict) {
 	l.t.Helper()
 	synctest.Wait()
-	if p, err := l.LatestRun(l.t.Context(), "l", "s", serial); err != nil || p.Verdict != v {
+	if p, err := interlocktest.DecidingRun(l.t.Context(), l, "l", "s", serial); err != nil || p.Verdict != v {
 		l.t.Fatalf("the store has %s as %v (%v), want %v", serial, p.Verdict, err, v)
 	}
 }
 
 func (l line) wantStopped(serial string) {
 	l.t.Helper()
-	p, err := l.Station.LatestRun(l.t.Context(), serial)
-	if l.must(err); inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
+	d, err := l.Check(l.t.Context(), interlock.Question{Line: "l", Station: "s", Serial: serial})
+	if l.must(err); d.Allowed() || d.Run() == nil {
 		l.t.Fatalf("the interlock passes %s", serial)
 	}
 }
@@ -284,8 +286,9 @@ func TestInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 		byHand.Frame.Serial = "A"
 		byHand.Frame.RunID = "own"
 		l.must(l.Deliver(byHand, pass))
-		if p, err := l.Station.LatestRun(l.t.Context(), "A"); err != nil || p.InDoubt != "" {
-			l.t.Fatalf("a later run is in doubt: %q, %v", p.InDoubt, err)
+		d, err := l.Check(l.t.Context(), interlock.Question{Line: "l", Station: "s", Serial: "A"})
+		if err != nil || !d.Allowed() {
+			l.t.Fatalf("a later run is in doubt: %q, %v", d.Why(), err)
 		}
 
 		arm("B")
@@ -345,9 +348,9 @@ func TestOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 func (l line) mayPass(serial string) bool {
 	l.t.Helper()
 	synctest.Wait()
-	p, err := l.LatestRun(l.t.Context(), "l", "s", serial)
+	got, err := interlocktest.Ask(l.t.Context(), l, "l", "s", serial)
 	l.must(err)
-	return inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
+	return got.Allowed()
 }
 
 func TestArmedRequestSurvivesRestart(t *testing.T) {

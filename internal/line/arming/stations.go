@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // MaxTimeout bounds how long one request keeps a station armed.
@@ -40,8 +41,6 @@ type Recipes func(ctx context.Context, name string, revision int) *inspection.Re
 
 // Store reads parts and results; see package store.
 type Store interface {
-	NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error)
-	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
 	IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error)
@@ -61,6 +60,7 @@ type Stations struct {
 	store    Store
 	recipes  Recipes
 	recorder Recorder
+	check    interlock.CheckFunc
 	log      *slog.Logger
 	faults   *prometheus.CounterVec
 	keeper   *keeper       // nil: there is no shared database, and this node holds all its stations
@@ -78,6 +78,7 @@ func New(
 	cluster *Cluster,
 	store Store,
 	recorder Recorder,
+	check interlock.CheckFunc,
 	log *slog.Logger,
 	reg prometheus.Registerer,
 ) *Stations {
@@ -85,6 +86,7 @@ func New(
 		store:    store,
 		recipes:  cfg.Recipes,
 		recorder: recorder,
+		check:    check,
 		log:      log,
 		added:    make(chan struct{}, 1),
 		faults: promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
@@ -154,6 +156,7 @@ func (s *Stations) findOrAdd(name Name) *Station {
 		store:        s.store,
 		recipes:      s.recipes,
 		recorder:     s.recorder,
+		check:        s.check,
 		hasLease:     s.hasLease,
 		log:          s.log.With("line", name.Line, "station", name.Station),
 		faults:       s.faults.WithLabelValues(name.Line, name.Station),
@@ -232,14 +235,17 @@ func (s *Stations) Close(ctx context.Context) (err error) {
 	return err
 }
 
-// LatestRun is Store.LatestRun, but see Station.LatestRun for armed stations.
-func (s *Stations) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
+// PendingRequests is an interlock.PendingSource. It objects while a newer request or a fault of the serial is not
+// recorded yet, which keeps a part that returns to the station from passing on its old verdict.
+//
+// It does not apply to the run of a request, because Request.States asks about that run only when it is recorded.
+func (s *Stations) PendingRequests(_ context.Context, q interlock.Question) (interlock.Pending, error) {
 	for _, st := range s.list() {
-		if st.name == (Name{line, station}) {
-			return st.LatestRun(ctx, serial)
+		if st.name == (Name{q.Line, q.Station}) && q.Serial != "" && q.RunID == "" {
+			return st.pendingFor(q.Serial), nil
 		}
 	}
-	return s.store.LatestRun(ctx, line, station, serial)
+	return interlock.NothingPending, nil
 }
 
 // Warnings names each station's latest fault of the last ten minutes.

@@ -11,20 +11,16 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Runs finds the run of a serial that decides at a station, or returns ErrNotFound.
-type Runs interface {
-	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
-}
-
 // Router passes each call to this node's station, or to the node that holds it. It is safe for concurrent use.
 type Router struct {
-	Stations *arming.Stations // nil: no station is armed
-	Runs     Runs             // the same as for the API's interlock, so that a PLC gets the same answer
+	Stations  *arming.Stations // nil: no station is armed
+	Interlock interlock.CheckFunc
 	// Connect returns the shared connection to another node. It is required with a shared database.
 	Connect func(node string) (grpc.ClientConnInterface, error)
 	// Handshakes returns what keeps the slots of this node's stations. It is a function, because that needs the router.
@@ -133,8 +129,9 @@ func fromState(state inspection.ArmState) *assayv1.ArmResponse {
 	return m
 }
 
-// Ask returns Yes and Refusal of the holder's interlock, which also knows the faults that are not recorded yet.
-func (r *Router) Ask(ctx context.Context, line, name, serial string) (inspection.InterlockResult, error) {
+// Ask returns the answer of the holder's interlock, which also knows the faults that are not recorded yet. The answer
+// has its wire form because it may come from another node. Only Allowed and Refusal are certain to be set.
+func (r *Router) Ask(ctx context.Context, line, name, serial string) (*assayv1.CheckInterlockResponse, error) {
 	if holder := r.Remote(line, name); holder != "" {
 		return r.forwardAsk(ctx, holder, &assayv1.CheckInterlockRequest{
 			Line:    line,
@@ -142,11 +139,6 @@ func (r *Router) Ask(ctx context.Context, line, name, serial string) (inspection
 			Serial:  serial,
 		})
 	}
-	latest, err := r.Runs.LatestRun(ctx, line, name, serial)
-	if errors.Is(err, inspection.ErrNotFound) {
-		return inspection.RefuseUnknown(err), nil
-	} else if err != nil {
-		return inspection.InterlockResult{}, err
-	}
-	return inspection.MayPass(&latest, inspection.InterlockConditions{}), nil
+	d, err := r.Interlock(ctx, interlock.Question{Line: line, Station: name, Serial: serial})
+	return &assayv1.CheckInterlockResponse{Allowed: d.Allowed(), Refusal: string(d.Refusal())}, err
 }

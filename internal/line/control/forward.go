@@ -98,13 +98,12 @@ func (r *Router) forwardAsk(
 	ctx context.Context,
 	holder string,
 	req *assayv1.CheckInterlockRequest,
-) (answer inspection.InterlockResult, err error) {
+) (answer *assayv1.CheckInterlockResponse, err error) {
 	ask := func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		resp, err := assayv1.NewPartServiceClient(conn).CheckInterlock(ctx, req)
-		answer.Yes = resp.GetAllowed()
-		answer.Refusal = inspection.Refusal(resp.GetRefusal())
+		answer = resp
 		return err
 	}
 	err = r.forward(ctx, holder, req.GetLine(), req.GetStation(), ask)

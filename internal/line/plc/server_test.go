@@ -61,7 +61,7 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	f.server = New(Config{
 		Router: &control.Router{
 			Stations:   line.Stations,
-			Runs:       line.Stations,
+			Interlock:  line.Check,
 			Handshakes: func() control.Handshakes { return f.server },
 			Trigger:    f.fire,
 		},

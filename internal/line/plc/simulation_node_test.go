@@ -2,7 +2,6 @@ package plc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
 	"github.com/assay-vision/assay/internal/store"
@@ -47,6 +48,7 @@ type simulatedNode struct {
 
 	store   *store.Store // nil while the node is down
 	station *arming.Station
+	sources interlock.Sources
 	unit    *unit
 	stop    func()
 }
@@ -62,7 +64,9 @@ func (n *simulatedNode) start() {
 	var err error
 	n.store, err = store.Open(n.t.Context(), cfg, log, nil)
 	must(n.t, err)
-	stations := arming.New(n.cfg, nil, n.store, n, log, nil)
+	n.sources = interlocktest.Over(n.store)
+	stations := arming.New(n.cfg, nil, n.store, n, n.sources.Check, log, nil)
+	n.sources.Requests = stations.PendingRequests
 	n.station = stations.Station(simulatedLine, simulatedStation)
 	server := New(Config{Plant: &armingtest.Plant{}}, log)
 	n.unit = server.unitOf(n.station)
@@ -123,15 +127,13 @@ func (n *simulatedNode) slotIsOK(number uint16) bool {
 
 // interlockPasses asks this node, and one that knows only the store.
 func (n *simulatedNode) interlockPasses(serial string) bool {
-	yes := func(p inspection.Part, err error) bool {
-		if !errors.Is(err, inspection.ErrNotFound) {
-			must(n.t, err)
-		}
-		return err == nil && inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
+	yes := func(sources interlock.Sources) bool {
+		question := interlock.Question{Line: simulatedLine, Station: simulatedStation, Serial: serial}
+		d, err := sources.Check(n.t.Context(), question)
+		must(n.t, err)
+		return d.Allowed()
 	}
-	ctx := n.t.Context()
-	return n.up() && (yes(n.station.LatestRun(ctx, serial)) ||
-		yes(n.store.LatestRun(ctx, simulatedLine, simulatedStation, serial)))
+	return n.up() && (yes(n.sources) || yes(interlocktest.Over(n.store)))
 }
 
 // receive records a frame with the verdict that the model gives it, unless arming doubts it. It returns the serial

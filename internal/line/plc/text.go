@@ -234,12 +234,12 @@ func (c *session) handleWithdraw(ctx context.Context, serial string) error {
 func (c *session) handleAsk(ctx context.Context, serial string) {
 	answer, err := c.server.cfg.Router.Ask(ctx, c.station.Line, c.station.Station, serial)
 	if err != nil {
-		answer = inspection.InterlockResult{Refusal: "UNAVAILABLE"}
+		answer = &assayv1.CheckInterlockResponse{Refusal: "UNAVAILABLE"}
 		c.server.warn("PLC of "+c.station.String(), err.Error())
 	}
 	template := c.server.cfg.Templates.NG
-	if answer.Yes {
+	if answer.GetAllowed() {
 		template = c.server.cfg.Templates.OK
 	}
-	c.send(template, "{serial}", serial, "{reason}", string(answer.Refusal))
+	c.send(template, "{serial}", serial, "{reason}", answer.GetRefusal())
 }

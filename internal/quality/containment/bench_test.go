@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -48,7 +49,7 @@ func compareInterlocks(b *testing.B, none, ten *store.Store) {
 			serial := fmt.Sprint(kind, k%parts)
 			for i, p := range plants {
 				start := time.Now()
-				_, err := p.store.LatestRun(b.Context(), "L1", "S1", serial)
+				_, err := interlocktest.DecidingRun(b.Context(), p.store, "L1", "S1", serial)
 				times[i] = append(times[i], time.Since(start))
 				p.must(err)
 			}

@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -56,10 +58,9 @@ func (p *plant) FollowUp(ctx context.Context, id string, r replay.Replay, _ []in
 func (p *plant) wantRefused(station string, serials ...string) {
 	p.t.Helper()
 	for _, serial := range serials {
-		run, err := p.peer.store.LatestRun(p.t.Context(), "L1", station, serial)
+		answer, err := interlocktest.Ask(p.t.Context(), p.peer.store, "L1", station, serial)
 		p.must(err)
-		answer := inspection.MayPass(&run, inspection.InterlockConditions{})
-		if answer.Yes || !strings.Contains(answer.Why, "containment") {
+		if answer.Allowed() || !strings.Contains(answer.Why(), "containment") {
 			p.t.Errorf("%s: got %+v, want the refusal of a containment", serial, answer)
 		}
 	}
@@ -228,13 +229,10 @@ func (p *plant) decide(id inspection.ResultID, d inspection.Disposition) {
 func (p *plant) wantVerdicts(want inspection.Verdict, serials ...string) {
 	p.t.Helper()
 	for _, serial := range serials {
-		run, err := p.store.LatestRun(p.t.Context(), "L1", "S1", serial)
+		answer, err := interlocktest.Ask(p.t.Context(), withoutNodeDoubts{p.store}, "L1", "S1", serial)
 		p.must(err)
-		if !strings.Contains(run.InDoubt, "containment") {
-			run.InDoubt = "" // a new shared database waits for its nodes
-		}
-		answer := inspection.MayPass(&run, inspection.InterlockConditions{})
-		if run.Verdict != want || answer.Yes != (want == inspection.Pass) {
+		run := answer.Run()
+		if run.Verdict != want || answer.Allowed() != (want == inspection.Pass) {
 			p.t.Errorf("%s: got %s, %+v; want %s", serial, run.Verdict, answer, want)
 		}
 	}
@@ -278,4 +276,14 @@ func (p *plant) events(after uint64) (map[string]inspection.Verdict, uint64) {
 		last[part.Serial] = part.Verdict
 	}
 	return last, next
+}
+
+// withoutNodeDoubts leaves out what the interlock says about the nodes of a shared database, which these tests do not run.
+type withoutNodeDoubts struct{ interlocktest.Record }
+
+func (r withoutNodeDoubts) InterlockFacts(ctx context.Context, q interlock.Question) (interlock.Facts, error) {
+	facts, err := r.Record.InterlockFacts(ctx, q)
+	facts.CutOffNode = interlock.Clear()
+	facts.Outdated = interlock.Clear()
+	return facts, err
 }

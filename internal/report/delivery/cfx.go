@@ -14,6 +14,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/delivery/cfx"
 )
 
@@ -32,7 +33,7 @@ type CFX struct {
 	Handle      string // the messages' Source; empty means Assay.{line}.{station}
 }
 
-func (c CFX) open(_ Node, st Store) (receiver, error) {
+func (c CFX) open(node Node, st Store) (receiver, error) {
 	c.Handle = cmp.Or(c.Handle, "Assay.{line}.{station}")
 	at, err := c.endpoint("amqp", "5672", "5671")
 	if err == nil && c.Address == "" {
@@ -41,7 +42,7 @@ func (c CFX) open(_ Node, st Store) (receiver, error) {
 	if err := cmp.Or(err, stationFields("", "").check("handle", c.Handle)); err != nil {
 		return receiver{}, fmt.Errorf("%w: CFX broker %s: %w", inspection.ErrInvalid, c.Name, err)
 	}
-	s := &cfxSink{CFX: c, server: at, store: st}
+	s := &cfxSink{CFX: c, server: at, store: st, check: node.Interlock}
 	return receiver{
 		Subscription: c.Subscription,
 		kind:         "CFX broker",
@@ -55,6 +56,7 @@ type cfxSink struct {
 	CFX
 	server endpoint
 	store  Store
+	check  interlock.CheckFunc
 
 	mu     sync.Mutex // held during a transfer, for at most requestTimeout
 	socket net.Conn   // nil: not connected
@@ -75,39 +77,53 @@ func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 // interlock uses too. CFX has no revisions: a factory system keeps the last message.
 func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
 	if p.Serial == "" {
-		return s.sendRun(ctx, p)
+		return s.checkAndSend(ctx, p)
 	}
-	latest, err := s.store.LatestRun(ctx, p.Line, p.Station, p.Serial)
+	d, err := s.check(ctx, interlock.Question{Line: p.Line, Station: p.Station, Serial: p.Serial})
+	latest := d.Run()
 	switch {
-	case errors.Is(err, inspection.ErrNotFound): // the serial was listed in parts.no_read since
+	case err != nil:
+		return errNoDecision
+	case latest == nil: // the serial was listed in parts.no_read since
 		p.Serial = ""
-		return s.sendRun(ctx, p)
-	case err != nil: // err is not passed on, because it contains the serial
-		return errors.New("the part's latest run cannot be read: check the database")
+		return s.checkAndSend(ctx, p)
 	case latest.ID == p.ID:
-		return s.sendRun(ctx, latest)
+		return s.sendRun(ctx, *latest, d)
 	case p.Carrier, p.Master: // the later run is another part, or is judged alone
-		return s.sendRun(ctx, p)
+		return s.checkAndSend(ctx, p)
 	}
 	p.Replaced = true
-	if err := s.sendRun(ctx, p); err != nil || l != (chainLink{}) || latest.Event == 0 {
+	if err := s.checkAndSend(ctx, p); err != nil || l != (chainLink{}) || latest.Event == 0 {
 		return err
 	}
-	if err := s.sendRun(ctx, latest); !isRefusal(err) { // p is a retry, and must not be the last message
+	if err := s.sendRun(ctx, *latest, d); !isRefusal(err) { // p is a retry, and must not be the last message
 		return err
 	}
 	return nil
 }
 
-func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
-	// These holds end without an event. Refuse the part, so that it is retried as a dead letter until then.
-	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
-	withheld := slices.Contains([]inspection.Refusal{
-		inspection.RefusalRestored,
-		inspection.RefusalInDoubt,
-		inspection.RefusalStopped,
-		inspection.RefusalSuspect,
-		inspection.RefusalSetup,
+// errNoDecision stands for an error of the interlock, which must not appear in the status because it has the serial.
+var errNoDecision = errors.New("the interlock cannot answer for the part: check the database")
+
+// checkAndSend sends a run that the interlock does not find by a serial.
+func (s *cfxSink) checkAndSend(ctx context.Context, p inspection.Part) error {
+	d, err := s.check(ctx, interlock.AboutRun(p))
+	if err != nil {
+		return errNoDecision
+	}
+	return s.sendRun(ctx, p, d)
+}
+
+// sendRun sends a run with the interlock's decision about that run.
+func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part, d interlock.Decision) error {
+	// These refusals end without an event. Refuse the part, so that it is retried as a dead letter until then.
+	refusal := d.Refusal()
+	withheld := slices.Contains([]interlock.Refusal{
+		interlock.RefusalRestored,
+		interlock.RefusalInDoubt,
+		interlock.RefusalStopped,
+		interlock.RefusalSuspect,
+		interlock.RefusalSetup,
 	}, refusal)
 	if p.Verdict == inspection.Pass && !p.Replaced && withheld {
 		return refusalError{
@@ -129,7 +145,7 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 		}
 	}
 	source := s.source(p.Line, p.Station)
-	messages := []cfx.Envelope{cfx.UnitsInspected(source, p, results)}
+	messages := []cfx.Envelope{cfx.UnitsInspected(source, p, d, results)}
 	messages = append(messages, cfx.UnitsRepaired(source, p)...)
 	for _, message := range messages {
 		if err := s.transfer(ctx, message); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/testutil/poll"
@@ -41,6 +42,9 @@ func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) 
 		Version:   "1.2",
 		Site:      site,
 		Readiness: func(context.Context) delivery.Readiness { return delivery.Readiness{Ready: true} },
+	}
+	if record, ok := s.(interlocktest.Record); ok {
+		node.Interlock = interlocktest.Over(record).Check
 	}
 	o, err := delivery.New(t.Context(), node, []delivery.Destination{d}, s, slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry())

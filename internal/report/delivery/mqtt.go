@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
@@ -42,6 +43,8 @@ type Node struct {
 	// Readiness is called about once a second for each MQTT broker. It is required if there is one.
 	Readiness func(context.Context) Readiness
 	Site      partdetails.Site
+	// Interlock decides whether a CFX message may say Passed. It is required if there is a CFX broker.
+	Interlock interlock.CheckFunc
 }
 
 func (n Node) details(st partdetails.Store) partdetails.Reader {

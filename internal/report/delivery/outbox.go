@@ -47,7 +47,6 @@ type Store interface {
 	ChangeCursor(ctx context.Context, revision uint64) (string, error)
 	ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (int, error)
 	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error)
-	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 }
 
 // Outbox delivers parts and alarms to each destination. It is safe for concurrent use.

@@ -3,10 +3,10 @@ package production
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -25,9 +25,9 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 		return nil, err
 	}
 	if info.Mode.Mode == inspection.ModeSetup {
-		return notGood(inspection.RefusalSetup, inspection.SetupRefusal), nil
+		return notGood(interlock.RefusalSetup, inspection.SetupRefusal), nil
 	}
-	part, err := s.lastPart(ctx, line, station)
+	decision, err := s.lastPart(ctx, line, station)
 	if err != nil && info.Ready() { // else the station's problem says more
 		return nil, err
 	}
@@ -35,8 +35,8 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	if info.Armed {
 		handshake = s.router.Handshake(ctx, line, station)
 	}
-	m := answer(info, part, handshake)
-	if part != nil {
+	m := answer(info, decision, handshake)
+	if part := decision.Run(); part != nil {
 		m.Serial = part.Serial
 		if m.Frame, err = s.strictestFrame(ctx, part); err != nil {
 			return nil, err
@@ -45,38 +45,32 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	return m, nil
 }
 
-// lastPart returns the run that decides about the station's last part, as the interlock reads it, or nil.
-func (s handlers) lastPart(ctx context.Context, line, station string) (*inspection.Part, error) {
+// lastPart returns the interlock's decision about the station's last part.
+func (s handlers) lastPart(ctx context.Context, line, station string) (interlock.Decision, error) {
 	page, err := s.store.ListParts(ctx, inspection.PartQuery{Line: line, Station: station, Limit: 1})
-	if err != nil || len(page.Parts) == 0 {
-		return nil, err
+	if err != nil {
+		return interlock.Decision{}, err
 	}
-	part := page.Parts[0]
-	if part.Serial == "" {
-		part, err = s.store.NumberedRun(ctx, part)
-	} else {
-		part, err = s.router.Runs.LatestRun(ctx, line, station, part.Serial)
+	question := interlock.Question{Line: line, Station: station}
+	for _, run := range page.Parts {
+		if question.Serial = run.Serial; run.Serial == "" {
+			question = interlock.AboutRun(run)
+		}
 	}
-	switch {
-	case errors.Is(err, inspection.ErrNotFound):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	return &part, nil
+	return s.router.Interlock(ctx, question)
 }
 
-func notGood(code inspection.Refusal, detail string) *assayv1.LastPart {
+func notGood(code interlock.Refusal, detail string) *assayv1.LastPart {
 	return &assayv1.LastPart{Problem: &assayv1.Problem{Code: string(code)}, Detail: detail}
 }
 
 // answer is OK only if station, interlock and handshake all agree. An old OK must not stand while parts pass a camera
-// that has failed. part and h may be nil.
-func answer(station inspection.StationInfo, part *inspection.Part, h *assayv1.Handshake) *assayv1.LastPart {
+// that has failed. h may be nil.
+func answer(station inspection.StationInfo, d interlock.Decision, h *assayv1.Handshake) *assayv1.LastPart {
 	request := lastRequest(h)
 	switch {
 	case station.Stopped:
-		return notGood(inspection.RefusalStopped, "a check with master parts has stopped the station")
+		return notGood(interlock.RefusalStopped, "a check with master parts has stopped the station")
 	case !station.Ready():
 		return &assayv1.LastPart{Problem: proto.FromProblem(station.Problem), Detail: station.Reason}
 	case h.GetProblem() != "", request.GetFault():
@@ -84,17 +78,17 @@ func answer(station inspection.StationInfo, part *inspection.Part, h *assayv1.Ha
 	case h.GetModbus().GetHeartbeatStopped(), h.GetModbus() != nil && !h.GetModbus().GetReady():
 		return notGood(codeHandshake, "the PLC's heartbeat has stopped, or its Ready is off")
 	}
-	switch interlock := inspection.MayPass(part, inspection.InterlockConditions{}); {
-	case !interlock.Yes:
-		return notGood(interlock.Refusal, interlock.Why)
-	case h != nil && request == nil, !station.Mode.Created && part.First.Before(station.Mode.At):
-		return notGood(inspection.RefusalNotInspected, "no part has been inspected since the station started")
+	switch {
+	case !d.Allowed():
+		return notGood(d.Refusal(), d.Why())
+	case h != nil && request == nil, !station.Mode.Created && d.Run().First.Before(station.Mode.At):
+		return notGood(interlock.RefusalNotInspected, "no part has been inspected since the station started")
 	case request != nil && !request.GetDecided():
-		return notGood(inspection.RefusalIncomplete, "the part is being inspected")
+		return notGood(interlock.RefusalIncomplete, "the part is being inspected")
 	case request != nil && !request.GetOk():
 		return notGood(codeHandshake, request.GetDetail())
 	}
-	return &assayv1.LastPart{Ok: true}
+	return &assayv1.LastPart{Ok: d.Allowed()}
 }
 
 // lastRequest leaves out the parts that are announced, and have not arrived.

@@ -7,6 +7,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -39,7 +41,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"Ready is off":              {part: good, plc: notReady, want: "HANDSHAKE"},
 		"the holder is silent":      {part: good, plc: &assayv1.Handshake{Problem: "no answer"}, want: "HANDSHAKE"},
 	} {
-		got := answer(c.station, c.part, c.plc)
+		got := answer(c.station, interlocktest.Decide(interlock.Question{}, c.part), c.plc)
 		if got.GetProblem().GetCode() != c.want || got.GetOk() != (c.want == "") {
 			t.Errorf("%s: got %v, want the problem %q", name, got, c.want)
 		}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -25,9 +26,6 @@ const maxLongPoll = time.Minute
 type Parts interface {
 	// Part returns the part that a frame belongs to, by the frame's result id, or ErrNotFound.
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
-	// LatestRun returns the run of a serial at a station that counts, as it is committed now, or ErrNotFound.
-	// ErrNotReady where another node may know a later one and does not answer.
-	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	// ListParts returns a page. A cursor that is not of this query is ErrInvalid.
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	// PartsAfter returns the parts that changed after a cursor, in the order of their changes, and the cursor to resume
@@ -71,11 +69,12 @@ type RecipeRevisions interface {
 type PartService struct {
 	assayv1.UnsafePartServiceServer
 	*Env
-	Parts   Parts        // see ScopeParts
-	Details PartDetails  // nil: parts have no details
-	Results ResultGetter // see ScopeResults
-	Catalog RecipeRevisions
-	Log     *slog.Logger
+	Parts     Parts // see ScopeParts
+	Interlock interlock.CheckFunc
+	Details   PartDetails  // nil: parts have no details
+	Results   ResultGetter // see ScopeResults
+	Catalog   RecipeRevisions
+	Log       *slog.Logger
 }
 
 // Register adds the service, and the routes that are written by hand.
@@ -240,36 +239,41 @@ func (s *PartService) CheckInterlock(
 				inspection.ErrInvalid, f.name)
 		}
 	}
-	terms := inspection.InterlockConditions{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
-	latest, err := s.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
-	switch {
-	case errors.Is(err, inspection.ErrNotFound):
-		return fromInterlockResult(inspection.RefuseUnknown(err)), nil
-	case err != nil:
+	// A caller from another line gets an error, because "not inspected" would be untrue.
+	if _, err := AllowedLines(ctx, []string{q.Line}); err != nil {
+		return nil, err
+	}
+	d, err := s.Interlock(ctx, interlock.Question{
+		Line:    q.Line,
+		Station: q.Station,
+		Serial:  q.Serial,
+		Recipe:  q.Recipe,
+		Since:   proto.ToTime(r.GetSince()),
+	})
+	if err != nil {
 		return nil, fmt.Errorf("may part %q pass: %w", q.Serial, err)
 	}
-	resp := fromInterlockResult(inspection.MayPass(&latest, terms))
-	resp.Part = proto.FromPart(latest)
+	resp := &assayv1.CheckInterlockResponse{
+		Allowed:   d.Allowed(),
+		Refusal:   string(d.Refusal()),
+		Detail:    d.Why(),
+		CheckedAt: timestamppb.Now(),
+	}
+	if d.Run() == nil {
+		return resp, nil
+	}
+	resp.Part = proto.FromPart(*d.Run())
 	if r.GetFindings() {
-		if resp.Findings, resp.Defects, err = s.sumUp(ctx, &latest); err != nil {
+		if resp.Findings, resp.Defects, err = s.sumUp(ctx, d.Run()); err != nil {
 			return nil, err
 		}
 	}
 	if r.GetUnits() {
-		if resp.Units, err = s.checkUnits(ctx, &latest, terms); err != nil {
+		if resp.Units, err = s.checkUnits(ctx, d); err != nil {
 			return nil, err
 		}
 	}
 	return resp, nil
-}
-
-func fromInterlockResult(p inspection.InterlockResult) *assayv1.CheckInterlockResponse {
-	return &assayv1.CheckInterlockResponse{
-		Allowed:   p.Yes,
-		Refusal:   string(p.Refusal),
-		Detail:    p.Why,
-		CheckedAt: timestamppb.Now(),
-	}
 }
 
 // ListPartChanges is the long-polling form of WatchParts.

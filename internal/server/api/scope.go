@@ -99,14 +99,6 @@ func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspecti
 	return p, err
 }
 
-// LatestRun returns ErrForbidden instead: the caller names the line, and "not inspected" would be untrue.
-func (s scopedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	if _, err := AllowedLines(ctx, []string{line}); err != nil {
-		return inspection.Part{}, err
-	}
-	return s.Parts.LatestRun(ctx, line, station, serial)
-}
-
 func (s scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
 	var err error
 	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {

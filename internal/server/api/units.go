@@ -5,22 +5,20 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // checkUnits answers the interlock for each unit that the part's recipe names.
-func (s *PartService) checkUnits(
-	ctx context.Context,
-	p *inspection.Part,
-	terms inspection.InterlockConditions,
-) ([]*assayv1.UnitResult, error) {
+func (s *PartService) checkUnits(ctx context.Context, d interlock.Decision) ([]*assayv1.UnitResult, error) {
+	p := d.Run()
 	recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
 	if recipe == nil {
 		return nil, err
 	}
 	var frames []inspection.Result
-	if len(recipe.Units()) > 0 && !inspection.MayPass(p, terms).Yes {
+	if len(recipe.Units()) > 0 && !d.Allowed() {
 		for _, view := range p.Views {
 			for _, id := range view.Results {
 				frame, err := s.Results.Get(ctx, id)
@@ -32,7 +30,7 @@ func (s *PartService) checkUnits(
 		}
 	}
 	var units []*assayv1.UnitResult
-	for _, u := range recipe.UnitsMayPass(p, terms, frames) {
+	for _, u := range d.Units(recipe, frames) {
 		units = append(units, &assayv1.UnitResult{
 			Unit:    u.Unit,
 			Good:    u.Good,

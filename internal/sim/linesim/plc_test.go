@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 func serveModbus(t *testing.T, line *armingtest.Line) string {
 	t.Helper()
 	server := plc.New(plc.Config{
-		Router: &control.Router{Stations: line.Stations, Runs: line.Stations},
+		Router: &control.Router{Stations: line.Stations, Interlock: line.Check},
 		Plant:  &armingtest.Plant{},
 	}, slog.New(slog.DiscardHandler))
 	t.Cleanup(server.Close)

@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -203,8 +204,8 @@ func RunEntry(seq uint64, serial, run string, v inspection.Verdict) inspection.E
 func WantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
 	t.Helper()
 	for _, serial := range serials {
-		p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
-		if got := inspection.MayPass(&p, inspection.InterlockConditions{}); err != nil || got.Yes != want {
+		got, err := interlocktest.Ask(t.Context(), s, "L1", "S1", serial)
+		if err != nil || got.Allowed() != want {
 			t.Errorf("%s: got %+v, %v; want yes: %v", serial, got, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // longGap reports the most frames that one message can, all of one part.
@@ -37,7 +38,7 @@ func lateFrame(seq uint64) inspection.Entry {
 
 func wantLostPart(t *testing.T, s Store, when string) {
 	t.Helper()
-	p, err := s.LatestRun(t.Context(), Key(1).Line, Key(1).Station, "LOST")
+	p, err := interlocktest.DecidingRun(t.Context(), s, Key(1).Line, Key(1).Station, "LOST")
 	if err != nil || p.Verdict != inspection.Undetermined || p.Run != 1 {
 		t.Errorf("%s: got run %d with %s, %v; want run 1 with UNDETERMINED", when, p.Run, p.Verdict, err)
 	}

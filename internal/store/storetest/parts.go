@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // shot is a frame of a part: which part, from where, and what a model says of it.
@@ -40,7 +41,7 @@ func inPart(sh shot) inspection.Entry {
 
 func latest(t *testing.T, s Store, station, serial string) inspection.Part {
 	t.Helper()
-	p, err := s.LatestRun(t.Context(), "L1", station, serial)
+	p, err := interlocktest.DecidingRun(t.Context(), s, "L1", station, serial)
 	if err != nil {
 		t.Fatalf("latest run of %s at %s: %v", serial, station, err)
 	}
@@ -56,12 +57,13 @@ func partsOfStations(t *testing.T, s Store) {
 	commit(t, s, next)
 	for station, want := range map[string]inspection.Verdict{"S1": inspection.Fail, "S2": inspection.Pass} {
 		p := latest(t, s, station, "A")
-		yes := inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
+		d, _ := interlocktest.Ask(t.Context(), s, "L1", station, "A")
+		yes := d.Allowed()
 		if p.Verdict != want || yes != (want == inspection.Pass) {
 			t.Errorf("%s: got %s and yes: %v, want %s", station, p.Verdict, yes, want)
 		}
 	}
-	if _, err := s.LatestRun(t.Context(), "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("station 3: got %v, want ErrNotFound", err)
 	}
 }
@@ -165,7 +167,7 @@ func framesWithoutPart(t *testing.T, s Store) {
 	simulated.Frame.Simulated = true
 	simulated.Simulated = true
 	commit(t, s, simulated)
-	if _, err := s.LatestRun(t.Context(), "L1", "S1", "SIM"); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SIM"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("a simulated frame makes a part: %v", err)
 	}
 	one := inPart(shot{station: "S1", verdict: inspection.Fail})

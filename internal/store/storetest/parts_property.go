@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // partsAgree: whatever happens in whatever order, and whenever a serial is read, each part is what its frames make of
@@ -28,7 +29,7 @@ func partsAgree(t *testing.T, s Store) {
 			checkFramesOfPart(t.Context(), rt, s, p, of)
 			if !p.Replaced && p.Serial != "" {
 				counts[p.Station+p.Serial]++
-				if got, err := s.LatestRun(t.Context(), p.Line, p.Station, p.Serial); err != nil || got.ID != p.ID {
+				if got, err := interlocktest.DecidingRun(t.Context(), s, p.Line, p.Station, p.Serial); err != nil || got.ID != p.ID {
 					rt.Fatalf("the latest run is %s, %v; want %s, which none replaced", got.ID, err, p.ID)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // codeShot is a frame whose serial, if it has one, was read from its image.
@@ -146,11 +147,11 @@ func serialOfASecondJudgement(t *testing.T, s Store) {
 func passing(t *testing.T, s Store, station string, serials ...string) (pass []string) {
 	t.Helper()
 	for _, serial := range serials {
-		p, err := s.LatestRun(t.Context(), "L1", station, serial)
+		got, err := interlocktest.Ask(t.Context(), s, "L1", station, serial)
 		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
 			t.Fatal(err)
 		}
-		if err == nil && inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
+		if err == nil && got.Allowed() {
 			pass = append(pass, serial)
 		}
 	}

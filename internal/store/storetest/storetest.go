@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // Store is what the suite asks of an implementation.
@@ -32,7 +33,7 @@ type Store interface {
 	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
 	Attachment(ctx context.Context, digest string) ([]byte, error)
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
-	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
+	interlocktest.Record
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
 	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)

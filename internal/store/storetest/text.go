@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 // anyText: NUL and invalid UTF-8 come back as they were, and serials that differ only in them stay different parts.
@@ -23,7 +24,7 @@ func anyText(t *testing.T, s Store) {
 		if len(rs) != 1 || len(rs[0].Judgements) != 1 || rs[0].Judgements[0].Detail != text {
 			t.Errorf("%q: got %+v, want one result with one judgement that has this text", text, rs)
 		}
-		if p, err := s.LatestRun(t.Context(), "L1", "S1", text); err != nil || p.Serial != text || p.Frames() != 1 {
+		if p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", text); err != nil || p.Serial != text || p.Frames() != 1 {
 			t.Errorf("%q: got %+v, %v; want a part of its own", text, p, err)
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -22,11 +24,12 @@ type Line struct {
 	Station    *arming.Station
 	Cluster    *Cluster    // nil: the node is standalone; it counts from the next Restart
 	DiskFull   atomic.Bool // commits fail
-	Unreadable atomic.Bool // NamedRun fails
+	Unreadable atomic.Bool // the interlock fails for the run of a request
 
-	t    testing.TB
-	seq  uint64
-	stop func()
+	t       testing.TB
+	seq     uint64
+	stop    func()
+	current atomic.Pointer[arming.Stations] // Stations, for the watchers that outlive a Restart
 }
 
 // New returns a line that ends with the test.
@@ -53,14 +56,15 @@ func (l *Line) Restart(timeout time.Duration) {
 		Timeout:  timeout,
 		Settle:   time.Millisecond,
 	}
-	stations := arming.New(cfg, l.Cluster.Deps(), l, l, slog.New(slog.DiscardHandler), nil)
+	stations := arming.New(cfg, l.Cluster.Deps(), l, l, l.Check, slog.New(slog.DiscardHandler), nil)
+	l.Stations = stations
+	l.current.Store(stations)
 	ctx, cancel := context.WithCancel(l.t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		stations.Run(ctx)
 	}()
-	l.Stations = stations
 	l.Station = stations.Station("l", "s")
 	l.stop = func() {
 		cancel()
@@ -76,12 +80,14 @@ func (l *Line) Commit(ctx context.Context, entries []inspection.Entry) error {
 	return l.Store.Commit(ctx, entries)
 }
 
-// NamedRun implements arming.Store.
-func (l *Line) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
-	if l.Unreadable.Load() {
-		return inspection.Part{}, inspection.ErrNotReady
+// Check is the line's interlock.
+func (l *Line) Check(ctx context.Context, q interlock.Question) (interlock.Decision, error) {
+	if l.Unreadable.Load() && q.RunID != "" {
+		return interlock.Decision{}, inspection.ErrNotReady
 	}
-	return l.Store.NamedRun(ctx, line, station, runID)
+	sources := interlocktest.Over(l.Store)
+	sources.Requests = l.current.Load().PendingRequests
+	return sources.Check(ctx, q)
 }
 
 // Capture returns a frame that was taken now.

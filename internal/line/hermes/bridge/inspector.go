@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/hermes"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -187,9 +188,9 @@ func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
 func (in *inspector) mayInspectAgain() bool { return in.mayTrigger() || !in.b.cfg.Reject }
 
 // wentLive reports whether the request was made in setup mode, which has ended since. It has no part and never passes.
-func wentLive(s *assayv1.ArmResponse, interlock *assayv1.CheckInterlockResponse) bool {
+func wentLive(s *assayv1.ArmResponse, answer *assayv1.CheckInterlockResponse) bool {
 	return s.GetPart() == nil && s.GetDetail() == inspection.SetupRefusal &&
-		interlock.GetRefusal() != string(inspection.RefusalSetup)
+		answer.GetRefusal() != string(interlock.RefusalSetup)
 }
 
 func isFail(v assayv1.Verdict) bool { return proto.ToVerdict(v) == inspection.Fail }
@@ -231,7 +232,7 @@ func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
 	defer cancel()
-	interlock, err := assayv1.NewPartServiceClient(in.b.node.Load()).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
+	answer, err := assayv1.NewPartServiceClient(in.b.node.Load()).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 		Line:    in.b.cfg.Line,
 		Station: in.b.cfg.Station,
 		Serial:  in.job.Serial,
@@ -240,33 +241,33 @@ func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes
 	if err != nil {
 		return hermes.Decision{}, err
 	}
-	if wentLive(s, interlock) && in.mayInspectAgain() {
+	if wentLive(s, answer) && in.mayInspectAgain() {
 		in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", "the station has left setup mode")
 		return hermes.Decision{}, errArmingFault
 	}
-	for _, u := range interlock.GetUnits() {
+	for _, u := range answer.GetUnits() {
 		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
 			in.warned = true
 			in.b.log.Warn("a unit is left out of SubBoards: name it in the recipe by its position, 1 to 65535",
 				"unit", u.GetUnit())
 		}
 	}
-	return decisionOf(s, interlock), nil
+	return decisionOf(s, answer), nil
 }
 
 // decisionOf combines a decided request with a later answer of the interlock. That answer is about the serial, so it
 // counts for this board only if it names the request's run.
-func decisionOf(s *assayv1.ArmResponse, interlock *assayv1.CheckInterlockResponse) hermes.Decision {
-	sameRun := interlock.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
-	r := hermes.Decision{Reason: hermes.WaitInterlock, Detail: interlock.GetDetail()}
-	verdict := interlock.GetPart().GetVerdict()
-	if !sameRun || interlock.GetAllowed() && !s.GetOk() {
+func decisionOf(s *assayv1.ArmResponse, answer *assayv1.CheckInterlockResponse) hermes.Decision {
+	sameRun := answer.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
+	r := hermes.Decision{Reason: hermes.WaitInterlock, Detail: answer.GetDetail()}
+	verdict := answer.GetPart().GetVerdict()
+	if !sameRun || answer.GetAllowed() && !s.GetOk() {
 		sameRun = false
 		verdict = s.GetVerdict()
 		r.Detail = s.GetDetail()
 	}
 	switch {
-	case sameRun && interlock.GetAllowed():
+	case sameRun && answer.GetAllowed():
 		r.Quality = hermes.Good
 		r.Reason = ""
 	case isFail(verdict):
@@ -278,7 +279,7 @@ func decisionOf(s *assayv1.ArmResponse, interlock *assayv1.CheckInterlockRespons
 	case r.Detail == "":
 		r.Detail = "another run of this serial decides: check for a duplicate barcode"
 	}
-	for _, u := range interlock.GetUnits() {
+	for _, u := range answer.GetUnits() {
 		unit := inspection.UnitResult{Unit: u.GetUnit()}
 		if sameRun {
 			unit.Good = u.GetGood()

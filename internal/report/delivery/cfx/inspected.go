@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -61,9 +62,9 @@ type region struct {
 	RegionSegments           []struct{ X, Y float64 }
 }
 
-// UnitsInspected describes a part with the results of its frames. OverallResult is Passed only if inspection.MayPass
-// says yes and all results are PASS. CFX has no REVIEW: that is Failed and NotVerifiedYet.
-func UnitsInspected(source string, p inspection.Part, results []inspection.Result) Envelope {
+// UnitsInspected describes a part with the results of its frames. OverallResult is Passed only if the interlock's
+// decision about the run says yes, and all results are PASS. CFX has no REVIEW: that is Failed and NotVerifiedYet.
+func UnitsInspected(source string, p inspection.Part, d interlock.Decision, results []inspection.Result) Envelope {
 	u := unit{UnitIdentifier: p.Serial, Verification: notVerified}
 	verdict := p.Verdict
 	for _, r := range results { // they may be newer than p
@@ -95,12 +96,12 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 		addStep(name, failed, "a defect, rejection or hold of that run still stands")
 	}
 	u.OverallResult = testResult(verdict)
-	if may := inspection.MayPass(&p, inspection.InterlockConditions{}); !may.Yes && verdict == inspection.Pass {
+	if !d.Allowed() && verdict == inspection.Pass {
 		u.OverallResult = errored
 		if p.Replaced {
 			u.OverallResult = aborted
 		}
-		addStep("interlock", u.OverallResult, may.Why)
+		addStep("interlock", u.OverallResult, d.Why())
 	}
 	body := unitsInspected{
 		TransactionID:    guid("part/" + string(p.ID)),

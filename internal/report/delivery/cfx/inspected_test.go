@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
@@ -27,7 +29,9 @@ func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
 		if p.Add(inspection.PartSpec{}, "", c.verdict); c.change != nil {
 			c.change(&p)
 		}
-		u := UnitsInspected("", p, []inspection.Result{{Effective: inspection.Effect{Verdict: c.frame}}}).MessageBody.(unitsInspected).InspectedUnits[0]
+		d := interlocktest.Decide(interlock.Question{}, &p)
+		frames := []inspection.Result{{Effective: inspection.Effect{Verdict: c.frame}}}
+		u := UnitsInspected("", p, d, frames).MessageBody.(unitsInspected).InspectedUnits[0]
 		if u.OverallResult != c.want || u.Inspections[len(u.Inspections)-1].Result != c.want ||
 			u.Verification != "NotVerifiedYet" {
 			t.Errorf("%s: got %+v, want %s", name, u, c.want)

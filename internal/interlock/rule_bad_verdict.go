@@ -1,0 +1,38 @@
+package interlock
+
+import (
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var badVerdict = rule{
+	code: RefusalVerdict,
+	when: "A frame of the run is not PASS, although the part has no finding. For example, the frame was lost, " +
+		"late or blurred, showed [a neighbour](../how-to/recipes.md#neighbours), or had another code than " +
+		"the announced one.",
+	remedy: "Remove the cause, and inspect the part again. No repair is needed.",
+	check: withRun(func(e evidence) Fact {
+		if views := describeBadViews(e.Run); len(views) > 0 {
+			return objectf("the part is %s: %s: measure it again", e.Run.Verdict, strings.Join(views, ", "))
+		}
+		if e.Run.Complete && e.Run.Verdict != inspection.Pass {
+			return objectf("the part is %s: measure it again", e.Run.Verdict)
+		}
+		return Clear()
+	}),
+	perUnit: true,
+}
+
+func describeBadViews(run *inspection.Part) (bad []string) {
+	for _, v := range run.Views {
+		if verdict := v.Verdict(); verdict != inspection.Pass {
+			name := "the image"
+			if v.View != "" {
+				name = "view " + v.View
+			}
+			bad = append(bad, name+" is "+verdict.String())
+		}
+	}
+	return bad
+}

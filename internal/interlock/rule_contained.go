@@ -1,0 +1,14 @@
+package interlock
+
+import "github.com/assay-vision/assay/inspection"
+
+var contained = rule{
+	code: RefusalInDoubt,
+	when: "A [containment](../how-to/containment.md) covers one of the part's frames, at any station, and has " +
+		"not finished with that frame.",
+	remedy: "Ask again. The containment either finds the frame clean, or puts the part on hold.",
+	check:  func(e evidence) Fact { return e.Contained },
+	veto: func(_ *inspection.Part, why string) Veto {
+		return findingVeto(inspection.Review, why) // as the hold would be
+	},
+}

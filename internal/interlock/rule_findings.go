@@ -1,0 +1,94 @@
+package interlock
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var findings = rule{
+	code: RefusalVerdict,
+	when: "The part has a [finding](../explanation/interlock.md#findings) in this run or an earlier one: a " +
+		"called defect, an operator's rejection, or a hold.",
+	remedy: "Decide the finding on the review page. If the defect is real, record its repair, and then inspect " +
+		"the part again.",
+	check: withRun(func(e evidence) Fact {
+		standing := e.Run.StandingFindings()
+		if len(standing) == 0 {
+			return Clear()
+		}
+		// The finding that is hardest to clear determines the remedy.
+		next := slices.MaxFunc(standing, func(a, b inspection.StandingFinding) int {
+			return cmp.Compare(clearingEffort(a), clearingEffort(b))
+		})
+		reasons := describeBadViews(e.Run)
+		if next.Part != e.Run.ID || next.Kind != inspection.FindingCalled {
+			reasons = append(reasons, describeFinding(next, e.Run.Serial))
+		}
+		return objectf("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), findingRemedy(next))
+	}),
+	perUnit: true,
+	veto: func(run *inspection.Part, why string) Veto {
+		verdict := inspection.Pass
+		for _, f := range run.StandingFindings() {
+			if !f.AwaitsViews { // a camera is answered before its run is complete
+				verdict = inspection.Strictest(verdict, f.Verdict)
+			}
+		}
+		if verdict == inspection.Pass || !identifiesProduct(run) {
+			return Veto{}
+		}
+		return findingVeto(verdict, why)
+	},
+}
+
+// clearingEffort ranks findings by the number of steps needed to clear them.
+func clearingEffort(f inspection.StandingFinding) int {
+	if f.Repaired && !f.Kind.IsHold() {
+		return 0
+	}
+	return int(f.Kind)
+}
+
+func describeFinding(f inspection.StandingFinding, serial string) string {
+	where := fmt.Sprintf("run %d", f.Run)
+	if f.View != "" {
+		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
+	}
+	if f.Station != "" {
+		where += fmt.Sprintf(" at %s/%s", f.Line, f.Station)
+		if f.Serial != serial {
+			where = fmt.Sprintf("an image with its code (result %s at %s/%s)", f.Part, f.Line, f.Station)
+		}
+	}
+	switch f.Kind {
+	case inspection.FindingHeld:
+		return where + " is on hold"
+	case inspection.FindingContained:
+		return "a containment holds " + where
+	case inspection.FindingBad:
+		return "an operator rejected " + where
+	default:
+		return where + " has a called defect"
+	}
+}
+
+func findingRemedy(f inspection.StandingFinding) string {
+	const ifGone = ", or with the station's present recipe if that is gone"
+	switch {
+	case f.Kind.IsHold():
+		return "decide it on the review page"
+	case f.Repaired && f.View != "":
+		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q",
+			f.View, f.Recipe) + ifGone
+	case f.Repaired:
+		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe) + ifGone
+	case f.Kind == inspection.FindingBad:
+		return "record its repair with 'assay parts repair', then measure it again"
+	default:
+		return "decide it on the review page, or record its repair with 'assay parts repair' and then measure it again"
+	}
+}

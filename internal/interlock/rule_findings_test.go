@@ -1,0 +1,44 @@
+package interlock
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestRuleFindings(t *testing.T) {
+	testRule(t, "VERDICT", []ruleCase{
+		{
+			name:   "a defect in an earlier run",
+			change: func(e *evidence) { inherit(e, inspection.FindingCalled) },
+			want:   "has a called defect: decide it on the review page, or record its repair",
+			veto:   Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+		{
+			name:   "an operator's rejection",
+			change: func(e *evidence) { inherit(e, inspection.FindingBad) },
+			want:   "an operator rejected run 1: record its repair",
+			veto:   Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+		{
+			name: "a hold is harder to clear than a defect",
+			change: func(e *evidence) {
+				inherit(e, inspection.FindingCalled)
+				inherit(e, inspection.FindingHeld)
+			},
+			want: "is on hold: decide it on the review page",
+			veto: Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+		{
+			name:   "a repair needs a new image",
+			change: func(e *evidence) { inherit(e, inspection.FindingCalled).Repaired = true },
+			want:   "a repair is recorded, so take a new image",
+			veto:   Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+		{
+			name:   "the camera does not wait for the other views",
+			change: func(e *evidence) { inherit(e, inspection.FindingCalled).AwaitsViews = true },
+			want:   "has a called defect",
+		},
+	})
+}

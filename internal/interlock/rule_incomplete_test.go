@@ -1,0 +1,22 @@
+package interlock
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestRuleIncomplete(t *testing.T) {
+	testRule(t, "INCOMPLETE", []ruleCase{
+		{
+			name:   "a view is missing",
+			change: func(e *evidence) { e.Run = runOf(inspection.Pass) },
+			want:   "the part is not complete: view bottom is missing: send it, or measure the part again",
+		},
+		{
+			name:   "the zero value of a run",
+			change: func(e *evidence) { e.Run = &inspection.Part{} },
+			want:   "wait for its images",
+		},
+	})
+}

@@ -1,0 +1,15 @@
+package interlock
+
+var lostEvidence = rule{
+	code: RefusalInDoubt,
+	when: "The shared database has lost or refused a record about the serial, for example an operator's " +
+		"rejection that was newer than the backup.",
+	remedy: "Check the part, record that as a repair, and inspect the part again.",
+	check: func(e evidence) Fact {
+		if !e.LostEvidence.Objects() {
+			return e.LostEvidence
+		}
+		return objectf("%s: check the part, record that with 'assay parts repair', and measure it again",
+			e.LostEvidence.why)
+	},
+}

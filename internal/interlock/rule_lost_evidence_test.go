@@ -1,0 +1,13 @@
+package interlock
+
+import "testing"
+
+func TestRuleLostEvidence(t *testing.T) {
+	testRule(t, "IN_DOUBT", []ruleCase{
+		{
+			name:   "a lost rejection",
+			change: func(e *evidence) { e.LostEvidence = Objection("it is lost") },
+			want:   "it is lost: check the part",
+		},
+	})
+}

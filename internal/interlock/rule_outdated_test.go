@@ -1,0 +1,13 @@
+package interlock
+
+import "testing"
+
+func TestRuleOutdated(t *testing.T) {
+	testRule(t, "IN_DOUBT", []ruleCase{
+		{
+			name:   "a replaced recipe",
+			change: func(e *evidence) { e.Outdated = Objection("revision 2") },
+			want:   "revision 2",
+		},
+	})
+}

@@ -1,0 +1,13 @@
+package interlock
+
+import "testing"
+
+func TestRulePendingRequest(t *testing.T) {
+	testRule(t, "IN_DOUBT", []ruleCase{
+		{
+			name:   "the part has come back",
+			change: func(e *evidence) { e.pendingRequest = ObjectsIf(true) },
+			want:   "outcome of a request",
+		},
+	})
+}

@@ -1,0 +1,17 @@
+package interlock
+
+import "github.com/assay-vision/assay/inspection"
+
+var repeatedSerial = rule{
+	code: RefusalSerial,
+	when: "More than `parts.max_runs` runs had this serial within ten minutes, so it is probably a " +
+		"placeholder.",
+	remedy: "If the reader sends this text for an unread code, list it in `parts.no_read`. If one part really " +
+		"is inspected so often, raise `parts.max_runs`.",
+	check: withRun(func(e evidence) Fact {
+		if e.Run.SerialInDoubt {
+			return Objection(inspection.SerialDoubt(e.Run.Serial))
+		}
+		return Clear()
+	}),
+}

@@ -1,0 +1,13 @@
+package interlock
+
+var replaced = rule{
+	code:   RefusalOld,
+	when:   "The question is about one particular run, and another run of the serial counts instead.",
+	remedy: "Ask by the serial.",
+	check: withRun(func(e evidence) Fact {
+		if e.Run.Replaced {
+			return objectf("run %d of the part was replaced by a later one: ask by its serial", e.Run.Run)
+		}
+		return Clear()
+	}),
+}

@@ -1,0 +1,25 @@
+package interlock
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestRuleRestored(t *testing.T) {
+	testRule(t, "RESTORED", []ruleCase{
+		{
+			name:   "a good run",
+			change: func(e *evidence) { e.Restored = ObjectsIf(true) },
+			want:   "assay release",
+		},
+		{
+			name: "a bad run",
+			change: func(e *evidence) {
+				e.Restored = ObjectsIf(true)
+				e.Run.Add(twoViews, "top", inspection.Fail)
+			},
+			want: "assay release",
+		},
+	})
+}

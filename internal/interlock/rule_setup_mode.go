@@ -1,0 +1,15 @@
+package interlock
+
+import "github.com/assay-vision/assay/inspection"
+
+var setupMode = rule{
+	code:   RefusalSetup,
+	when:   "The station is in setup mode.",
+	remedy: "Let the station go live, and inspect the part again.",
+	check: func(e evidence) Fact {
+		return e.Setup.because(inspection.SetupRefusal)
+	},
+	veto: func(*inspection.Part, string) Veto {
+		return Veto{Reason: inspection.ReasonSetup} // the answer keeps the detail of its judgement
+	},
+}

@@ -1,0 +1,36 @@
+package interlock
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestRuleSuspect(t *testing.T) {
+	testRule(t, "SUSPECT", []ruleCase{
+		{
+			name:   "a good part",
+			change: func(e *evidence) { e.Suspect = ObjectsIf(true) },
+			want:   "hold or free it",
+			veto:   Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSuspect},
+		},
+		{
+			name: "a part without a serial",
+			change: func(e *evidence) {
+				e.Suspect = ObjectsIf(true)
+				e.Run.Serial = ""
+			},
+			want: "hold or free it",
+			veto: Veto{Verdict: inspection.Undetermined, Reason: inspection.ReasonSuspect},
+		},
+		{
+			name: "the camera is told a known defect first",
+			change: func(e *evidence) {
+				e.Suspect = ObjectsIf(true)
+				inherit(e, inspection.FindingCalled)
+			},
+			want: "hold or free it",
+			veto: Veto{Verdict: inspection.Fail, Reason: inspection.ReasonFinding},
+		},
+	})
+}

@@ -1,0 +1,96 @@
+package interlock
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var (
+	inspected = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	twoViews  = inspection.PartSpec{Views: []string{"top", "bottom"}}
+)
+
+// runOf returns a run whose first views have these verdicts.
+func runOf(verdicts ...inspection.Verdict) *inspection.Part {
+	run := &inspection.Part{ID: "this", Serial: "SN-1", Run: 1, Recipe: "board", First: inspected}
+	for i, v := range verdicts {
+		run.Add(twoViews, twoViews.Views[i], v)
+	}
+	return run
+}
+
+// factsOf returns each field of type Fact by its name, so that the tests cover a new field without a change.
+func factsOf(f *Facts) map[string]*Fact {
+	all := map[string]*Fact{}
+	for field, value := range reflect.ValueOf(f).Elem().Fields() {
+		if fact, ok := value.Addr().Interface().(*Fact); ok {
+			all[field.Name] = fact
+		}
+	}
+	return all
+}
+
+// goodPart returns the evidence for a part that may pass.
+func goodPart() evidence {
+	e := evidence{pendingFrame: Clear(), pendingRequest: Clear()}
+	e.Run = runOf(inspection.Pass, inspection.Pass)
+	for _, fact := range factsOf(&e.Facts) {
+		*fact = Clear()
+	}
+	return e
+}
+
+// inherit gives the run a finding of another run.
+func inherit(e *evidence, kind inspection.Finding) *inspection.StandingFinding {
+	finding := inspection.StandingFinding{Part: "other", Run: 1, Kind: kind, Verdict: inspection.Fail}
+	e.Run.Inherited = append(e.Run.Inherited, finding)
+	return &e.Run.Inherited[len(e.Run.Inherited)-1]
+}
+
+// ruleCase changes the evidence for a good part.
+type ruleCase struct {
+	name   string
+	change func(*evidence)
+	want   string // a piece of the refusal's sentence; empty: the part may pass
+	veto   Veto   // what the camera gets, without its detail
+}
+
+// testRule puts each case to the whole list of rules, so it also fails for a rule that is missing from the list.
+func testRule(t *testing.T, code Refusal, cases []ruleCase) {
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			e := goodPart()
+			c.change(&e)
+			d := decide(e)
+			if c.want == "" && !d.Allowed() {
+				t.Errorf("got %s (%s), want a yes", d.Refusal(), d.Why())
+			}
+			if c.want != "" && (d.Allowed() || d.Refusal() != code || !strings.Contains(d.Why(), c.want)) {
+				t.Errorf("got %q (%s), want %s with %q", d.Refusal(), d.Why(), code, c.want)
+			}
+			if got := CameraVeto(e.Facts); got.Verdict != c.veto.Verdict || got.Reason != c.veto.Reason {
+				t.Errorf("the camera got the veto %+v, want %+v", got, c.veto)
+			}
+		})
+	}
+}
+
+func TestCameraAppliesTheMarkedRules(t *testing.T) {
+	for _, r := range rules {
+		if marked := r.veto != nil; marked != slices.Contains(cameraRules, r) {
+			t.Errorf("a rule must have a veto exactly if it is in cameraRules: %s", r.when)
+		}
+	}
+}
+
+func TestCameraVetoOfAGoodPartAllocatesNothing(t *testing.T) {
+	facts := Facts{Run: goodPart().Run}
+	if n := testing.AllocsPerRun(10, func() { CameraVeto(facts) }); n > 0 {
+		t.Errorf("got %v allocations in the path of every frame, want none", n)
+	}
+}

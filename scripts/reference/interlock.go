@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/assay-vision/assay/internal/interlock"
+)
+
+func writeInterlock(p *page) {
+	p.paragraph("# What stops a part")
+	p.paragraph("The interlock applies these rules from top to bottom, and answers with the code of the first rule that " +
+		"objects. A part may pass only if no rule objects. [When a part may pass](../explanation/interlock.md) " +
+		"explains the idea with examples.")
+	p.paragraph("The last column marks the rules that can also keep a camera from getting PASS for a good image.")
+	rows := []string{"| code | the part is refused if | remedy | camera too |", "|---|---|---|---|"}
+	for _, rule := range interlock.Describe() {
+		if rule.When == "" || rule.Remedy == "" {
+			p.failf("a rule with the code %s lacks its description or its remedy", rule.Code)
+		}
+		camera := ""
+		if rule.Camera {
+			camera = "yes"
+		}
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |", rule.Code, rule.When, rule.Remedy, camera))
+	}
+	p.paragraph("%s", strings.Join(rows, "\n"))
+	p.paragraph("If a fact that a rule needs is unknown, the part is refused with `IN_DOUBT`. While the database is " +
+		"unreachable, the interlock answers with the error `UNAVAILABLE` (HTTP 503). Treat every error as a refusal.")
+}
