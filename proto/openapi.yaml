@@ -3979,7 +3979,7 @@ paths:
     get:
       tags:
         - Reports
-      description: Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+      description: Returns the answer for the part in a station's newest image, for a display. A machine must ask the interlock for its own part.
       operationId: getLastPart
       parameters:
         - name: line
@@ -12162,7 +12162,7 @@ components:
         problem:
           allOf:
             - $ref: '#/components/schemas/Problem'
-          description: 'Why not: a refusal of the interlock, a station''s problem, or HANDSHAKE. Absent with ok.'
+          description: 'Why not: a refusal of the interlock, a station''s problem, HANDSHAKE, or NOT_JUDGED. Absent with ok.'
           nullable: true
         detail:
           type: string
@@ -12173,14 +12173,18 @@ components:
         frame:
           allOf:
             - $ref: '#/components/schemas/Result'
-          description: The part's frame with the strictest verdict. Absent without a part, and in setup mode.
+          description: The station's newest frame if that is not PASS, and else its part's frame with the strictest verdict. Absent without any frame, and in setup mode.
           nullable: true
+        fault:
+          type: boolean
+          description: The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone, or the newest frame could not be judged.
       required:
         - ok
         - problem
         - detail
         - serial
         - frame
+        - fault
     LearnRequest:
       type: object
       properties:

@@ -176,6 +176,7 @@ func (t *Tx) insertResult(
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
 		{"received", m.received},
+		{"taken", m.captureOrder()},
 		{"recorded", now.UnixMicro()},
 		{"revision", n},
 		{"part", part},
@@ -274,7 +275,8 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	f := it.Frame
 	im := it.Image
 	state := imageState(it.Image)
-	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false})
+	m := t.describeFrame(it, f, now)
+	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false}, Column{"taken", m.captureOrder()})
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}
@@ -285,7 +287,7 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	r.Image.Size = im.Size
 	r.Image.Node = t.imageNode
 	t.addToCounts(r.countScope(), r.Effective.Verdict, state, +1, im.Size)
-	if err := t.assignPart(r, t.describeFrame(it, f, now)); err != nil {
+	if err := t.assignPart(r, m); err != nil {
 		return err
 	}
 	r.Frame.View = f.View

@@ -23,7 +23,7 @@ var embedded embed.FS
 
 const (
 	// sharedSchemaVersion is the last version in migrations/postgres.
-	sharedSchemaVersion = 1
+	sharedSchemaVersion = 2
 	// migrationRetry is the pause after a migration gave way. Each attempt may hold up other nodes for a lock timeout.
 	migrationRetry = 2 * time.Second
 	// versionTable lists the migrations that a database has run.

@@ -169,7 +169,7 @@ test.describe('with a taught product', () => {
 
     await test.step('a folder of samples is a camera', async () => {
       await review.open(node, { hash: 'run/L1/top' })
-      await expect(screen).toContainText('NGThe station is in setup mode.')
+      await expect(screen).toContainText('–The station is in setup mode.')
       await link(page, 'Leave the run screen').click()
       await page.getByRole('radio', { name: 'Folder' }).check()
       await page.getByLabel('Path').fill('taught')
@@ -203,7 +203,8 @@ test.describe('with a taught product', () => {
       await expect(answer).toHaveText('OK')
       await audit(review, 'jobs-run-ok')
       await page.route('**/last-part?*', () => {}) // a pulled cable
-      await expect(screen).toContainText('NGThe node does not answer.')
+      await expect(screen).toContainText('FAULTThe node does not answer.')
+      await audit(review, 'jobs-run-fault')
       await page.unrouteAll()
       await page.setViewportSize({ width: 1280, height: 800 })
     })

@@ -1383,7 +1383,7 @@ export interface paths {
         };
         /**
          * Get last part
-         * @description Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+         * @description Returns the answer for the part in a station's newest image, for a display. A machine must ask the interlock for its own part.
          */
         get: operations["getLastPart"];
         put?: never;
@@ -5283,14 +5283,16 @@ export interface components {
         LastPart: {
             /** @description The interlock lets the part pass, its PLC was not told NG, and the station is ready. */
             ok: boolean;
-            /** @description Why not: a refusal of the interlock, a station's problem, or HANDSHAKE. Absent with ok. */
+            /** @description Why not: a refusal of the interlock, a station's problem, HANDSHAKE, or NOT_JUDGED. Absent with ok. */
             problem: components["schemas"]["Problem"] | null;
             /** @description The same in English, with the remedy. */
             detail: string;
             /** @description Empty if it has none. */
             serial: string;
-            /** @description The part's frame with the strictest verdict. Absent without a part, and in setup mode. */
+            /** @description The station's newest frame if that is not PASS, and else its part's frame with the strictest verdict. Absent without any frame, and in setup mode. */
             frame: components["schemas"]["Result"] | null;
+            /** @description The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone, or the newest frame could not be judged. */
+            fault: boolean;
         };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */

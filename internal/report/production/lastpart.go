@@ -3,6 +3,8 @@ package production
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -12,8 +14,11 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// codeHandshake says that the PLC was not told OK for a part, whatever its images show.
-const codeHandshake = "HANDSHAKE"
+// The codes that the run screen has in addition to the interlock's refusals and the station's problems.
+const (
+	codeHandshake = "HANDSHAKE"  // the PLC was not told OK for a part, whatever its images show
+	codeNotJudged = "NOT_JUDGED" // the newest frame is lost, late or unusable
+)
 
 func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest) (*assayv1.LastPart, error) {
 	line, station, err := api.NamedStation(ctx, r)
@@ -27,7 +32,7 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	if info.Mode.Mode == inspection.ModeSetup {
 		return notGood(interlock.RefusalSetup, inspection.SetupRefusal), nil
 	}
-	decision, err := s.lastPart(ctx, line, station)
+	last, err := s.readLastPart(ctx, line, station)
 	if err != nil && info.Ready() { // else the station's problem says more
 		return nil, err
 	}
@@ -35,60 +40,111 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	if info.Armed {
 		handshake = s.router.Handshake(ctx, line, station)
 	}
-	m := answer(info, decision, handshake)
-	if part := decision.Run(); part != nil {
-		m.Serial = part.Serial
-		if m.Frame, err = s.strictestFrame(ctx, part); err != nil {
-			return nil, err
+	m := answer(info, last, handshake)
+	if last.newest == nil {
+		return m, nil
+	}
+	m.Frame = proto.FromResult(*last.newest)
+	if run := last.decision.Run(); run != nil {
+		m.Serial = run.Serial
+		if last.newest.Effective.Verdict == inspection.Pass && run.OwnVerdict() != inspection.Pass {
+			if m.Frame, err = s.strictestFrame(ctx, run); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return m, nil
 }
 
-// lastPart returns the interlock's decision about the station's last part.
-func (s handlers) lastPart(ctx context.Context, line, station string) (interlock.Decision, error) {
-	page, err := s.store.ListParts(ctx, inspection.PartQuery{Line: line, Station: station, Limit: 1})
+// lastPart is a station's newest result by capture time, and the interlock's decision about the part that it shows.
+type lastPart struct {
+	newest   *inspection.Result // nil: the station has no result
+	decision interlock.Decision // the zero value if the result belongs to no run, as a lost frame may
+}
+
+func (s handlers) readLastPart(ctx context.Context, line, station string) (last lastPart, _ error) {
+	newest, err := s.store.NewestResult(ctx, line, station)
 	if err != nil {
-		return interlock.Decision{}, err
+		return last, ignoreNotFound(err)
 	}
-	question := interlock.Question{Line: line, Station: station}
-	for _, run := range page.Parts {
-		if question.Serial = run.Serial; run.Serial == "" {
-			question = interlock.AboutRun(run)
-		}
+	last.newest = &newest
+	run, err := s.store.Part(ctx, newest.ID)
+	if err != nil {
+		return last, ignoreNotFound(err)
 	}
-	return s.router.Interlock(ctx, question)
+	question := interlock.Question{Line: line, Station: station, Serial: run.Serial}
+	if run.Serial == "" {
+		question = interlock.AboutRun(run)
+	}
+	last.decision, err = s.router.Interlock(ctx, question)
+	return last, err
+}
+
+func ignoreNotFound(err error) error {
+	if errors.Is(err, inspection.ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 func notGood(code interlock.Refusal, detail string) *assayv1.LastPart {
 	return &assayv1.LastPart{Problem: &assayv1.Problem{Code: string(code)}, Detail: detail}
 }
 
-// answer is OK only if station, interlock and handshake all agree. An old OK must not stand while parts pass a camera
-// that has failed. h may be nil.
-func answer(station inspection.StationInfo, d interlock.Decision, h *assayv1.Handshake) *assayv1.LastPart {
-	request := lastRequest(h)
-	switch {
+func fault(code interlock.Refusal, detail string) *assayv1.LastPart {
+	m := notGood(code, detail)
+	m.Fault = true
+	return m
+}
+
+// stationFault returns what is wrong with the station itself, or nil. An old OK must not stay on the screen while parts
+// pass a camera that has failed. h may be nil.
+func stationFault(station inspection.StationInfo, h *assayv1.Handshake) *assayv1.LastPart {
+	switch request := lastRequest(h); {
 	case station.Stopped:
-		return notGood(interlock.RefusalStopped, "a check with master parts has stopped the station")
+		return fault(interlock.RefusalStopped, "a check with master parts has stopped the station")
 	case !station.Ready():
-		return &assayv1.LastPart{Problem: proto.FromProblem(station.Problem), Detail: station.Reason}
+		return &assayv1.LastPart{Problem: proto.FromProblem(station.Problem), Detail: station.Reason, Fault: true}
 	case h.GetProblem() != "", request.GetFault():
-		return notGood(codeHandshake, cmp.Or(h.GetProblem(), request.GetDetail()))
+		return fault(codeHandshake, cmp.Or(h.GetProblem(), request.GetDetail()))
 	case h.GetModbus().GetHeartbeatStopped(), h.GetModbus() != nil && !h.GetModbus().GetReady():
-		return notGood(codeHandshake, "the PLC's heartbeat has stopped, or its Ready is off")
+		return fault(codeHandshake, "the PLC's heartbeat has stopped, or its Ready is off")
 	}
-	switch {
+	return nil
+}
+
+// answer takes its OK from the interlock's decision. The station, the newest frame and the handshake can only withhold
+// that OK. h may be nil.
+func answer(station inspection.StationInfo, last lastPart, h *assayv1.Handshake) *assayv1.LastPart {
+	if m := stationFault(station, h); m != nil {
+		return m
+	}
+	const noPart = "no part has been inspected since the station started"
+	request := lastRequest(h)
+	switch d := last.decision; {
+	case last.newest == nil:
+		return notGood(interlock.RefusalNotInspected, noPart)
+	case !isJudged(last.newest.Effective):
+		const text = "the newest image could not be judged (%s): inspect the part again"
+		return fault(codeNotJudged, fmt.Sprintf(text, last.newest.Effective.Reason))
 	case !d.Allowed():
 		return notGood(d.Refusal(), d.Why())
+	case last.newest.Effective.Verdict != inspection.Pass: // its run does not count a copy of an earlier image
+		return notGood(interlock.RefusalVerdict, "the newest image is not PASS: take a new image of the part")
 	case h != nil && request == nil, !station.Mode.Created && d.Run().First.Before(station.Mode.At):
-		return notGood(interlock.RefusalNotInspected, "no part has been inspected since the station started")
+		return notGood(interlock.RefusalNotInspected, noPart)
 	case request != nil && !request.GetDecided():
 		return notGood(interlock.RefusalIncomplete, "the part is being inspected")
 	case request != nil && !request.GetOk():
-		return notGood(codeHandshake, request.GetDetail())
+		return fault(codeHandshake, request.GetDetail())
+	default:
+		return &assayv1.LastPart{Ok: d.Allowed()}
 	}
-	return &assayv1.LastPart{Ok: d.Allowed()}
+}
+
+// isJudged reports whether a verdict says something about the part. A recipe's fallback verdict does not.
+func isJudged(e inspection.Effect) bool {
+	return e.Verdict != inspection.Undetermined && e.Source != inspection.SourceFallback
 }
 
 // lastRequest leaves out the parts that are announced, and have not arrived.

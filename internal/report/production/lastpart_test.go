@@ -1,6 +1,7 @@
 package production
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -19,31 +20,43 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	ok := &request{Decided: true, Ok: true}
 	noCamera := inspection.StationInfo{StationStatus: inspection.Station{}.Status()}
 	wentLive := inspection.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
+	late := &inspection.Effect{Verdict: inspection.Review, Source: inspection.SourceFallback}
 	notReady := told(ok)
 	notReady.Modbus = &assayv1.ModbusLink{}
 	for name, c := range map[string]struct {
 		station inspection.StationInfo
 		part    *inspection.Part
 		plc     *assayv1.Handshake
+		newest  *inspection.Effect // nil: PASS
 		want    string
+		fault   bool
 	}{
 		"good":                      {part: good},
 		"the next one is announced": {part: good, plc: told(&request{}, ok)},
+		"the newest frame is lost":  {part: good, newest: &inspection.Effect{}, want: "NOT_JUDGED", fault: true},
+		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
+		"a copy has failed":         {part: good, newest: &inspection.Effect{Verdict: inspection.Fail}, want: "VERDICT"},
 		"no part":                   {want: "NOT_INSPECTED"},
 		"a view is missing":         {part: &inspection.Part{Verdict: inspection.Pass}, want: "INCOMPLETE"},
 		"bad":                       {part: &inspection.Part{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
-		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA"},
-		"stopped":                   {station: inspection.StationInfo{Stopped: true}, part: good, want: "STOPPED"},
+		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA", fault: true},
+		"stopped":                   {station: inspection.StationInfo{Stopped: true}, part: good, want: "STOPPED", fault: true},
 		"the next one has arrived":  {part: good, plc: told(&request{ImageAfter: durationpb.New(1)}, ok), want: "INCOMPLETE"},
-		"the PLC was told NG":       {part: good, plc: told(&request{Decided: true}, ok), want: "HANDSHAKE"},
+		"the PLC was told NG":       {part: good, plc: told(&request{Decided: true}, ok), want: "HANDSHAKE", fault: true},
 		"the holder has restarted":  {part: good, plc: told(), want: "NOT_INSPECTED"},
 		"setup mode came after it":  {station: wentLive, part: good, want: "NOT_INSPECTED"},
-		"Ready is off":              {part: good, plc: notReady, want: "HANDSHAKE"},
-		"the holder is silent":      {part: good, plc: &assayv1.Handshake{Problem: "no answer"}, want: "HANDSHAKE"},
+		"Ready is off":              {part: good, plc: notReady, want: "HANDSHAKE", fault: true},
+		"the holder is silent":      {part: good, plc: &assayv1.Handshake{Problem: "no answer"}, want: "HANDSHAKE", fault: true},
 	} {
-		got := answer(c.station, interlocktest.Decide(interlock.Question{}, c.part), c.plc)
-		if got.GetProblem().GetCode() != c.want || got.GetOk() != (c.want == "") {
-			t.Errorf("%s: got %v, want the problem %q", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			last := lastPart{decision: interlocktest.Decide(interlock.Question{}, c.part)}
+			if c.part != nil {
+				last.newest = &inspection.Result{Effective: *cmp.Or(c.newest, &inspection.Effect{Verdict: inspection.Pass})}
+			}
+			got := answer(c.station, last, c.plc)
+			if got.GetProblem().GetCode() != c.want || got.GetOk() != (c.want == "") || got.GetFault() != c.fault {
+				t.Errorf("got %v, want the problem %q, as a fault: %v", got, c.want, c.fault)
+			}
+		})
 	}
 }

@@ -79,14 +79,18 @@ type LastPart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The interlock lets the part pass, its PLC was not told NG, and the station is ready.
 	Ok bool `protobuf:"varint,1,opt,name=ok,proto3" json:"ok,omitempty"`
-	// Why not: a refusal of the interlock, a station's problem, or HANDSHAKE. Absent with ok.
+	// Why not: a refusal of the interlock, a station's problem, HANDSHAKE, or NOT_JUDGED. Absent with ok.
 	Problem *Problem `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
 	// The same in English, with the remedy.
 	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
 	// Empty if it has none.
 	Serial string `protobuf:"bytes,4,opt,name=serial,proto3" json:"serial,omitempty"`
-	// The part's frame with the strictest verdict. Absent without a part, and in setup mode.
-	Frame         *Result `protobuf:"bytes,5,opt,name=frame,proto3" json:"frame,omitempty"`
+	// The station's newest frame if that is not PASS, and else its part's frame with the strictest verdict. Absent
+	// without any frame, and in setup mode.
+	Frame *Result `protobuf:"bytes,5,opt,name=frame,proto3" json:"frame,omitempty"`
+	// The problem is a fault of the station, and says nothing about the part's quality. For example, a camera is gone,
+	// or the newest frame could not be judged.
+	Fault         bool `protobuf:"varint,6,opt,name=fault,proto3" json:"fault,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -154,6 +158,13 @@ func (x *LastPart) GetFrame() *Result {
 		return x.Frame
 	}
 	return nil
+}
+
+func (x *LastPart) GetFault() bool {
+	if x != nil {
+		return x.Fault
+	}
+	return false
 }
 
 type ListLineEventsRequest struct {
@@ -736,13 +747,14 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x19assay/v1/production.proto\x12\bassay.v1\x1a\x19assay/v1/challenges.proto\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"B\n" +
 	"\x12GetLastPartRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
-	"\astation\x18\x02 \x01(\tR\astation\"\x9f\x01\n" +
+	"\astation\x18\x02 \x01(\tR\astation\"\xb5\x01\n" +
 	"\bLastPart\x12\x0e\n" +
 	"\x02ok\x18\x01 \x01(\bR\x02ok\x12+\n" +
 	"\aproblem\x18\x02 \x01(\v2\x11.assay.v1.ProblemR\aproblem\x12\x16\n" +
 	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x16\n" +
 	"\x06serial\x18\x04 \x01(\tR\x06serial\x12&\n" +
-	"\x05frame\x18\x05 \x01(\v2\x10.assay.v1.ResultR\x05frame\"\xa1\x01\n" +
+	"\x05frame\x18\x05 \x01(\v2\x10.assay.v1.ResultR\x05frame\x12\x14\n" +
+	"\x05fault\x18\x06 \x01(\bR\x05fault\"\xa1\x01\n" +
 	"\x15ListLineEventsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12.\n" +

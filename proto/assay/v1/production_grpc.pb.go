@@ -31,7 +31,8 @@ const (
 //
 // What a station shows while it runs, why a line's yield has changed, and how a lot was inspected.
 type ProductionServiceClient interface {
-	// Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+	// Returns the answer for the part in a station's newest image, for a display. A machine must ask the interlock for
+	// its own part.
 	GetLastPart(ctx context.Context, in *GetLastPartRequest, opts ...grpc.CallOption) (*LastPart, error)
 	// Lists the changes that may explain a line's yield.
 	ListLineEvents(ctx context.Context, in *ListLineEventsRequest, opts ...grpc.CallOption) (*ListLineEventsResponse, error)
@@ -95,7 +96,8 @@ func (c *productionServiceClient) GetLot(ctx context.Context, in *GetLotRequest,
 //
 // What a station shows while it runs, why a line's yield has changed, and how a lot was inspected.
 type ProductionServiceServer interface {
-	// Returns the answer for a station's last part, for a display. A machine must ask the interlock for its own part.
+	// Returns the answer for the part in a station's newest image, for a display. A machine must ask the interlock for
+	// its own part.
 	GetLastPart(context.Context, *GetLastPartRequest) (*LastPart, error)
 	// Lists the changes that may explain a line's yield.
 	ListLineEvents(context.Context, *ListLineEventsRequest) (*ListLineEventsResponse, error)

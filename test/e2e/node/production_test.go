@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -61,5 +63,42 @@ func TestAnyNodeShowsTheLastPartItsLotAndWhatChanged(t *testing.T) {
 	s.b.MustCall("GET", "/v1/lot?line=line-1&lot=L2", "", &lot)
 	if r := lot.Revisions; len(r) != 1 || r[0].Frames != 1 || r[0].Recipe.Revision != 2 {
 		t.Errorf("got the lot %v", &lot)
+	}
+}
+
+// At a manual station, a part that is tried again joins its earlier run, which began before that of the previous part.
+func TestRunScreenFollowsTheNewestImage(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("boards.yaml", "name: boards\nbudget: 1h\npart_timeout: 1h\nimage: {size: [64, 64]}\n"+
+		"regions: [{name: all, tool: light, box: [0, 0, 64, 64]}]\ntools: {light: {brightness: {min: 100}}}\n")
+	stream := n.Start().WaitReady().NewCamera("cam-1")
+	const good, bad = 200, 50
+	for i, step := range []struct {
+		name, serial string
+		grey         byte
+		age          time.Duration
+		shown        string // the serial
+		ok           bool
+	}{
+		{name: "a part is rejected", serial: "A", grey: bad, shown: "A"},
+		{name: "the next part passes", serial: "B", grey: good, shown: "B", ok: true},
+		{name: "the rejected part fails again", serial: "A", grey: bad, shown: "A"},
+		{name: "an old good image arrives late", serial: "C", grey: good, age: time.Hour, shown: "A"},
+		{name: "a part without a serial passes", grey: good, ok: true},
+		{name: "a good image does not hide a defect", serial: "A", grey: good, shown: "A"},
+		{name: "another part passes", serial: "D", grey: good, shown: "D", ok: true},
+		{name: "a part that had passed is damaged now", serial: "B", grey: bad, shown: "B"},
+	} {
+		im := image.NewGray(image.Rect(0, 0, 64, 64))
+		for k := range im.Pix {
+			im.Pix[k] = step.grey + byte(k%(7+i))
+		}
+		n.Judge(stream, inspection.Frame{Serial: step.serial, Age: step.age, Image: codetest.Raw(im)})
+		var got assayv1.LastPart
+		n.MustCall("GET", "/v1/stations/last-part?line=line-1&station=aoi", "", &got)
+		if got.GetOk() != step.ok || got.GetFrame().GetFrame().GetSerial() != step.shown || got.GetFault() {
+			t.Errorf("%s: got %v, want the image of %q, and OK: %v", step.name, &got, step.shown, step.ok)
+		}
 	}
 }

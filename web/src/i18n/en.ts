@@ -675,6 +675,8 @@ export const en = (part: string) => ({
     fullScreen: 'Full screen',
     ok: 'OK',
     ng: 'NG',
+    fault: 'FAULT',
+    idle: '–',
     noNode: 'The node does not answer.',
     setup: 'The station is in setup mode.',
     image: 'The last image',

@@ -632,6 +632,8 @@ export const zh = (part: string): Texts => ({
     fullScreen: '全屏',
     ok: 'OK',
     ng: 'NG',
+    fault: '故障',
+    idle: '–',
     noNode: '节点无响应。',
     setup: '工位处于调试模式。',
     image: '最新图像',

@@ -12,7 +12,7 @@ import { parseVerdict, regionResults, toReviewItem } from '../state/item.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
-import type { Recipe, Result } from '../wire.gen.ts'
+import type { LastPart, Recipe, Result } from '../wire.gen.ts'
 import './style.css'
 
 /** Milliseconds. */
@@ -31,6 +31,17 @@ interface Place {
 
 const hasImage = (frame?: Result | null): frame is Result =>
   frame?.image?.state === 'IMAGE_STATE_KEPT'
+
+/**
+ * NG is about a part, and FAULT about the station, because each calls for another action of the
+ * operator. A station that has no part to show is idle.
+ */
+function stateOf(part: LastPart | undefined, isLoading: boolean) {
+  if (!part) return isLoading ? 'idle' : 'fault'
+  if (part.ok) return 'ok'
+  if (part.fault) return 'fault'
+  return ['SETUP', 'NOT_INSPECTED'].includes(part.problem?.code ?? '') ? 'idle' : 'ng'
+}
 
 async function loadLastPart(query: Place) {
   const asked = performance.now()
@@ -97,6 +108,7 @@ export function RunScreen(place: Place) {
   const shift = usePolled(() => loadShift(place), intervals.shift, '')
   const age = useElapsed(last.value?.asked ?? 0)
   const part = last.error || age > maxAnswerAge ? undefined : last.value?.part
+  const state = stateOf(part, !last.value && !last.error)
   const frame = part?.frame
   const ref = last.value?.part.frame?.judgements[0]?.recipe
   const recipes =
@@ -113,9 +125,8 @@ export function RunScreen(place: Place) {
     if (part.ok) return ''
     if (part.problem?.code === 'SETUP') return t.run.setup
     const showsWhy = frame && frame.effective?.verdict !== 'VERDICT_PASS'
-    return part.problem?.code === 'VERDICT' && showsWhy
-      ? explain(frame)
-      : formatProblem(part.problem, t)
+    const isAboutFrame = ['VERDICT', 'NOT_JUDGED'].includes(part.problem?.code ?? '')
+    return isAboutFrame && showsWhy ? explain(frame) : formatProblem(part.problem, t)
   }
   const { total, rejects } = (!shift.error && shift.value) || {}
   const counts = [
@@ -137,9 +148,9 @@ export function RunScreen(place: Place) {
           frame && <p>{t.run.noImage}</p>
         )}
       </div>
-      <div className={part?.ok ? 'run-answer ok' : 'run-answer'} title={part?.detail ?? last.error}>
+      <div className={`run-answer run-${state}`} title={part?.detail ?? last.error}>
         <b data-testid="answer" translate="no">
-          {part?.ok ? t.run.ok : t.run.ng}
+          {t.run[state]}
         </b>
         <p>{reason()}</p>
         <small>

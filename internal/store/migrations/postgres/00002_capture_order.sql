@@ -1,0 +1,13 @@
+-- +goose Up
+-- See ../sqlite.
+ALTER TABLE results ADD COLUMN taken BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX results_taken ON results (line, station, taken, n) WHERE taken > 0;
+
+-- During a rolling upgrade, a node of 0.1.0 records results without this column. They count as taken when they are
+-- recorded, so that the run screen of an upgraded node does not overlook them.
+-- +goose StatementBegin
+CREATE FUNCTION timeline_now() RETURNS BIGINT LANGUAGE sql AS $$
+    SELECT CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS BIGINT) + clock_offset FROM server
+$$;
+-- +goose StatementEnd
+ALTER TABLE results ALTER COLUMN taken SET DEFAULT timeline_now();
