@@ -15,10 +15,6 @@ import (
 // numberJump is the least by which the numbers of configuration revisions jump where some may have been lost.
 const numberJump = 1000
 
-// numberEpoch is the time from which the minutes are counted at which numbers continue after a jump. So two restores of
-// one backup do not continue at the same number.
-var numberEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // ConfigState identifies the plant's configuration and its present state.
 type ConfigState struct {
 	Plant string // the same in the database's backups, replicas and imports
@@ -192,7 +188,8 @@ func (t *Tx) raiseRevisionFloor(lost inspection.Instant) (floor int, err error) 
 	if err != nil {
 		return 0, err
 	}
-	floor = max(max(floor, highest)+numberJump, int(t.w.wall().Sub(numberEpoch).Minutes()))
+	// The time keeps two restores of one backup from continuing at the same number. Seconds fit into the API's int32.
+	floor = max(max(floor, highest)+numberJump, int(clockAge(t.w.wall()).Seconds()))
 	set := []Column{{"floor", floor}, {"floor_since", int64(lost)}}
 	return floor, t.Update("config_state", set, Column{"one", 1})
 }

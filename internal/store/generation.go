@@ -89,10 +89,9 @@ func (t *Tx) beginGeneration() error {
 func (t *Tx) flagDataLoss() error {
 	now := int64(t.w.timeline.now())
 	if t.server.dataLoss <= t.server.since { // once for a generation
-		if _, err := t.nextRevision(); err != nil {
+		if err := t.skipLostRevisions(); err != nil {
 			return err
 		}
-		t.revision += restoreGap
 		if _, err := t.Exec("UPDATE server SET first_loss = $1", now); err != nil {
 			return err
 		}

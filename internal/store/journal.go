@@ -143,6 +143,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer.deadlines = s.w.deadlines
 	j.writer.lockQueue = s.w.lockQueue
 	j.writer.challenges = s.w.challenges
+	j.writer.seenRevision = s.w.seenRevision
 	j.writer.modes = s.w.modes
 	j.writer.vetoes = s.w.vetoes
 	j.writer.metrics = s.w.metrics

@@ -164,7 +164,7 @@ func backUp(t *testing.T, server *pgserver.Server) (restore func()) {
 	noError(t, exec.CommandContext(t.Context(), "cp", "-a", data, data+".old").Run())
 	noError(t, server.Restart(t.Context()))
 	return func() {
-		noError(t,
-			errors.Join(server.Kill(), os.RemoveAll(data), os.Rename(data+".old", data), server.Restart(t.Context())))
+		copyBack := exec.CommandContext(t.Context(), "cp", "-a", data+".old", data)
+		noError(t, errors.Join(server.Kill(), os.RemoveAll(data), copyBack.Run(), server.Restart(t.Context())))
 	}
 }

@@ -305,6 +305,11 @@ func (j *Journal) attach(t *Tx, known journalRow) (journalRow, error) {
 			return row, err
 		}
 	}
+	if row.process == "" {
+		if err := t.skipRevisionsOfAbsentNodes(); err != nil {
+			return row, err
+		}
+	}
 	if row.position >= known.position && row.renewed >= known.renewed {
 		return row, nil
 	}

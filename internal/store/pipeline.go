@@ -104,6 +104,11 @@ func (t *Tx) runShared(prefetch func(t *Tx), fn func(t *Tx) error) error {
 	if err := t.checkServer(); err != nil {
 		return err
 	}
+	if t.revision < t.w.seenRevision.Load() { // the database went back, whether or not a journal has noticed that yet
+		if err := t.skipLostRevisions(); err != nil {
+			return err
+		}
+	}
 	if applyRules != nil {
 		if err := applyRules(t.ctx); err != nil {
 			return fmt.Errorf("begin: %w", err)
@@ -124,6 +129,9 @@ func (t *Tx) runShared(prefetch func(t *Tx), fn func(t *Tx) error) error {
 			return fmt.Errorf("commit: %w", err)
 		}
 		t.w.metrics.observeCommit(&t.stats)
+		if t.hasChanges {
+			t.w.seenRevision.raise(t.revision)
+		}
 		return nil
 	})
 }

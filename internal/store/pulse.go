@@ -107,6 +107,7 @@ func (s *Store) readPulse(ctx context.Context, from RowSource, journal string) (
 		}
 		return p, err
 	}
+	s.w.seenRevision.raise(p.revision)
 	contact := inspection.DatabaseContact{Last: p.received}
 	if before := s.Contact(); p.received.Sub(before.Last) < contactBreak {
 		contact.Length = before.Length + p.received.Sub(before.Last)

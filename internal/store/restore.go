@@ -13,14 +13,8 @@ import (
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
-const (
-	// restoreGap is how many revisions a restore skips. Receivers drop a part's state whose revision is not above the
-	// one they have, and they may have revisions that were lost.
-	restoreGap = 1_000_000_000
-	// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to free all
-	// parts.
-	restoreWarningFor = 7 * 24 * time.Hour
-)
+// restoreWarningFor is how long the status names a restore. A warning without end would urge admins to free all parts.
+const restoreWarningFor = 7 * 24 * time.Hour
 
 // recordRestore holds all parts recorded so far. It follows beginHistory.
 func (t *Tx) recordRestore(evidence string, at time.Time) error {
@@ -28,7 +22,9 @@ func (t *Tx) recordRestore(evidence string, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	t.revision += restoreGap
+	if err := t.skipLostRevisions(); err != nil {
+		return err
+	}
 	return t.Insert("restores", restoreColumns(revision, at, t.w.timeline.now(), evidence))
 }
 
@@ -166,6 +162,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 		err := t.Update("database_file", []Column{{"file_id", found.FileID}, {"starts", starts}}, Column{"one", 1})
 		if err == nil && restored {
 			err = t.recordRestore(evidence, s.cfg.Now())
+		} else if err == nil && evidence != "" { // the backup has no result, but consumers may have later ones
+			err = t.skipLostRevisions()
 		}
 		if err == nil && evidence != "" { // also where the backup has no result to hold
 			_, err = t.raiseRevisionFloor(t.w.timeline.now())

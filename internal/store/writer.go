@@ -25,18 +25,19 @@ type writer struct {
 
 	runsOfSerial string // runsOfSerialSQL, which every frame needs
 
-	onDecisions func(*Tx, []inspection.ResultID) error
-	rules       latestRules
-	challenges  *challengeCache
-	modes       *modeCache
-	vetoes      *vetoCache
-	wall        func() time.Time
-	timeline    *timeline
-	deadlines   *deadlineFloor
-	lockQueue   *lockQueue
-	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
-	unreachable atomic.Bool             // the last heartbeat did not reach the shared database
-	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see trackDiskFull
+	onDecisions  func(*Tx, []inspection.ResultID) error
+	rules        latestRules
+	challenges   *challengeCache
+	modes        *modeCache
+	vetoes       *vetoCache
+	wall         func() time.Time
+	timeline     *timeline
+	deadlines    *deadlineFloor
+	lockQueue    *lockQueue
+	seenRevision *highWaterMark
+	journal      atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
+	unreachable  atomic.Bool             // the last heartbeat did not reach the shared database
+	diskFull     atomic.Bool             // the disk refused a write of the database or the journal; see trackDiskFull
 
 	// Guarded by lock.
 	metrics  *lineMetrics
@@ -52,23 +53,24 @@ type writer struct {
 
 func newWriter(db *sql.DB, cfg Config) *writer {
 	w := &writer{
-		lock:       make(chan struct{}, 1),
-		turn:       make(chan struct{}, 1),
-		db:         db,
-		shared:     cfg.shared(),
-		dialect:    cfg.dialect(),
-		node:       cfg.imageNode(),
-		name:       cfg.Node,
-		wall:       cfg.Now,
-		timeline:   &timeline{},
-		challenges: newChallengeCache(),
-		modes:      newModeCache(),
-		vetoes:     &vetoCache{},
-		deadlines:  &deadlineFloor{},
-		lockQueue:  newLockQueue(),
-		stmts:      map[string]*sql.Stmt{},
-		execs:      map[string]driver.Stmt{},
-		inserts:    map[insertKind]*insertStatement{},
+		lock:         make(chan struct{}, 1),
+		turn:         make(chan struct{}, 1),
+		db:           db,
+		shared:       cfg.shared(),
+		dialect:      cfg.dialect(),
+		node:         cfg.imageNode(),
+		name:         cfg.Node,
+		wall:         cfg.Now,
+		seenRevision: &highWaterMark{},
+		timeline:     &timeline{},
+		challenges:   newChallengeCache(),
+		modes:        newModeCache(),
+		vetoes:       &vetoCache{},
+		deadlines:    &deadlineFloor{},
+		lockQueue:    newLockQueue(),
+		stmts:        map[string]*sql.Stmt{},
+		execs:        map[string]driver.Stmt{},
+		inserts:      map[insertKind]*insertStatement{},
 	}
 	w.runsOfSerial = runsOfSerialSQL(w.dialect, "$1")
 	w.onDecisions = cfg.OnDecisions

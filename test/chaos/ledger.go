@@ -78,6 +78,7 @@ type ledger struct {
 	inRepair []*part // their repair is to be recorded
 	returned []*part // from the bench, to be measured again
 	belt     []*beltPart
+	ordered  *orderedRun // a scenario waits for it
 	timed    func(*station) bool
 	row      Row
 }
@@ -113,6 +114,10 @@ func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 func (l *ledger) next(s *station, now time.Time) *run {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if o := l.ordered; o != nil && o.part.station == s {
+		l.ordered = nil
+		return l.newRun(o.part, o.good, now)
+	}
 	rested := func(p *part) bool { return now.Sub(p.last().taken) >= remeasureAfter }
 	for _, p := range l.waiting {
 		if p.station == s && p.needsRetest && rested(p) && !slices.Contains(l.inRepair, p) {
@@ -138,6 +143,32 @@ func (l *ledger) next(s *station, now time.Time) *run {
 		}
 	}
 	return l.timeIfGood(l.newRun(l.newPart(s), rand.N(4) > 0, now))
+}
+
+// orderedRun is a run that a scenario needs for certain, whereas all other runs are drawn at random.
+type orderedRun struct {
+	part *part
+	good bool
+}
+
+// order makes a part's station send a run of that part next. isSettled reports whether a node has confirmed that run.
+func (l *ledger) order(p *part, good bool) (isSettled func() bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ordered = &orderedRun{p, good}
+	before := len(p.runs)
+	return func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(p.runs) > before && !slices.ContainsFunc(p.last().frames, func(f *frame) bool { return !f.recorded })
+	}
+}
+
+// queryAbout returns a question about one part.
+func (l *ledger) queryAbout(p *part) *interlockQuery {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return p.query()
 }
 
 // retest returns the next run of a known part, or nil if it goes to the repair bench first.

@@ -115,12 +115,20 @@ func (p *plant) isolateB() {
 }
 
 // killUnshipped takes away a node whose journal alone knows of defects. Its machine falls silent.
+//
+// The random line does not always leave a part that is good in the database and bad in that journal, so the scenario
+// makes one such part. No station inspects or repairs that part by chance, because it is not in the ledger's lists.
 func killUnshipped(p *plant) {
+	damaged := &part{station: stations[victim], serial: "damaged"}
+	p.await("a good run of the part that will be damaged", p.ledger.order(damaged, true))
 	p.isolateB()
+	isConfirmed := p.ledger.order(damaged, false)
 	p.expectOthers(5)
+	p.await("node b to confirm the defect", isConfirmed)
 	p.cut(p.b.host, clients)
 	p.b.Kill()
-	p.expectYes(4)
+	p.expectYes(4) // the camera has moved to another node by its end
+	p.await("an answer of node a", func() bool { return p.a.checkInterlock(p.ledger.queryAbout(damaged)) })
 	p.heal()
 	p.b.Launch()
 	p.expectYes(3)
