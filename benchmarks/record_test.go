@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
@@ -188,7 +189,7 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 		}
 		return err
 	})
-	pages := func(q inspection.PartQuery) float64 {
+	pages := func(q trace.RunQuery) float64 {
 		return medianTime(b, 100, func(int) error {
 			page, err := stores[0].ListParts(ctx, q)
 			if q.Cursor = page.Next; err == nil && len(page.Parts) != q.Limit {
@@ -197,8 +198,8 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 			return err
 		})
 	}
-	f.page = pages(inspection.PartQuery{Limit: 100})
-	f.linePage = pages(inspection.PartQuery{Limit: 100, Line: "L1"})
+	f.page = pages(trace.RunQuery{Limit: 100})
+	f.linePage = pages(trace.RunQuery{Limit: 100, Line: "L1"})
 	return f
 }
 

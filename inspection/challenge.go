@@ -102,42 +102,17 @@ const (
 	ChallengeMoved    ChallengeEventKind = "moved"    // the station has left a node that may know of a failed check
 )
 
-// ChallengeEvent is one entry in the history of a station's checks.
-type ChallengeEvent struct {
-	Number                int64 // rises with each event, with gaps
-	Line, Station, Recipe string
-	Kind                  ChallengeEventKind
-	Serial                string   // of the master; only for a run
-	Part                  ResultID // the run; empty for other kinds
-	Detail                string   // one sentence for a person
-	At                    time.Time
-	Suspect               SuspectRange // From and To, of a ChallengeWrong that has made parts suspect
-}
-
-// ChallengeQuery selects stations, or their events. Zero fields do not limit.
-type ChallengeQuery struct {
-	Line, Station string
-	Lines         []string // the lines that the caller may see; empty: all
-	Before        int64    // only events with a smaller Number
-	Limit         int      // of events, 1..1000; 0 means 100
-}
-
-// Matches reports whether a station is selected.
-func (q ChallengeQuery) Matches(line, station string) bool {
-	return (q.Line == "" || q.Line == line) && (q.Station == "" || q.Station == station) &&
-		(len(q.Lines) == 0 || slices.Contains(q.Lines, line))
-}
-
-// JudgeMaster says what a run of one of the recipe's masters proves, and why. frames are the run's results.
+// JudgeMaster says what the frames of one run of a master prove, and why. doubt is what the caller knows against that
+// run, or empty.
 //
 // Only the primary judgements count. So no operator can make a master right, and neither can a late judgement: the line
 // had the fallback by then.
-func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEventKind, why string) {
-	m, listed := r.Challenge.master(run.Serial)
+func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outcome ChallengeEventKind, why string) {
+	m, listed := r.Challenge.master(serial)
 	if !listed {
 		return ChallengeUnproven, fmt.Sprintf("it is no master of recipe %q, which judged it", r.Name)
 	}
-	if doubt := r.doubtOnMaster(run, frames); doubt != "" {
+	if doubt != "" {
 		return ChallengeUnproven, doubt
 	}
 
@@ -188,33 +163,6 @@ func (m Master) showsOtherPart(f Result) bool {
 	})
 }
 
-// RepeatedMasterImage says why a master's run with a known image proves nothing.
-const RepeatedMasterImage = "the image is a repeat of an earlier one: take a new one"
-
-// doubtOnMaster says why a run is not one measurement that the recipe's models have judged in full, or returns "".
-func (r *Recipe) doubtOnMaster(run *Part, frames []Result) string {
-	if !run.Complete || len(frames) == 0 {
-		return "the run is not complete"
-	}
-	if run.MixesParts() {
-		return "its run id has named two parts"
-	}
-	for _, f := range frames {
-		switch j := f.Primary(); {
-		case f.Frozen():
-			return RepeatedMasterImage
-		case j.Source != SourceModel || j.Verdict == Undetermined:
-			return fmt.Sprintf("no model has judged it (%s)", j.Reason)
-		case j.Recipe.Digest != r.Digest:
-			return "its views were judged by different recipes or revisions"
-		}
-	}
-	if taken, _ := run.Order.StartTimes(); taken == 0 {
-		return RepeatedMasterImage
-	}
-	return ""
-}
-
 // regionNamed returns a region, or the zero value, which applies to every view.
 func (r *Recipe) regionNamed(name string) Region {
 	if i := slices.IndexFunc(r.Regions, func(g Region) bool { return g.Name == name }); i >= 0 {
@@ -237,4 +185,23 @@ func describeCall(d Defect) string {
 		return fmt.Sprintf("%s (score %.2f) in region %s", d.Class, d.Score, d.Region)
 	}
 	return fmt.Sprintf("%s (score %.2f)", d.Class, d.Score)
+}
+
+// StoppedJudgement returns what keeps a frame from passing at a stopped station. It stands beside the frame's primary
+// judgement, which the frame needs if it turns out to show a master.
+func StoppedJudgement(primary Judgement, why string) Judgement {
+	return Judgement{
+		Role:   RoleLate,
+		Source: SourceRule,
+		Reason: ReasonStationStopped,
+		Detail: why,
+		Recipe: primary.Recipe,
+		Node:   primary.Node,
+		At:     primary.At,
+	}
+}
+
+// Stopped reports whether the frame was inspected by a stopped station.
+func (r *Result) Stopped() bool {
+	return slices.ContainsFunc(r.Judgements, func(j Judgement) bool { return j.Reason == ReasonStationStopped })
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
@@ -14,9 +15,9 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 		StopOverdue:     true,
 		Masters:         []inspection.Master{{Serial: "NG", Bad: true}},
 	}
-	rule := &inspection.ChallengeRule{Recipe: &inspection.Recipe{Challenge: challenge}}
+	rule := &trace.ChallengeRule{Recipe: &inspection.Recipe{Challenge: challenge}}
 	minute := func(n time.Duration) inspection.Instant { return inspection.Instant(1).Add(n * time.Minute) }
-	s := inspection.ChallengeState{Recipe: "a"}
+	s := trace.ChallengeState{Recipe: "a"}
 	product := func(at, left time.Duration) {
 		t.Helper()
 		s.NotePart(rule, minute(at))
@@ -35,9 +36,9 @@ func TestGraceAddsUpUntilAGoodCheck(t *testing.T) {
 	product(200, 3)
 	product(203, 0)
 
-	order := inspection.RunOrder{Latest: minute(204), Sources: []inspection.RunSource{{Earliest: minute(204)}}}
+	order := trace.RunOrder{Latest: minute(204), Sources: []trace.RunSource{{Earliest: minute(204)}}}
 	order.Start = minute(204)
-	s.NoteRight(rule, &inspection.Part{Serial: "NG", Order: order}, minute(204))
+	s.NoteRight(rule, &trace.Run{Serial: "NG", Order: order}, minute(204))
 	s.NoteChangeover(inspection.JobOrder{Recipe: "a", Lot: "3"}, minute(205))
 	product(206, 15)
 }
@@ -87,9 +88,9 @@ func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
 				{Class: "scratch", Box: box, Called: c.scratch},
 			},
 		}
-		run := &inspection.Part{Serial: c.serial, Complete: true}
-		run.Order.AddSource(inspection.RunSource{Earliest: 1})
-		got, why := r.JudgeMaster(run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
+		run := &trace.Run{Serial: c.serial, Complete: true}
+		run.Order.AddSource(trace.RunSource{Earliest: 1})
+		got, why := new(trace.ChallengeRule{Recipe: r}).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
 		if got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
@@ -116,9 +117,9 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 			Regions: []inspection.RegionResult{{Name: "label", Tool: "lit"}},
 			Defects: []inspection.Defect{{Class: "below_limit", Tool: "lit", Region: "label", Called: true}},
 		}
-		run := &inspection.Part{Serial: "NG", Complete: true}
-		run.Order.AddSource(inspection.RunSource{Earliest: 1})
-		if got, why := r.JudgeMaster(run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
+		run := &trace.Run{Serial: "NG", Complete: true}
+		run.Order.AddSource(trace.RunSource{Earliest: 1})
+		if got, why := new(trace.ChallengeRule{Recipe: r}).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
 	}

@@ -23,37 +23,23 @@ type cursorPayload struct {
 }
 
 // After returns the opaque cursor of the page that follows p.
-func (q Query) After(p Position) string { return p.cursor(q.digest()) }
+func (q Query) After(p Position) string { return p.Cursor(q.filter()) }
 
 // Position parses the query's cursor. It returns ErrInvalid if the cursor is malformed or belongs to another filter.
-func (q Query) Position() (Position, error) { return parseCursor(q.Cursor, q.digest()) }
+func (q Query) Position() (Position, error) { return ParseCursor(q.Cursor, q.filter()) }
 
-// digest identifies the filter and sort direction. The page size may change between pages.
-func (q Query) digest() string {
+// filter returns what all pages of a query have in common. The page size may change between pages.
+func (q Query) filter() any {
 	q.Limit = 0
 	q.Cursor = ""
 	q.From, q.To = q.From.UTC().Round(0), q.To.UTC().Round(0)
-	return digestOf(q)
+	return q
 }
 
-// After returns the opaque cursor of the page that follows p, the position of a part's first frame.
-func (q PartQuery) After(p Position) string { return p.cursor(q.digest()) }
-
-// Position parses the query's cursor, like Query.Position.
-func (q PartQuery) Position() (Position, error) {
-	return parseCursor(q.Cursor, q.digest())
-}
-
-func (q PartQuery) digest() string {
-	q.Limit = 0
-	q.Cursor = ""
-	q.From, q.To = q.From.UTC().Round(0), q.To.UTC().Round(0)
-	return digestOf(q)
-}
-
-func (p Position) cursor(filter string) string {
+// Cursor returns the opaque cursor of the page that follows p. The cursor is valid only with an equal filter.
+func (p Position) Cursor(filter any) string {
 	b, err := json.Marshal(cursorPayload{
-		Filter:   filter,
+		Filter:   digestOf(filter),
 		Received: p.Received.UnixMicro(),
 		Number:   p.Number,
 	})
@@ -63,7 +49,8 @@ func (p Position) cursor(filter string) string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-func parseCursor(cursor, filter string) (Position, error) {
+// ParseCursor is the inverse of Position.Cursor. It returns ErrInvalid if the cursor is malformed or has another filter.
+func ParseCursor(cursor string, filter any) (Position, error) {
 	var p cursorPayload
 	b, err := base64.RawURLEncoding.DecodeString(cursor)
 	if err == nil {
@@ -74,7 +61,7 @@ func parseCursor(cursor, filter string) (Position, error) {
 			"%w: page_token %.40q is malformed: pass the previous page's next_page_token unchanged", ErrInvalid, cursor,
 		)
 	}
-	if p.Filter != filter {
+	if p.Filter != digestOf(filter) {
 		return Position{}, fmt.Errorf(
 			"%w: page_token belongs to another filter: keep the filter for all pages, or begin without a token",
 			ErrInvalid,

@@ -1,4 +1,4 @@
-// Package inspection defines the domain types of Assay (frames, jobs, judgements, results, parts, recipes) and the pure
+// Package inspection defines the domain types of Assay (frames, jobs, judgements, results, recipes) and the pure
 // functions that turn model output into a verdict.
 //
 // A judgement is one inspector's verdict on a frame. An announcement is a verdict that was sent to the line. A

@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// maxOtherSerials bounds Rework.OtherSerials.
-const maxOtherSerials = 16
-
 // ProductID holds the fields of a code within which its serial is unique: the GTIN of a GS1 code, or maker (17V) and
 // part number (1P, P) of an ISO/IEC 15434 message. It is nil for other codes, and is never changed in place.
 type ProductID map[string]string
@@ -24,8 +21,8 @@ func (id ProductID) Contradicts(other ProductID) bool {
 	return false
 }
 
-// with returns id and the fields of other that it lacks.
-func (id ProductID) with(other ProductID) ProductID {
+// With returns id and the fields of other that it lacks.
+func (id ProductID) With(other ProductID) ProductID {
 	if len(other) == 0 {
 		return id
 	}
@@ -50,7 +47,7 @@ func (j *Judgement) ReadProduct() (id ProductID) {
 	}
 	for _, c := range j.Codes {
 		if c.Fault == "" {
-			id = id.with(c.Product)
+			id = id.With(c.Product)
 		}
 	}
 	return id
@@ -96,80 +93,15 @@ func mismatches(js []Judgement) (all []defectRef) {
 	return all
 }
 
-// NoteCodes records what the codes in a frame of the run say about its identity. j may be nil.
-func (p *Part) NoteCodes(j *Judgement) {
-	if j == nil || p.Carrier {
-		return
+// ReadsSerial reports whether a code in a frame of the view gives the frame its serial.
+func (r *Recipe) ReadsSerial(view string) bool {
+	if r == nil || len(r.Tools) == 0 {
+		return false
 	}
-	p.noteProduct(j.ReadProduct())
-	for _, serial := range j.ReadSerials() {
-		p.addOtherSerial(serial)
-	}
-}
-
-// addOtherSerial makes the run's findings, now and later, count against a further serial.
-func (p *Part) addOtherSerial(serial string) {
-	if serial == p.Serial || slices.Contains(p.OtherSerials, serial) || len(p.OtherSerials) >= maxOtherSerials {
-		return
-	}
-	p.OtherSerials = append(slices.Clip(p.OtherSerials), serial)
-	for _, f := range slices.Clone(p.Findings) {
-		if f.Serial == "" {
-			f.Serial = serial
-			p.changeFindings(f)
+	for _, g := range r.Regions {
+		if r.Tools[g.Tool].Identity.Serial == IdentitySets && g.applies(view) {
+			return true
 		}
 	}
-}
-
-// BindSerial gives the run its serial.
-func (p *Part) BindSerial(serial string) {
-	p.Serial = serial
-	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool { return f.Serial == serial })
-}
-
-func (p *Part) noteProduct(id ProductID) {
-	if p.Order.Product.Contradicts(id) {
-		p.Order.SecondProduct = id
-		p.recompute()
-		return
-	}
-	p.Order.Product = p.Order.Product.with(id)
-}
-
-// InheritProduct takes the product that another run has recorded for the serial. The first one stays the serial's, and
-// a run that shows a second one cannot pass.
-func (p *Part) InheritProduct(other *Part) {
-	own := p.Order.Product
-	p.Order.Product = other.Order.Product
-	p.noteProduct(own)
-}
-
-// ShownProduct returns the product in the run's codes, or else the one that it has inherited.
-func (p *Part) ShownProduct() ProductID {
-	if p.Order.SecondProduct != nil {
-		return p.Order.SecondProduct
-	}
-	return p.Order.Product
-}
-
-// SameProduct reports whether two runs may show the same product: by their codes, or else by their recipes.
-func (p *Part) SameProduct(other *Part) bool {
-	mine := p.ShownProduct()
-	theirs := other.ShownProduct()
-	for field := range mine {
-		if _, ok := theirs[field]; ok {
-			return !mine.Contradicts(theirs)
-		}
-	}
-	return p.Recipe == "" || other.Recipe == "" || p.usesRecipe(other.Recipe) || other.usesRecipe(p.Recipe)
-}
-
-// usesRecipe reports whether a recipe judged a frame of the run.
-func (p *Part) usesRecipe(name string) bool {
-	return name == p.Recipe || slices.ContainsFunc(p.Order.Sources, func(s RunSource) bool { return s.Recipe == name })
-}
-
-// SameStation reports whether two runs were taken at one station.
-func (p *Part) SameStation(other *Part) bool {
-	return p.Line == other.Line && p.Station == other.Station
+	return false
 }

@@ -1,7 +1,6 @@
 package inspection
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -30,14 +29,4 @@ func lettersAndDigits(s string) string {
 		}
 		return -1
 	}, s)
-}
-
-// SerialDoubt explains to a person why a serial is in doubt.
-func SerialDoubt(serial string) string {
-	return fmt.Sprintf(
-		"many parts had the serial %q within %.0f minutes, and none passes under it: if the reader sends it for "+
-			"an unread code, list it in parts.no_read; if one part is measured so often, raise parts.max_runs",
-		serial,
-		RepeatWindow.Minutes(),
-	)
 }

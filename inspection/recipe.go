@@ -223,3 +223,25 @@ func (r *Recipe) Scale(view string) float64 {
 	}
 	return r.PxPerMM["*"]
 }
+
+// HasNoToolFor reports whether the recipe has tools, but none of them inspects a view.
+func (r *Recipe) HasNoToolFor(view string) bool {
+	return len(r.Tools) > 0 && (!r.knowsView(view) || len(r.ToolRegions(view)) == 0)
+}
+
+// DefaultPartTimeout is how long to wait for a part's frames if the recipe sets no part_timeout.
+const DefaultPartTimeout = 30 * time.Second
+
+// PartSpec says what makes a part complete, and how long it may take.
+type PartSpec struct {
+	Views   []string      // the required views; empty: any single frame completes the part
+	Timeout time.Duration // from the run's first frame until it is closed; 0 means DefaultPartTimeout
+}
+
+// PartSpec returns the recipe's requirements for a part, or the zero value for a nil recipe.
+func (r *Recipe) PartSpec() PartSpec {
+	if r == nil {
+		return PartSpec{}
+	}
+	return PartSpec{Views: r.Views, Timeout: r.PartTimeout}
+}

@@ -1,6 +1,9 @@
 package inspection
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Verdict is the outcome for a frame or a part. The zero value is Undetermined: it was not judged, and a line must
 // treat it as not good.
@@ -96,3 +99,6 @@ func parseEnum(names []string, s, kind string) (uint8, error) {
 	}
 	return 0, fmt.Errorf("%w: %s %q: want one of %q", ErrInvalid, kind, s, names)
 }
+
+// CompareStrictness is for sorting. It is positive if v is stricter than other, and 0 if the two are equally strict.
+func (v Verdict) CompareStrictness(other Verdict) int { return cmp.Compare(v.rank(), other.rank()) }

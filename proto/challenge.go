@@ -1,13 +1,13 @@
 package proto
 
 import (
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // FromChallenges returns the states of stations' checks as messages.
-func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
-	return MapSlice(all, func(s inspection.ChallengeStatus) *assayv1.Challenge {
+func FromChallenges(all []trace.ChallengeStatus) []*assayv1.Challenge {
+	return MapSlice(all, func(s trace.ChallengeStatus) *assayv1.Challenge {
 		return &assayv1.Challenge{
 			Line:      s.Line,
 			Station:   s.Station,
@@ -27,8 +27,8 @@ func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
 }
 
 // FromChallengeEvents returns the history of checks as messages.
-func FromChallengeEvents(all []inspection.ChallengeEvent) []*assayv1.ChallengeEvent {
-	return MapSlice(all, func(e inspection.ChallengeEvent) *assayv1.ChallengeEvent {
+func FromChallengeEvents(all []trace.ChallengeEvent) []*assayv1.ChallengeEvent {
+	return MapSlice(all, func(e trace.ChallengeEvent) *assayv1.ChallengeEvent {
 		return &assayv1.ChallengeEvent{
 			Number:  e.Number,
 			Line:    e.Line,
@@ -44,7 +44,7 @@ func FromChallengeEvents(all []inspection.ChallengeEvent) []*assayv1.ChallengeEv
 	})
 }
 
-func fromSuspectRange(r inspection.SuspectRange) *assayv1.SuspectRange {
+func fromSuspectRange(r trace.SuspectRange) *assayv1.SuspectRange {
 	if r.To.IsZero() {
 		return nil
 	}

@@ -6,18 +6,19 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // FromPart returns the message for a part.
-func FromPart(p inspection.Part) *assayv1.Part {
+func FromPart(p trace.Run) *assayv1.Part {
 	return &assayv1.Part{
 		Id:             string(p.ID),
 		Line:           p.Line,
 		Station:        p.Station,
 		Serial:         p.Serial,
 		RunId:          p.RunID,
-		Run:            FromInt(p.Run),
+		Run:            FromInt(p.Ordinal),
 		Lot:            p.Lot,
 		WorkOrder:      p.WorkOrder,
 		Product:        p.Product,
@@ -51,7 +52,7 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingContained: assayv1.FindingKind_FINDING_KIND_CONTAINED,
 }
 
-func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
+func fromStanding(f trace.StandingFinding) *assayv1.StandingFinding {
 	return &assayv1.StandingFinding{
 		PartId:   string(f.Part),
 		Run:      FromInt(f.Run),
@@ -65,7 +66,7 @@ func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
 	}
 }
 
-func fromRepair(r inspection.Repair) *assayv1.Repair {
+func fromRepair(r trace.Repair) *assayv1.Repair {
 	return &assayv1.Repair{
 		Id:         r.ID,
 		By:         r.By,
@@ -76,7 +77,7 @@ func fromRepair(r inspection.Repair) *assayv1.Repair {
 	}
 }
 
-func fromView(v inspection.ViewTally) *assayv1.PartView {
+func fromView(v trace.ViewTally) *assayv1.PartView {
 	frames := 0
 	for _, n := range v.Frames {
 		frames += n
@@ -93,8 +94,8 @@ func fromView(v inspection.ViewTally) *assayv1.PartView {
 
 // ToPartQuery returns the query in a filter, without its page. A number or a time that is not known is ErrInvalid
 // naming the field, as in ToFilter.
-func ToPartQuery(f *assayv1.PartFilter) (inspection.PartQuery, error) {
-	q := inspection.PartQuery{
+func ToPartQuery(f *assayv1.PartFilter) (trace.RunQuery, error) {
+	q := trace.RunQuery{
 		Serial:    f.GetSerial(),
 		Line:      f.GetLine(),
 		Station:   f.GetStation(),

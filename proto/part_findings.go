@@ -2,11 +2,12 @@ package proto
 
 import (
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // FromFindings returns the findings of a request, or nil until it is decided.
-func FromFindings(s inspection.ArmState) *assayv1.PartFindings {
+func FromFindings(s trace.ArmState) *assayv1.PartFindings {
 	if s.Phase != inspection.ArmDecided {
 		return nil
 	}

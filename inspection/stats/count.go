@@ -2,6 +2,7 @@ package stats
 
 import (
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -40,7 +41,7 @@ func Overruled(r *inspection.Result) int64 {
 }
 
 // CountPart returns a part's contribution to the counters. overruled is the sum of Overruled over its frames.
-func CountPart(p *inspection.Part, overruled int64) Parts {
+func CountPart(p *trace.Run, overruled int64) Parts {
 	if p.Master || len(p.Views) == 0 || !p.Complete && !p.Closed {
 		return Parts{}
 	}
@@ -50,7 +51,7 @@ func CountPart(p *inspection.Part, overruled int64) Parts {
 	}
 	own := p.OwnVerdict() // an inherited finding was counted with its own run
 	is := func(v inspection.Verdict) int64 { return oneIf(own == v) }
-	first := oneIf(p.Run == 1)
+	first := oneIf(p.Ordinal == 1)
 	modelPassed := oneIf(p.Complete && stopped == 0)
 	return Parts{
 		Verdicts: Verdicts{

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Frame is what operators found in one frame.
@@ -136,7 +137,7 @@ func decide(
 
 // OfPart joins the frames of a part. One defective frame makes it defective. It is good if it is complete, an operator
 // found a frame good, and the model passed the others.
-func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
+func OfPart(p trace.Run, frames []inspection.Result) inspection.Truth {
 	seen := false
 	undecided := !p.Complete || len(frames) < p.Frames()
 	for _, r := range frames {

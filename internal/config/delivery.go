@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/proto"
 )
@@ -101,7 +102,7 @@ func (c Consumer) subscription() (delivery.Subscription, error) {
 	s := delivery.Subscription{
 		Name:   c.Name,
 		Alarms: c.Alarms,
-		Filter: inspection.PartQuery{
+		Filter: trace.RunQuery{
 			Line:      c.Line,
 			Station:   c.Station,
 			Lot:       c.Lot,

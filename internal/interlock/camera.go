@@ -1,6 +1,9 @@
 package interlock
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+)
 
 // Veto is the reason why a camera is not told PASS for a good image. The zero value is no veto. The absence of a veto
 // is no permission for the part: only a Decision is.
@@ -32,11 +35,11 @@ func CameraVeto(f Facts) Veto {
 }
 
 // vetoFunc turns a rule's objection into the answer for a camera. It may return no veto.
-type vetoFunc func(run *inspection.Part, why string) Veto
+type vetoFunc func(run *trace.Run, why string) Veto
 
 // undetermined returns the veto of a rule that says nothing about the part's quality.
 func undetermined(reason inspection.Reason) vetoFunc {
-	return func(_ *inspection.Part, why string) Veto {
+	return func(_ *trace.Run, why string) Veto {
 		return Veto{Verdict: inspection.Undetermined, Reason: reason, Detail: why}
 	}
 }
@@ -47,6 +50,6 @@ func findingVeto(verdict inspection.Verdict, why string) Veto {
 }
 
 // identifiesProduct reports whether the run's serial stands for one physical product, whose history counts.
-func identifiesProduct(run *inspection.Part) bool {
+func identifiesProduct(run *trace.Run) bool {
 	return run.Serial != "" && !run.Carrier && !run.Master
 }

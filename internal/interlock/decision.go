@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Refusal is the code for why a part may not move on. The values are part of the API: never rename one.
@@ -31,7 +32,7 @@ type Decision struct {
 	allowed bool
 	refusal Refusal
 	why     string
-	run     *inspection.Part
+	run     *trace.Run
 	// separable means that the only objections are those against the run's own frames. See Units.
 	separable bool
 }
@@ -53,7 +54,7 @@ func (d Decision) Why() string {
 }
 
 // Run returns the run that the decision is about, or nil if the part has no run. The caller must not change it.
-func (d Decision) Run() *inspection.Part { return d.run }
+func (d Decision) Run() *trace.Run { return d.run }
 
 // decide says yes only if every rule is clear. The first objection gives the reason for a refusal. An unknown fact
 // refuses too, but any objection tells a person more, so the remaining rules are still applied.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Fact is what a source knows about one reason to refuse a part. A fact is clear, objects, or is unknown. The zero
@@ -51,7 +51,7 @@ func objectf(format string, args ...any) Fact { return Objection(fmt.Sprintf(for
 // Facts is what the record knows about a run and its station.
 type Facts struct {
 	// Run is the run that the question is about, or nil if there is no such run.
-	Run *inspection.Part
+	Run *trace.Run
 	// ClockSteps is the sum of the steps of the wall clock since the run began. The run's times may be off by that much.
 	ClockSteps time.Duration
 

@@ -11,7 +11,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Question asks whether a part may leave a station. It is about the run that Number or RunID names, or else about the
@@ -32,7 +32,7 @@ type Question struct {
 }
 
 // AboutRun returns the question about one recorded run, which need not have a serial or a run id.
-func AboutRun(run inspection.Part) Question {
+func AboutRun(run trace.Run) Question {
 	q := Question{Line: run.Line, Station: run.Station, Number: run.Number}
 	if !run.Carrier { // later frames with a carrier's serial show another part
 		q.Serial = run.Serial
@@ -54,10 +54,10 @@ type Sources struct {
 type PendingSource func(context.Context, Question) (Pending, error)
 
 // Pending says whether the work in a snapshot could change the answer for a run. The run is never nil.
-type Pending func(run *inspection.Part) Fact
+type Pending func(run *trace.Run) Fact
 
 // NothingPending is the snapshot of a source that does not apply, for example at a station that is not armed.
-func NothingPending(*inspection.Part) Fact { return Clear() }
+func NothingPending(*trace.Run) Fact { return Clear() }
 
 // CheckFunc is Sources.Check, for the packages that ask the interlock.
 type CheckFunc func(context.Context, Question) (Decision, error)
@@ -94,7 +94,7 @@ func (s PendingSource) snapshot(ctx context.Context, q Question) (Pending, error
 	return s(ctx, q)
 }
 
-func (p Pending) about(run *inspection.Part) Fact {
+func (p Pending) about(run *trace.Run) Fact {
 	if p == nil || run == nil {
 		return Fact{}
 	}

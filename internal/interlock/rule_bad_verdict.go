@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 var badVerdict = rule{
@@ -24,7 +25,7 @@ var badVerdict = rule{
 	perUnit: true,
 }
 
-func describeBadViews(run *inspection.Part) (bad []string) {
+func describeBadViews(run *trace.Run) (bad []string) {
 	for _, v := range run.Views {
 		if verdict := v.Verdict(); verdict != inspection.Pass {
 			name := "the image"

@@ -1,6 +1,9 @@
 package interlock
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+)
 
 var contained = rule{
 	code: RefusalInDoubt,
@@ -8,7 +11,7 @@ var contained = rule{
 		"not finished with that frame.",
 	remedy: "Ask again. The containment either finds the frame clean, or puts the part on hold.",
 	check:  func(e evidence) Fact { return e.Contained },
-	veto: func(_ *inspection.Part, why string) Veto {
+	veto: func(_ *trace.Run, why string) Veto {
 		return findingVeto(inspection.Review, why) // as the hold would be
 	},
 }

@@ -3,7 +3,7 @@ package interlock
 import (
 	"testing"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestRuleFailedInSetup(t *testing.T) {
@@ -16,7 +16,7 @@ func TestRuleFailedInSetup(t *testing.T) {
 		{
 			name: "a defect before the run",
 			change: func(e *evidence) {
-				e.Run.Order.AddSource(inspection.RunSource{Earliest: 9})
+				e.Run.Order.AddSource(trace.RunSource{Earliest: 9})
 				e.Run.Withdraw(5)
 			},
 		},

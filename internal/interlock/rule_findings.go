@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 var findings = rule{
@@ -21,7 +22,7 @@ var findings = rule{
 			return Clear()
 		}
 		// The finding that is hardest to clear determines the remedy.
-		next := slices.MaxFunc(standing, func(a, b inspection.StandingFinding) int {
+		next := slices.MaxFunc(standing, func(a, b trace.StandingFinding) int {
 			return cmp.Compare(clearingEffort(a), clearingEffort(b))
 		})
 		reasons := describeBadViews(e.Run)
@@ -31,7 +32,7 @@ var findings = rule{
 		return objectf("the part is %s: %s: %s", e.Run.Verdict, strings.Join(reasons, ", "), findingRemedy(next))
 	}),
 	perUnit: true,
-	veto: func(run *inspection.Part, why string) Veto {
+	veto: func(run *trace.Run, why string) Veto {
 		verdict := inspection.Pass
 		for _, f := range run.StandingFindings() {
 			if !f.AwaitsViews { // a camera is answered before its run is complete
@@ -46,14 +47,14 @@ var findings = rule{
 }
 
 // clearingEffort ranks findings by the number of steps needed to clear them.
-func clearingEffort(f inspection.StandingFinding) int {
+func clearingEffort(f trace.StandingFinding) int {
 	if f.Repaired && !f.Kind.IsHold() {
 		return 0
 	}
 	return int(f.Kind)
 }
 
-func describeFinding(f inspection.StandingFinding, serial string) string {
+func describeFinding(f trace.StandingFinding, serial string) string {
 	where := fmt.Sprintf("run %d", f.Run)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
@@ -76,7 +77,7 @@ func describeFinding(f inspection.StandingFinding, serial string) string {
 	}
 }
 
-func findingRemedy(f inspection.StandingFinding) string {
+func findingRemedy(f trace.StandingFinding) string {
 	const ifGone = ", or with the station's present recipe if that is gone"
 	switch {
 	case f.Kind.IsHold():

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestRuleIncomplete(t *testing.T) {
@@ -15,7 +16,7 @@ func TestRuleIncomplete(t *testing.T) {
 		},
 		{
 			name:   "the zero value of a run",
-			change: func(e *evidence) { e.Run = &inspection.Part{} },
+			change: func(e *evidence) { e.Run = &trace.Run{} },
 			want:   "wait for its images",
 		},
 	})

@@ -1,6 +1,9 @@
 package interlock
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+)
 
 var otherProduct = rule{
 	code: RefusalSerial,
@@ -15,7 +18,7 @@ var otherProduct = rule{
 			"check its code, or set parts.serials_per_product if each product counts its own serials",
 			e.Run.Serial, e.Run.Order.Product, e.Run.Order.SecondProduct)
 	}),
-	veto: func(run *inspection.Part, why string) Veto {
+	veto: func(run *trace.Run, why string) Veto {
 		if !identifiesProduct(run) {
 			return Veto{}
 		}

@@ -1,6 +1,6 @@
 package interlock
 
-import "github.com/assay-vision/assay/inspection"
+import "github.com/assay-vision/assay/inspection/trace"
 
 var repeatedSerial = rule{
 	code: RefusalSerial,
@@ -10,7 +10,7 @@ var repeatedSerial = rule{
 		"is inspected so often, raise `parts.max_runs`.",
 	check: withRun(func(e evidence) Fact {
 		if e.Run.SerialInDoubt {
-			return Objection(inspection.SerialDoubt(e.Run.Serial))
+			return Objection(trace.SerialDoubt(e.Run.Serial))
 		}
 		return Clear()
 	}),

@@ -11,7 +11,7 @@ func TestRuleRepeatedSerial(t *testing.T) {
 		},
 		{
 			name:   "an ordinary second run",
-			change: func(e *evidence) { e.Run.Run = 2 },
+			change: func(e *evidence) { e.Run.Ordinal = 2 },
 		},
 	})
 }

@@ -1,6 +1,9 @@
 package interlock
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+)
 
 var setupMode = rule{
 	code:   RefusalSetup,
@@ -9,7 +12,7 @@ var setupMode = rule{
 	check: func(e evidence) Fact {
 		return e.Setup.because(inspection.SetupRefusal)
 	},
-	veto: func(*inspection.Part, string) Veto {
+	veto: func(*trace.Run, string) Veto {
 		return Veto{Reason: inspection.ReasonSetup} // the answer keeps the detail of its judgement
 	},
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestRuleTooOld(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRuleTooOld(t *testing.T) {
 			name: "the image came late",
 			change: func(e *evidence) {
 				e.question.Since = inspected.Add(-time.Minute)
-				e.Run.Order.AddSource(inspection.RunSource{Received: inspection.Instant(0).Add(time.Hour)})
+				e.Run.Order.AddSource(trace.RunSource{Received: inspection.Instant(0).Add(time.Hour)})
 			},
 			want: "came up to 1h0m0s late",
 		},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 var (
@@ -16,8 +17,8 @@ var (
 )
 
 // runOf returns a run whose first views have these verdicts.
-func runOf(verdicts ...inspection.Verdict) *inspection.Part {
-	run := &inspection.Part{ID: "this", Serial: "SN-1", Run: 1, Recipe: "board", First: inspected}
+func runOf(verdicts ...inspection.Verdict) *trace.Run {
+	run := &trace.Run{ID: "this", Serial: "SN-1", Ordinal: 1, Recipe: "board", First: inspected}
 	for i, v := range verdicts {
 		run.Add(twoViews, twoViews.Views[i], v)
 	}
@@ -46,8 +47,8 @@ func goodPart() evidence {
 }
 
 // inherit gives the run a finding of another run.
-func inherit(e *evidence, kind inspection.Finding) *inspection.StandingFinding {
-	finding := inspection.StandingFinding{Part: "other", Run: 1, Kind: kind, Verdict: inspection.Fail}
+func inherit(e *evidence, kind inspection.Finding) *trace.StandingFinding {
+	finding := trace.StandingFinding{Part: "other", Run: 1, Kind: kind, Verdict: inspection.Fail}
 	e.Run.Inherited = append(e.Run.Inherited, finding)
 	return &e.Run.Inherited[len(e.Run.Inherited)-1]
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 )
 
@@ -46,7 +46,7 @@ func (n *Node) stationJob(ctx context.Context, at station, connected time.Time) 
 	if connected.IsZero() {
 		return s
 	}
-	page, err := n.store.ListParts(ctx, inspection.PartQuery{
+	page, err := n.store.ListParts(ctx, trace.RunQuery{
 		Line:    at.line,
 		Station: at.name,
 		From:    n.store.WallClock().Add(-time.Since(connected) - time.Second),

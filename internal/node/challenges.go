@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -38,7 +38,7 @@ func (n *Node) followChallenges(ctx context.Context) {
 // challengeStatus returns a warning for each check that has failed, is overdue or has left suspect parts, and a note
 // for each that is due.
 func (n *Node) challengeStatus() (warnings, notes []string) {
-	for _, c := range n.store.KnownChallenges(inspection.ChallengeQuery{}) {
+	for _, c := range n.store.KnownChallenges(trace.ChallengeQuery{}) {
 		station := fmt.Sprintf("station %s/%s", c.Line, c.Station)
 		if len(c.Suspects) > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s: the parts before a failed check of recipe %q are suspect: "+
@@ -50,13 +50,13 @@ func (n *Node) challengeStatus() (warnings, notes []string) {
 		text := fmt.Sprintf("%s: its check with the master parts of recipe %q", station, c.Recipe)
 		run := "run " + strings.Join(c.Awaited, ", ")
 		switch c.Phase {
-		case inspection.PhaseFailed:
+		case trace.PhaseFailed:
 			warnings = append(warnings, text+" has failed: see 'assay challenges'")
-		case inspection.PhaseOverdue:
+		case trace.PhaseOverdue:
 			warnings = append(warnings, text+" is overdue: "+run)
-		case inspection.PhaseDue:
+		case trace.PhaseDue:
 			notes = append(notes, text+" is due: "+run)
-		case inspection.PhaseGood:
+		case trace.PhaseGood:
 		}
 	}
 	return warnings, notes

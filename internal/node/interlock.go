@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/pipeline"
 )
@@ -39,7 +40,7 @@ func (n *Node) pendingFrames(ctx context.Context, q interlock.Question) (interlo
 	if received.IsZero() {
 		return interlock.NothingPending, nil
 	}
-	return func(run *inspection.Part) interlock.Fact {
+	return func(run *trace.Run) interlock.Fact {
 		taken, _ := run.Order.StartTimes()
 		resentBy := n.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTimeout)
 		return interlock.ObjectsIf(taken < resentBy)

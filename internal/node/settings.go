@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/store"
@@ -114,7 +115,7 @@ func partRules(c config.Parts, revision int) store.PartRules {
 		Revision: revision,
 		NoRead:   c.NoRead,
 		MaxRuns:  c.MaxRuns,
-		Findings: inspection.FindingPolicy{MaxRetests: c.MaxRetests, SerialsPerProduct: c.SerialsPerProduct},
+		Findings: trace.FindingPolicy{MaxRetests: c.MaxRetests, SerialsPerProduct: c.SerialsPerProduct},
 		Carriers: c.CarrierStations,
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/server/cached"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -98,7 +99,7 @@ func (d stationDirectory) describe(at station) inspection.StationInfo {
 	s := d.node.stationInputs(at, inspection.StationCameras{Local: cameras})
 	s.Setup = false
 	s.Holder = nil
-	checks := d.KnownChallenges(inspection.ChallengeQuery{Line: at.line, Station: at.name})
+	checks := d.KnownChallenges(trace.ChallengeQuery{Line: at.line, Station: at.name})
 	status := s.Status()
 	if len(cameras) == 0 {
 		status.Reason = "no camera is connected: add one, or start its client and check its network"
@@ -109,6 +110,6 @@ func (d stationDirectory) describe(at station) inspection.StationInfo {
 		Order:         s.Order,
 		Cameras:       cameras,
 		Armed:         s.Armed,
-		Stopped:       slices.ContainsFunc(checks, func(c inspection.ChallengeStatus) bool { return c.Stopped }),
+		Stopped:       slices.ContainsFunc(checks, func(c trace.ChallengeStatus) bool { return c.Stopped }),
 	}
 }

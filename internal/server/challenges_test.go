@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -15,23 +15,23 @@ import (
 // lineChallenges has one station on each of the lines L1 and L2.
 type lineChallenges struct{}
 
-func (lineChallenges) Challenges(_ context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error) {
-	var all []inspection.ChallengeStatus
+func (lineChallenges) Challenges(_ context.Context, q trace.ChallengeQuery) ([]trace.ChallengeStatus, error) {
+	var all []trace.ChallengeStatus
 	for _, line := range []string{"L1", "L2"} {
 		if q.Matches(line, "aoi") {
-			all = append(all, inspection.ChallengeStatus{Line: line, Station: "aoi"})
+			all = append(all, trace.ChallengeStatus{Line: line, Station: "aoi"})
 		}
 	}
 	return all, nil
 }
 
-func (lineChallenges) ChallengeEvents(context.Context, inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error) {
+func (lineChallenges) ChallengeEvents(context.Context, trace.ChallengeQuery) ([]trace.ChallengeEvent, error) {
 	return nil, nil
 }
 
-func (lineChallenges) WaiveChallenges(context.Context, inspection.ChallengeWaiver) error { return nil }
+func (lineChallenges) WaiveChallenges(context.Context, trace.ChallengeWaiver) error { return nil }
 
-func (lineChallenges) FreeSuspects(context.Context, inspection.SuspectWaiver) error { return nil }
+func (lineChallenges) FreeSuspects(context.Context, trace.SuspectWaiver) error { return nil }
 
 func TestChallengesAreConfinedToTheCallersLines(t *testing.T) {
 	secure := startSecureServer(t)

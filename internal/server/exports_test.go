@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/server"
@@ -33,8 +34,8 @@ func (echoService) Export(
 
 func (echoService) EachPart(
 	_ context.Context,
-	q inspection.PartQuery,
-	_ func(inspection.Part, []inspection.Result) bool,
+	q trace.RunQuery,
+	_ func(trace.Run, []inspection.Result) bool,
 ) error {
 	return fmt.Errorf("%w: lines %q", inspection.ErrRefused, q.Lines)
 }

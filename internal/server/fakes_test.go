@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // fakePipeline answers from memory. hook, if set, answers each job. Otherwise a frame is PASS, or UNDETERMINED without
@@ -444,7 +445,7 @@ func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 	m.changed = make(chan struct{})
 }
 
-func (*fakeParts) Repair(context.Context, inspection.Repair, ...string) ([]inspection.Part, error) {
+func (*fakeParts) Repair(context.Context, trace.Repair, ...string) ([]trace.Run, error) {
 	return nil, inspection.ErrNotFound
 }
 

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/delivery"
@@ -29,20 +30,20 @@ import (
 
 // fakeParts holds the latest run of each part, at one station. A cursor counts them.
 type fakeParts struct {
-	rows         []inspection.Part
+	rows         []trace.Run
 	err          error
-	query        inspection.PartQuery
-	lastChanges  inspection.PartChanges
+	query        trace.RunQuery
+	lastChanges  trace.RunChanges
 	dispositions []inspection.Disposition
 }
 
-func (p *fakeParts) Part(_ context.Context, id inspection.ResultID) (inspection.Part, error) {
+func (p *fakeParts) Part(_ context.Context, id inspection.ResultID) (trace.Run, error) {
 	for _, row := range p.rows {
 		if row.ID == id {
 			return row, p.err
 		}
 	}
-	return inspection.Part{}, errors.Join(p.err, inspection.ErrNotFound)
+	return trace.Run{}, errors.Join(p.err, inspection.ErrNotFound)
 }
 
 func (p *fakeParts) check(_ context.Context, q interlock.Question) (interlock.Decision, error) {
@@ -54,33 +55,33 @@ func (p *fakeParts) check(_ context.Context, q interlock.Question) (interlock.De
 	return interlocktest.Decide(q, nil), p.err
 }
 
-func (p *fakeParts) ListParts(_ context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
+func (p *fakeParts) ListParts(_ context.Context, q trace.RunQuery) (trace.RunPage, error) {
 	p.query = q
-	return inspection.PartPage{Parts: p.rows, Next: "more"}, p.err
+	return trace.RunPage{Parts: p.rows, Next: "more"}, p.err
 }
 
 func (p *fakeParts) PartsAfter(
 	ctx context.Context,
-	c inspection.PartChanges,
-	q inspection.PartQuery,
-) (inspection.PartPage, error) {
+	c trace.RunChanges,
+	q trace.RunQuery,
+) (trace.RunPage, error) {
 	p.query = q
 	p.lastChanges = c
 	if c.After == "1" {
 		select {
 		case <-ctx.Done():
-			return inspection.PartPage{}, context.Cause(ctx)
+			return trace.RunPage{}, context.Cause(ctx)
 		case <-time.After(c.Wait):
 		}
-		return inspection.PartPage{Next: "1"}, nil
+		return trace.RunPage{Next: "1"}, nil
 	}
-	return inspection.PartPage{Parts: p.rows, Next: "1"}, p.err
+	return trace.RunPage{Parts: p.rows, Next: "1"}, p.err
 }
 
-func (p *fakeParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+func (p *fakeParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error) {
 	row, err := p.Part(ctx, id)
 	if err == nil && row.Serial != "" && row.Serial != serial {
-		return inspection.Part{}, inspection.ErrExists
+		return trace.Run{}, inspection.ErrExists
 	}
 	row.Serial = serial
 	return row, err
@@ -90,7 +91,7 @@ func (p *fakeParts) DisposePart(
 	ctx context.Context,
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
-) (inspection.Part, error) {
+) (trace.Run, error) {
 	row, err := p.Part(ctx, id)
 	if err == nil {
 		p.dispositions = append(p.dispositions, dispositions...)
@@ -98,7 +99,7 @@ func (p *fakeParts) DisposePart(
 	return row, err
 }
 
-func (*fakeParts) FreeParts(context.Context, inspection.RestoreWaiver) error {
+func (*fakeParts) FreeParts(context.Context, trace.RestoreWaiver) error {
 	return inspection.ErrRefused
 }
 
@@ -146,13 +147,13 @@ func TestDeliveries(t *testing.T) {
 
 const partID = "208f21b5ff2d93c47320dc96cf64a647"
 
-func newPart(serial string, v inspection.Verdict, asked ...string) inspection.Part {
-	p := inspection.Part{
+func newPart(serial string, v inspection.Verdict, asked ...string) trace.Run {
+	p := trace.Run{
 		ID:      partID,
 		Line:    "l",
 		Station: "s",
 		Serial:  serial,
-		Run:     2,
+		Ordinal: 2,
 		Recipe:  "pcb",
 		First:   time.Unix(100, 0),
 	}
@@ -164,7 +165,7 @@ func newPart(serial string, v inspection.Verdict, asked ...string) inspection.Pa
 // TestInterlock: 200 means yes, and nothing else does.
 func TestInterlock(t *testing.T) {
 	ts := startServer(t, nil)
-	ts.parts.rows = []inspection.Part{
+	ts.parts.rows = []trace.Run{
 		newPart("GOOD/1", inspection.Pass),
 		newPart("BAD", inspection.Fail),
 		newPart("HALF", inspection.Pass, "top", "bottom"),
@@ -225,7 +226,7 @@ func TestInterlock(t *testing.T) {
 
 func TestPartsAreListed(t *testing.T) {
 	ts := startServer(t, nil)
-	ts.parts.rows = []inspection.Part{newPart("A", inspection.Pass, "top", "bottom")}
+	ts.parts.rows = []trace.Run{newPart("A", inspection.Pass, "top", "bottom")}
 	resp, body := ts.get(
 		t,
 		"/v1/parts?serial="+url.QueryEscape(
@@ -273,12 +274,12 @@ func TestPartsAreListed(t *testing.T) {
 // on.
 func TestPartChangesLongPoll(t *testing.T) {
 	ts := startServer(t, nil)
-	ts.parts.rows = []inspection.Part{newPart("A", inspection.Pass)}
+	ts.parts.rows = []trace.Run{newPart("A", inspection.Pass)}
 	resp, body := ts.get(t, "/v1/parts/changes?cursor=0&wait=30s&station=s")
 	if resp.StatusCode != http.StatusOK || !strings.Contains(body, partID) || !strings.Contains(body, `"cursor"`) {
 		t.Errorf("got %d %s, want the part and a cursor", resp.StatusCode, body)
 	}
-	if ts.parts.lastChanges != (inspection.PartChanges{After: "0", Wait: 30 * time.Second}) ||
+	if ts.parts.lastChanges != (trace.RunChanges{After: "0", Wait: 30 * time.Second}) ||
 		ts.parts.query.Station != "s" || ts.parts.query.Cursor != "" {
 		t.Errorf("the store was asked for %+v, %+v", ts.parts.lastChanges, ts.parts.query)
 	}
@@ -301,7 +302,7 @@ func TestPartChangesLongPoll(t *testing.T) {
 // no other site's page.
 func TestPartSerialAndDispositionUpdates(t *testing.T) {
 	ts := startServer(t, nil)
-	ts.parts.rows = []inspection.Part{newPart("", inspection.Pass)}
+	ts.parts.rows = []trace.Run{newPart("", inspection.Pass)}
 	serial := "/v1/parts/" + partID + "/serial"
 	dispositions := "/v1/parts/" + partID + "/dispositions"
 	good := `{"operator":"Li","dispositions":[{"id":"a","kind":"DISPOSITION_KIND_JUDGED_GOOD","code":"FC-7"}]}`

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Activity is what the lines recorded or changed in a range of revisions, without simulated results.
@@ -20,7 +21,7 @@ type Activity struct {
 
 // PartResults is a part with the results of its frames.
 type PartResults struct {
-	inspection.Part
+	trace.Run
 	Results []inspection.Result
 }
 
@@ -81,7 +82,7 @@ func (s *Store) fillActivity(ctx context.Context, q Querier, a *Activity, rs []*
 		if err != nil {
 			return err
 		}
-		a.Parts = append(a.Parts, PartResults{p.Part, results})
+		a.Parts = append(a.Parts, PartResults{p.Run, results})
 	}
 	a.Results = resultsOf(rs)
 	return nil

@@ -204,7 +204,7 @@ func (t *Tx) insertResult(
 	}
 	err = t.addToPart(to, m, n, revision, result.State())
 	if err == nil && e.Verdict == inspection.Pass && !to.part.Replaced {
-		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.part.Part}))
+		t.w.vetoes.put(it.Key, interlock.CameraVeto(interlock.Facts{Run: &to.part.Run}))
 	}
 	return n, err
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/audit"
 	"github.com/assay-vision/assay/internal/store"
@@ -114,7 +115,7 @@ func changesAreAudited(t *testing.T, db postgres.Config) {
 	noError(t, err)
 	noError(t, s.Commit(ctx, []inspection.Entry{entryAt("A", "SN", bad)}))
 	for range 2 { // the second is a retry
-		_, err = s.Repair(ctx, inspection.Repair{Serial: "SN", ID: "r", By: "bo"})
+		_, err = s.Repair(ctx, trace.Repair{Serial: "SN", ID: "r", By: "bo"})
 		noError(t, err)
 	}
 	keys, err := access.Open(ctx, s, nil, discardLog)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // listReaders fills a store with watchPage parts and returns its readers of many rows. Each says how many it got.
@@ -25,11 +26,11 @@ func listReaders(t *testing.T) (*Store, map[string]func(context.Context) (int, e
 	}
 	return s, map[string]func(context.Context) (int, error){
 		"PartsAfter": func(ctx context.Context) (int, error) {
-			page, err := s.PartsAfter(ctx, inspection.PartChanges{After: "0"}, inspection.PartQuery{Limit: watchPage})
+			page, err := s.PartsAfter(ctx, trace.RunChanges{After: "0"}, trace.RunQuery{Limit: watchPage})
 			return len(page.Parts), err
 		},
 		"ListParts": func(ctx context.Context) (int, error) {
-			page, err := s.ListParts(ctx, inspection.PartQuery{Limit: watchPage})
+			page, err := s.ListParts(ctx, trace.RunQuery{Limit: watchPage})
 			return len(page.Parts), err
 		},
 		"List": func(ctx context.Context) (int, error) {

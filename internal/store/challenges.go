@@ -14,13 +14,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
 // challengeRules are the challenges of the active recipes. They are never changed.
 type challengeRules struct {
 	stamp    string // the ConfigState.Stamp that they were read under
-	byRecipe map[string]*inspection.ChallengeRule
+	byRecipe map[string]*trace.ChallengeRule
 	masters  map[string]bool // by serial, of all recipes
 }
 
@@ -42,7 +43,7 @@ func (r *challengeRules) asOf(ctx context.Context, q Querier, stamp string) (*ch
 	}
 	next := &challengeRules{
 		stamp:    stamp,
-		byRecipe: map[string]*inspection.ChallengeRule{},
+		byRecipe: map[string]*trace.ChallengeRule{},
 		masters:  map[string]bool{},
 	}
 	for _, revision := range active {
@@ -57,7 +58,7 @@ func (r *challengeRules) asOf(ctx context.Context, q Querier, stamp string) (*ch
 }
 
 // challengeRuleOf returns nil unless a revision is a recipe with a challenge. active has the models' activations.
-func challengeRuleOf(revision inspection.Revision, active []inspection.Revision) *inspection.ChallengeRule {
+func challengeRuleOf(revision inspection.Revision, active []inspection.Revision) *trace.ChallengeRule {
 	if revision.Kind != inspection.RevisionRecipe || !bytes.Contains(revision.Body, []byte("challenge")) {
 		return nil
 	}
@@ -65,7 +66,7 @@ func challengeRuleOf(revision inspection.Revision, active []inspection.Revision)
 	if err != nil || r.Challenge == nil { // the node's status names a revision that it cannot read
 		return nil
 	}
-	rule := &inspection.ChallengeRule{Recipe: r, Released: revision.Since, Active: map[string]string{}}
+	rule := &trace.ChallengeRule{Recipe: r, Released: revision.Since, Active: map[string]string{}}
 	followed := r.Models()
 	for _, a := range active {
 		isFollowed := slices.Contains(followed, inspection.ModelSelector{Name: a.Name})
@@ -80,8 +81,8 @@ func challengeRuleOf(revision inspection.Revision, active []inspection.Revision)
 // challengeStation names a station.
 type challengeStation struct{ line, name string }
 
-func selectChallengeStates(terms string, args ...any) Query[inspection.ChallengeState] {
-	return SelectRows(func(s *inspection.ChallengeState) []Column {
+func selectChallengeStates(terms string, args ...any) Query[trace.ChallengeState] {
+	return SelectRows(func(s *trace.ChallengeState) []Column {
 		return []Column{
 			{"line", &s.Line},
 			{"station", &s.Station},
@@ -103,9 +104,9 @@ func lastLossQuery(d Dialect) Query[inspection.Instant] {
 // challengeView is the rules and all states at one moment. It is never changed.
 type challengeView struct {
 	*challengeRules
-	states    []inspection.ChallengeState
-	suspects  []inspection.SuspectRange // the open ones
-	byStation map[challengeStation][]inspection.ChallengeState
+	states    []trace.ChallengeState
+	suspects  []trace.SuspectRange // the open ones
+	byStation map[challengeStation][]trace.ChallengeState
 
 	openContainments int // they refuse parts as stops do, so each frame must know of them
 
@@ -135,12 +136,12 @@ func (v *challengeView) reread(ctx context.Context, q Querier) (_ *challengeView
 }
 
 // with returns a view into which further states are merged.
-func (v *challengeView) with(states ...inspection.ChallengeState) *challengeView {
+func (v *challengeView) with(states ...trace.ChallengeState) *challengeView {
 	next := *v
 	next.ahead = len(states) > 0
 	next.states = slices.Clone(v.states)
 	for _, s := range states {
-		i := slices.IndexFunc(next.states, func(o inspection.ChallengeState) bool {
+		i := slices.IndexFunc(next.states, func(o trace.ChallengeState) bool {
 			return o.Line == s.Line && o.Station == s.Station && o.Recipe == s.Recipe
 		})
 		if i < 0 {
@@ -150,7 +151,7 @@ func (v *challengeView) with(states ...inspection.ChallengeState) *challengeView
 		next.states[i].Merge(s)
 		next.states[i].Marks = next.states[i].Marks.Newest()
 	}
-	next.byStation = map[challengeStation][]inspection.ChallengeState{}
+	next.byStation = map[challengeStation][]trace.ChallengeState{}
 	for _, s := range next.states {
 		at := challengeStation{s.Line, s.Station}
 		next.byStation[at] = append(next.byStation[at], s)
@@ -159,13 +160,13 @@ func (v *challengeView) with(states ...inspection.ChallengeState) *challengeView
 }
 
 // state returns a station's state with a recipe. If there is none, it begins with a frame.
-func (v *challengeView) state(at challengeStation, recipe string, began inspection.RunStart) inspection.ChallengeState {
+func (v *challengeView) state(at challengeStation, recipe string, began trace.RunStart) trace.ChallengeState {
 	for _, s := range v.byStation[at] {
 		if s.Recipe == recipe {
 			return s
 		}
 	}
-	return inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began}
+	return trace.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began}
 }
 
 // challengeCache is the copy of the challenges that frames consult, so that they need no read. On SQLite the
@@ -241,7 +242,7 @@ func (s *Store) Stopped(f *inspection.Frame) (why string) {
 		return ""
 	}
 	taken := s.w.timeline.Load().entryCaptureTime(&inspection.Entry{Frame: f}).Taken
-	own := inspection.ChallengeState{Recipe: f.Recipe}
+	own := trace.ChallengeState{Recipe: f.Recipe}
 	for i := range states {
 		if why := states[i].Refuses(f.Recipe, taken); why != "" {
 			return why
@@ -271,16 +272,16 @@ func (s storedStop) reason() string {
 	if s.kind == "" {
 		return ""
 	}
-	return inspection.StopReason(s.recipe, s.kind, s.until == inspection.StillStopped)
+	return trace.StopReason(s.recipe, s.kind, s.until == trace.StillStopped)
 }
 
 // selectStop selects the last stop that touches a run. With orOpen, an open stop counts even if it began later.
-func selectStop(p *inspection.Part, orOpen bool) Query[storedStop] {
+func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
 	const refusing = `check_marks WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
 		AND (kind <> 'overdue' OR recipe IN ($6, $7)) ORDER BY until DESC, kind DESC LIMIT 1`
 	var open inspection.Instant
 	if orOpen {
-		open = inspection.StillStopped
+		open = trace.StillStopped
 	}
 	return SelectRows(func(s *storedStop) []Column {
 		return []Column{{"recipe", &s.recipe}, {"kind", &s.kind}, {"until", &s.until}}
@@ -291,7 +292,7 @@ func selectStop(p *inspection.Part, orOpen bool) Query[storedStop] {
 // that has become a master's. done must be called after them.
 func (s *Store) readCheckFacts(q Querier, p *partRow, f *interlock.Facts) (reads readBatch, done func(context.Context) error) {
 	suspect, suspectDone := s.readSuspect(q, p, &f.Suspect)
-	reads = readBatch{suspect, selectStop(&p.Part, true).then(func(found []storedStop) {
+	reads = readBatch{suspect, selectStop(&p.Run, true).then(func(found []storedStop) {
 		f.Stopped = interlock.Objection(firstOrZero(found).reason())
 	})}
 
@@ -308,8 +309,8 @@ func (s *Store) readCheckFacts(q Querier, p *partRow, f *interlock.Facts) (reads
 	}
 }
 
-func (v *challengeView) statuses(q inspection.ChallengeQuery, now inspection.Instant) []inspection.ChallengeStatus {
-	var all []inspection.ChallengeStatus
+func (v *challengeView) statuses(q trace.ChallengeQuery, now inspection.Instant) []trace.ChallengeStatus {
+	var all []trace.ChallengeStatus
 	for _, s := range v.states {
 		if !q.Matches(s.Line, s.Station) {
 			continue
@@ -330,7 +331,7 @@ func (v *challengeView) statuses(q inspection.ChallengeQuery, now inspection.Ins
 
 // Challenges returns the state of each station with each recipe that has a challenge and has run there, sorted. A
 // failed check and its suspects stay listed after its recipe has lost the challenge.
-func (s *Store) Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error) {
+func (s *Store) Challenges(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeStatus, error) {
 	v, err := s.readChallenges(ctx)
 	if err != nil {
 		return nil, err
@@ -339,12 +340,12 @@ func (s *Store) Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]
 }
 
 // KnownChallenges is Challenges by this node's copy. It does no I/O.
-func (s *Store) KnownChallenges(q inspection.ChallengeQuery) []inspection.ChallengeStatus {
+func (s *Store) KnownChallenges(q trace.ChallengeQuery) []trace.ChallengeStatus {
 	return s.w.challenges.Load().statuses(q, s.Now())
 }
 
 // ChallengeEvents returns one page of the history, the latest first.
-func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error) {
+func (s *Store) ChallengeEvents(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeEvent, error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return nil, err
@@ -371,7 +372,7 @@ func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery
 //
 // Errors: ErrInvalid, ErrRefused if no check has failed or is overdue, and ErrStale if one failed after the call began
 // or after w.ETags were read.
-func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error {
+func (s *Store) WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) error {
 	if err := w.Validate(); err != nil {
 		return err
 	}
@@ -404,12 +405,12 @@ func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaive
 	return nil
 }
 
-func (t *Tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
+func (t *Tx) waive(c *checkState, w trace.ChallengeWaiver) error {
 	what := "overdue check"
 	if c.StoppedAt(inspection.ChallengeWrong) != 0 {
 		what = "failed check"
 	}
-	now := inspection.RunStart{Taken: t.w.timeline.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
+	now := trace.RunStart{Taken: t.w.timeline.now(), Received: t.w.wall().UTC().Truncate(time.Microsecond)}
 	if err := t.loadMarks(c, now.Taken); err != nil {
 		return err
 	}
@@ -428,8 +429,8 @@ func (t *Tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
 }
 
 // SelectChallengeEvents is SelectRows for the table challenge_events.
-func SelectChallengeEvents(from string, args ...any) Query[inspection.ChallengeEvent] {
-	return SelectRows(func(e *inspection.ChallengeEvent) []Column {
+func SelectChallengeEvents(from string, args ...any) Query[trace.ChallengeEvent] {
+	return SelectRows(func(e *trace.ChallengeEvent) []Column {
 		return []Column{
 			{"n", &e.Number},
 			{"line", &e.Line},

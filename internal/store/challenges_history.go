@@ -9,10 +9,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
-func selectMarks(where string, args ...any) Query[inspection.CheckMark] {
-	return SelectRows(func(m *inspection.CheckMark) []Column {
+func selectMarks(where string, args ...any) Query[trace.CheckMark] {
+	return SelectRows(func(m *trace.CheckMark) []Column {
 		return []Column{
 			{"kind", &m.Kind},
 			{"serial", &m.Serial},
@@ -34,7 +35,7 @@ func (t *Tx) loadMarks(c *checkState, from inspection.Instant) error {
 		WHERE line = $1 AND station = $2 AND recipe = $3 AND latest < $4 AND kind IN ('good', 'resumed')
 		ORDER BY latest DESC LIMIT 1), 0)`
 	history, err := selectMarks(sinceCleared, c.Line, c.Station, c.Recipe, int64(from)).All(t.ctx, t)
-	c.Marks = inspection.CheckMarks(history).With(c.Marks...)
+	c.Marks = trace.CheckMarks(history).With(c.Marks...)
 	c.stored.Marks = c.Marks
 	return err
 }
@@ -79,7 +80,7 @@ func (t *Tx) saveCheck(c *checkState) error {
 }
 
 // saveMark writes a mark that is new, or whose stop has changed. was is the zero value for a new one.
-func (t *Tx) saveMark(c *checkState, was, m inspection.CheckMark) error {
+func (t *Tx) saveMark(c *checkState, was, m trace.CheckMark) error {
 	isNew := was.Kind == ""
 	if !isNew && was.Stop == m.Stop {
 		return nil
@@ -122,7 +123,7 @@ func (c *checkState) idOf(what string, at inspection.Instant) string {
 }
 
 // auditStop audits the beginning or the end of a mark's stop, which was at an instant.
-func (t *Tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Instant, action, what string) error {
+func (t *Tx) auditStop(c *checkState, m trace.CheckMark, at inspection.Instant, action, what string) error {
 	entry := inspection.AuditEntry{
 		ID:      c.idOf(action+" "+string(m.Kind), m.Stop.From),
 		Action:  action,
@@ -136,7 +137,7 @@ func (t *Tx) auditStop(c *checkState, m inspection.CheckMark, at inspection.Inst
 }
 
 // reportStop audits a new stop. One that is over when it arrives gets its alarm here, because it changes no state.
-func (t *Tx) reportStop(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) reportStop(c *checkState, m trace.CheckMark) error {
 	what := "is overdue"
 	kind := inspection.AlarmChallengeOverdue
 	if m.Kind == inspection.ChallengeWrong {
@@ -154,7 +155,7 @@ func (t *Tx) reportStop(c *checkState, m inspection.CheckMark) error {
 }
 
 // reportResume audits the end of a mark's stop, unless a later mark prolongs it. A waiver has its own entry.
-func (t *Tx) reportResume(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) reportResume(c *checkState, m trace.CheckMark) error {
 	end := c.Marks.EndOf(m)
 	cleared := end.Clears() && end.Latest <= m.Stop.Until
 	last := c.Marks.Last(m.Kind).Stop
@@ -205,7 +206,7 @@ func (t *Tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since insp
 	return a
 }
 
-func (t *Tx) addChallengeEvent(e inspection.ChallengeEvent) error {
+func (t *Tx) addChallengeEvent(e trace.ChallengeEvent) error {
 	n, err := t.nextRevision()
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // markMoved records that a camera has come here from a node without a lease. That ends the interlock's wait for the
@@ -75,7 +76,7 @@ func (t *Tx) stopAfterMove(r registration, holder journalRow, at inspection.Inst
 	}
 	recipes, err := set.inUseAt(t.ctx, t, key)
 	for _, name := range recipes {
-		c := set.state(station, name, inspection.RunStart{Taken: at, Received: t.w.wall()})
+		c := set.state(station, name, trace.RunStart{Taken: at, Received: t.w.wall()})
 		if err := t.loadMarks(c, at); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
@@ -91,12 +92,12 @@ func (c *checkedStation) goodCheck() {
 	c.t.Helper()
 	c.inspect("OK", inspection.Pass)
 	c.inspect("BAD", inspection.Fail)
-	c.want(inspection.PhaseGood, false)
+	c.want(trace.PhaseGood, false)
 }
 
-func (c *checkedStation) want(phase inspection.ChallengePhase, stopped bool) inspection.ChallengeStatus {
+func (c *checkedStation) want(phase trace.ChallengePhase, stopped bool) trace.ChallengeStatus {
 	c.t.Helper()
-	all, err := c.interlock.Challenges(c.t.Context(), inspection.ChallengeQuery{})
+	all, err := c.interlock.Challenges(c.t.Context(), trace.ChallengeQuery{})
 	noError(c.t, err)
 	if len(all) != 1 || all[0].Phase != phase || all[0].Stopped != stopped {
 		c.t.Fatalf("got %+v, want %s with stopped = %v", all, phase, stopped)
@@ -155,7 +156,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.wantRefusal("OK", interlock.RefusalMaster)
 
 	c.inspect("BAD", inspection.Pass)
-	suspect := c.want(inspection.PhaseFailed, true).Suspects[0]
+	suspect := c.want(trace.PhaseFailed, true).Suspects[0]
 	if before.Received.Before(suspect.From) || !before.Received.Before(suspect.To) {
 		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
 	}
@@ -176,9 +177,9 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	}
 
 	c.inspect("BAD", inspection.Review) // the good master's last run is from before the failure
-	c.want(inspection.PhaseFailed, true)
+	c.want(trace.PhaseFailed, true)
 	c.inspect("OK", inspection.Pass)
-	c.want(inspection.PhaseGood, false)
+	c.want(trace.PhaseGood, false)
 	c.wantAlarms()
 	c.inspect("after", inspection.Pass)
 	c.wantRefusal("before", interlock.RefusalSuspect)
@@ -214,7 +215,7 @@ func TestWhatAMastersRunProves(t *testing.T) {
 		{"sent again", "BAD", inspection.Fail, func(e *inspection.Entry) { e.Image = first.Image }, unproven},
 	} {
 		r := c.inspect(tc.serial, tc.verdict, tc.change)
-		events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
+		events, err := c.s.ChallengeEvents(t.Context(), trace.ChallengeQuery{Limit: 1})
 		noError(t, err)
 		if e := events[0]; e.Kind != tc.want || e.Number < r.Number || !r.Master {
 			t.Errorf("%s: got %+v and master = %v, want a new event %s", tc.name, e, r.Master, tc.want)
@@ -223,7 +224,7 @@ func TestWhatAMastersRunProves(t *testing.T) {
 
 	incomplete := c.inspect("BAD", inspection.Pass,
 		func(e *inspection.Entry) { e.Part.Views = []string{"top", "bottom"} })
-	events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
+	events, err := c.s.ChallengeEvents(t.Context(), trace.ChallengeQuery{Limit: 1})
 	if err != nil || events[0].Number > incomplete.Number {
 		t.Errorf("an incomplete run: got %+v (%v), want no event", events, err)
 	}
@@ -240,7 +241,7 @@ func TestMastersAreNoProducts(t *testing.T) {
 
 	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
 	noError(t, err)
-	if !p.Master || p.Run != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
+	if !p.Master || p.Ordinal != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
 		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
 	}
 	c.wantRefusal("BAD", interlock.RefusalMaster)
@@ -281,28 +282,28 @@ func TestOverdueCheck(t *testing.T) {
 	c.changeOver("lot-1")
 	c.goodCheck()
 	c.changeOver("lot-1")
-	c.want(inspection.PhaseGood, false)
+	c.want(trace.PhaseGood, false)
 
 	c.inspect("OK", inspection.Pass)
 	c.changeOver("lot-2")
 	c.inspect("BAD", inspection.Fail)
-	if got := c.want(inspection.PhaseDue, false); !slices.Equal(got.Awaited, []string{"OK"}) {
+	if got := c.want(trace.PhaseDue, false); !slices.Equal(got.Awaited, []string{"OK"}) {
 		t.Errorf("got %+v, want the master that ran before the changeover awaited", got)
 	}
 	c.inspect("alarmed", inspection.Pass)
-	c.want(inspection.PhaseOverdue, false)
+	c.want(trace.PhaseOverdue, false)
 	c.wantAlarms(inspection.AlarmChallengeOverdue)
 	c.wantRefusal("alarmed", "")
 	c.goodCheck()
 	c.wantAlarms()
 
 	c.release(keys + ", overdue: stop")
-	c.want(inspection.PhaseDue, false)
+	c.want(trace.PhaseDue, false)
 	if f := storetest.Entry(99, inspection.Pass).Frame; c.s.Stopped(f) == "" {
 		t.Error("the first product beyond the grace would be told PASS")
 	}
 	c.inspect("stopped", inspection.Pass)
-	c.want(inspection.PhaseOverdue, true)
+	c.want(trace.PhaseOverdue, true)
 	c.release("") // an overdue stop is the recipe's own wish
 	c.wantAlarms()
 	c.inspect("free", inspection.Pass)
@@ -338,12 +339,12 @@ func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
 	noError(t, c.s.Close())
 	c.s = storetest.Open(t, dir)
 	c.interlock = c.s
-	c.want(inspection.PhaseFailed, true)
+	c.want(trace.PhaseFailed, true)
 	if why := c.s.Stopped(storetest.Entry(99, inspection.Pass).Frame); !strings.Contains(why, "has failed") {
 		t.Errorf("after a restart: got %q, want the stop", why)
 	}
 
-	w := inspection.ChallengeWaiver{
+	w := trace.ChallengeWaiver{
 		Line:    wrong.Frame.Key.Line,
 		Station: wrong.Frame.Key.Station,
 		By:      "ana",
@@ -398,9 +399,9 @@ func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
 		_, err := c.s.AddJobOrder(t.Context(), inspection.JobOrder{Line: key.Line, Station: key.Station, Recipe: name})
 		noError(t, err)
 	}
-	c.want(inspection.PhaseDue, false)
+	c.want(trace.PhaseDue, false)
 	c.inspect("next", inspection.Pass)
-	c.want(inspection.PhaseOverdue, true)
+	c.want(trace.PhaseOverdue, true)
 	c.goodCheck()
 }
 
@@ -455,14 +456,14 @@ func TestAChecksRunsMayArriveInAnyOrder(t *testing.T) {
 func TestARepeatedWaiverLeavesANewFailureAlone(t *testing.T) {
 	c := newCheckedStation(t, "every: 8h")
 	key := c.inspect("BAD", inspection.Pass).Frame.Key
-	w := inspection.ChallengeWaiver{Line: key.Line, Station: key.Station, By: "ana", Reason: "lost"}
-	w.ETags = []string{c.want(inspection.PhaseFailed, true).ETag}
+	w := trace.ChallengeWaiver{Line: key.Line, Station: key.Station, By: "ana", Reason: "lost"}
+	w.ETags = []string{c.want(trace.PhaseFailed, true).ETag}
 	noError(t, c.s.WaiveChallenges(t.Context(), w))
 	c.inspect("OK", inspection.Fail)
 	if err := c.s.WaiveChallenges(t.Context(), w); !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("got %v, want ErrStale", err)
 	}
-	c.want(inspection.PhaseFailed, true)
+	c.want(trace.PhaseFailed, true)
 }
 
 func TestALateGoodCheckSplitsAStop(t *testing.T) {
@@ -490,5 +491,5 @@ func TestAGoodCheckCountsIfItWasTakenBeforeARelease(t *testing.T) {
 	c.inspect("BAD", bad, minute(2))
 	c.inspect("after", good, minute(3))
 	c.wantRefusal("after", "")
-	c.want(inspection.PhaseDue, false)
+	c.want(trace.PhaseDue, false)
 }

@@ -8,15 +8,16 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // checkTracker collects what a transaction means for the stations' checks. flushChecks applies it at the end, when all
 // evidence is written. So a failed check and its stop are one commit.
 type checkTracker struct {
 	notes   []checkNote
-	failed  []inspection.ChallengeState // see checkRecord.Failed
-	changed bool                        // the rules, a state or a suspect range were written
-	command checkRecord                 // a waiver or a free, for the journal
+	failed  []trace.ChallengeState // see checkRecord.Failed
+	changed bool                   // the rules, a state or a suspect range were written
+	command checkRecord            // a waiver or a free, for the journal
 }
 
 // checkNote is a changed run of a master, or a new frame of another part whose recipe has a challenge.
@@ -53,14 +54,14 @@ func (t *Tx) noteMasterRun(p *partRow) {
 
 // checkState is a row of challenge_states that is being changed.
 type checkState struct {
-	inspection.ChallengeState
-	stored inspection.ChallengeState // as the row has it; zero: there is no row
+	trace.ChallengeState
+	stored trace.ChallengeState // as the row has it; zero: there is no row
 }
 
 func (c *checkState) subject() string { return c.Line + "/" + c.Station }
 
-func (c *checkState) event(kind inspection.ChallengeEventKind, detail string) inspection.ChallengeEvent {
-	return inspection.ChallengeEvent{Line: c.Line, Station: c.Station, Recipe: c.Recipe, Kind: kind, Detail: detail}
+func (c *checkState) event(kind inspection.ChallengeEventKind, detail string) trace.ChallengeEvent {
+	return trace.ChallengeEvent{Line: c.Line, Station: c.Station, Recipe: c.Recipe, Kind: kind, Detail: detail}
 }
 
 // checkSet is the states of some stations, with the rules that the transaction sees.
@@ -73,7 +74,7 @@ type checkSet struct {
 // loadChecks reads the states of stations, or without any of all stations.
 func (t *Tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 	set := &checkSet{}
-	add := func(states []inspection.ChallengeState) {
+	add := func(states []trace.ChallengeState) {
 		for _, s := range states {
 			s.Restored = set.restored
 			set.states = append(set.states, &checkState{ChallengeState: s, stored: s})
@@ -95,14 +96,14 @@ func (t *Tx) loadChecks(stations ...challengeStation) (_ *checkSet, err error) {
 }
 
 // state returns a station's state with a recipe. If there is none, it begins with a frame.
-func (s *checkSet) state(at challengeStation, recipe string, began inspection.RunStart) *checkState {
+func (s *checkSet) state(at challengeStation, recipe string, began trace.RunStart) *checkState {
 	for _, c := range s.states {
 		if c.Line == at.line && c.Station == at.name && c.Recipe == recipe {
 			return c
 		}
 	}
 	c := &checkState{
-		ChallengeState: inspection.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began},
+		ChallengeState: trace.ChallengeState{Line: at.line, Station: at.name, Recipe: recipe, Began: began},
 	}
 	c.Restored = s.restored
 	s.states = append(s.states, c)
@@ -110,7 +111,7 @@ func (s *checkSet) state(at challengeStation, recipe string, began inspection.Ru
 }
 
 // at returns copies of a station's states.
-func (s *checkSet) at(at challengeStation) (states []inspection.ChallengeState) {
+func (s *checkSet) at(at challengeStation) (states []trace.ChallengeState) {
 	for _, c := range s.states {
 		if c.Line == at.line && c.Station == at.name {
 			states = append(states, c.ChallengeState)
@@ -157,21 +158,21 @@ func (t *Tx) applyCheckNotes(notes []checkNote) error {
 func (t *Tx) countAgainstGrace(set *checkSet, note checkNote) error {
 	f := note.frame
 	if rule := set.byRecipe[f.Recipe]; rule != nil {
-		c := set.state(note.at, f.Recipe, inspection.RunStart{Taken: note.taken, Received: note.received})
+		c := set.state(note.at, f.Recipe, trace.RunStart{Taken: note.taken, Received: note.received})
 		c.NotePart(rule, note.taken)
 		if err := t.saveCheck(c); err != nil {
 			return err
 		}
 	}
-	mayRefuse := func(c inspection.ChallengeState) bool {
-		return slices.ContainsFunc(c.Marks, func(m inspection.CheckMark) bool { return m.Stop.Until > note.taken })
+	mayRefuse := func(c trace.ChallengeState) bool {
+		return slices.ContainsFunc(c.Marks, func(m trace.CheckMark) bool { return m.Stop.Until > note.taken })
 	}
 	if !slices.ContainsFunc(set.at(note.at), mayRefuse) {
 		return nil
 	}
 	// A later stop must not change the verdict of a frame that a journal delivers late.
-	order := inspection.RunOrder{Start: note.taken, Latest: note.taken}
-	run := inspection.Part{Line: note.at.line, Station: note.at.name, Recipe: f.Recipe, Order: order}
+	order := trace.RunOrder{Start: note.taken, Latest: note.taken}
+	run := trace.Run{Line: note.at.line, Station: note.at.name, Recipe: f.Recipe, Order: order}
 	stop, err := selectStop(&run, false).First(t.ctx, t)
 	why := stop.reason()
 	if why == "" {
@@ -196,7 +197,7 @@ func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
 		return err
 	}
 	rule := set.byRecipe[p.Recipe]
-	e := inspection.ChallengeEvent{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Serial: p.Serial, Part: p.ID}
+	e := trace.ChallengeEvent{Line: p.Line, Station: p.Station, Recipe: p.Recipe, Serial: p.Serial, Part: p.ID}
 	if e.Kind, e.Detail, err = t.judgeMaster(p, rule); err != nil {
 		return err
 	}
@@ -210,10 +211,10 @@ func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
 		return err
 	}
 	if e.Kind == inspection.ChallengeRight {
-		c.NoteRight(rule, &p.Part, t.w.timeline.now())
+		c.NoteRight(rule, &p.Run, t.w.timeline.now())
 	}
 	if e.Kind == inspection.ChallengeWrong {
-		c.NoteWrong(&p.Part, e.Detail)
+		c.NoteWrong(&p.Run, e.Detail)
 		if err := t.saveCheck(c); err != nil {
 			return err
 		}
@@ -230,7 +231,7 @@ func (t *Tx) checkMaster(set *checkSet, note checkNote) error {
 // judgeMaster judges a run by the recipe revision that has inspected it. rule may be nil.
 func (t *Tx) judgeMaster(
 	p *partRow,
-	rule *inspection.ChallengeRule,
+	rule *trace.ChallengeRule,
 ) (outcome inspection.ChallengeEventKind, why string, _ error) {
 	if rule == nil {
 		return inspection.ChallengeUnproven, fmt.Sprintf("recipe %q has no challenge", p.Recipe), nil
@@ -256,19 +257,19 @@ func (t *Tx) judgeMaster(
 	for i, row := range rows {
 		frames[i] = row.Result
 	}
-	outcome, why = rule.JudgeRun(r, &p.Part, frames)
+	outcome, why = rule.JudgeRun(r, &p.Run, frames)
 	return outcome, why, nil
 }
 
 // noteRepeatedMaster records why a copy of a master's image has no run.
 func (t *Tx) noteRepeatedMaster(f *inspection.Frame) error {
-	return t.addChallengeEvent(inspection.ChallengeEvent{
+	return t.addChallengeEvent(trace.ChallengeEvent{
 		Line:    f.Key.Line,
 		Station: f.Key.Station,
 		Recipe:  f.Recipe,
 		Kind:    inspection.ChallengeUnproven,
 		Serial:  f.Serial,
-		Detail:  inspection.RepeatedMasterImage,
+		Detail:  trace.RepeatedMasterImage,
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -79,8 +80,8 @@ func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
 
 // candidateQueries returns the text of containmentCandidates for each way in which a run is identified.
 func candidateQueries(d Dialect) (texts []string) {
-	for _, p := range []inspection.Part{{Serial: "any"}, {Serial: "any", Carrier: true}, {RunID: "any"}} {
-		texts = append(texts, containmentCandidates(d, &partRow{Part: p}).Text)
+	for _, p := range []trace.Run{{Serial: "any"}, {Serial: "any", Carrier: true}, {RunID: "any"}} {
+		texts = append(texts, containmentCandidates(d, &partRow{Run: p}).Text)
 	}
 	return texts
 }
@@ -98,7 +99,7 @@ func (s *Store) containmentFact(
 			if err != nil {
 				return interlock.Fact{}, err
 			}
-			if other == nil || other.Carrier || !s.w.rules.Load().Findings.SamePart(&p.Part, &other.Part) {
+			if other == nil || other.Carrier || !s.w.rules.Load().Findings.SamePart(&p.Run, &other.Run) {
 				continue
 			}
 		}

@@ -54,7 +54,7 @@ func (t *Tx) announcePart(r *resultRow) error {
 	if p == nil || p.Event >= r.Revision {
 		return err
 	}
-	before := p.Part
+	before := p.Run
 	before.Event = 0
 	return t.resaveRun(p, before, r.Revision)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -60,7 +61,7 @@ func (s *Store) DisposePart(
 	ctx context.Context,
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
-) (inspection.Part, error) {
+) (trace.Run, error) {
 	err := s.w.transact(ctx, func(t *Tx) error {
 		p, err := t.partOf(id)
 		if err != nil {
@@ -80,7 +81,7 @@ func (s *Store) DisposePart(
 		return t.addPartDispositions(rs, p.Revision, dispositions, s.cfg.Now())
 	})
 	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
+		return trace.Run{}, fmt.Errorf("store: disposition of part %s: %w", id, err)
 	}
 	s.changes.Notify()
 	return s.Part(ctx, id)

@@ -4,15 +4,16 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // preparedEntry is an entry that was validated and encoded before its transaction.
 type preparedEntry struct {
 	*inspection.Entry
 	id        inspection.ResultID
-	inferred  bool                // see frameInfo
-	idUse     inspection.RunIDUse // see bindReadSerial
-	judgement *judgementRow       // of a frame or alone
+	inferred  bool           // see frameInfo
+	idUse     trace.RunIDUse // see bindReadSerial
+	judgement *judgementRow  // of a frame or alone
 }
 
 // prepare checks entries and encodes what they hold. It fails on the first entry that breaks a rule, naming it.

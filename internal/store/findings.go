@@ -6,9 +6,10 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
-// maxStandingPerProduct takes the place of inspection.MaxStandingFindings where all products have the same serials.
+// maxStandingPerProduct takes the place of trace.MaxStandingFindings where all products have the same serials.
 const maxStandingPerProduct = 1024
 
 // serialRuns are the runs that a write must know of a serial, the last recorded first.
@@ -28,7 +29,7 @@ func (t *Tx) runsOf(of stationSerial) (runs serialRuns, err error) {
 		all, err = NewQuery(scanPart, t.w.runsOfSerial, of.serial).All(t.ctx, t)
 	}
 	for _, r := range lastRecordedFirst(all) {
-		if stationSerialOf(&r.Part) == of {
+		if stationSerialOf(&r.Run) == of {
 			runs.here = append(runs.here, r)
 		} else {
 			runs.elsewhere = append(runs.elsewhere, r)
@@ -76,17 +77,17 @@ func (t *Tx) indexOtherSerials(p *partRow) (err error) {
 	return nil
 }
 
-// partHistory is the runs that inspection.FindingPolicy needs for one serial.
+// partHistory is the runs that trace.FindingPolicy needs for one serial.
 type partHistory struct {
 	serial   string
 	runs     []*partRow
-	was      []partRow        // the runs as they were read
-	overflow *inspection.Part // see inspection.FindingPolicy.Inherit
+	was      []partRow  // the runs as they were read
+	overflow *trace.Run // see trace.FindingPolicy.Inherit
 }
 
 // readHistory adds to the known runs of a serial those with standing findings, and those that a changed run has
 // cleared. A serial that never had a finding costs no query.
-func (t *Tx) readHistory(serial string, known []*partRow, cleared []inspection.Clearance) (*partHistory, error) {
+func (t *Tx) readHistory(serial string, known []*partRow, cleared []trace.Clearance) (*partHistory, error) {
 	h := &partHistory{serial: serial}
 	h.add(known...)
 	// A superseded run's findings show in the run after it, unless that is another product's.
@@ -111,7 +112,7 @@ func (t *Tx) readHistory(serial string, known []*partRow, cleared []inspection.C
 }
 
 func (t *Tx) readStanding(h *partHistory) error {
-	limit := inspection.MaxStandingFindings
+	limit := trace.MaxStandingFindings
 	if t.rules.Findings.SerialsPerProduct {
 		limit = maxStandingPerProduct
 	}
@@ -121,7 +122,7 @@ func (t *Tx) readStanding(h *partHistory) error {
 	for _, from := range [...]string{own, runsUnderOtherSerials(t.Dialect(), "$1")} {
 		reads = append(reads, selectParts(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*partRow) {
 			if len(runs) > limit {
-				h.overflow = &runs[limit].Part
+				h.overflow = &runs[limit].Run
 			}
 			h.add(runs[:min(len(runs), limit)]...)
 		}))
@@ -146,38 +147,38 @@ func (h *partHistory) add(runs ...*partRow) {
 // the run of c, or nil.
 func (t *Tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err error) {
 	policy := t.rules.Findings
-	policy.Succeeds = func(run, old *inspection.Part, f inspection.ViewFinding) (succeeds bool) {
+	policy.Succeeds = func(run, old *trace.Run, f trace.ViewFinding) (succeeds bool) {
 		if err == nil {
 			succeeds, err = t.succeeds(run, old, f)
 		}
 		return succeeds
 	}
-	var parts []*inspection.Part
+	var parts []*trace.Run
 	for _, r := range h.runs {
 		if !r.Carrier && (!r.Master || r.Serial != h.serial) {
-			parts = append(parts, &r.Part)
+			parts = append(parts, &r.Run)
 		}
 	}
 	if c.repair != nil {
 		repaired := parts
 		if changed.Carrier { // its other runs are other parts
-			repaired = []*inspection.Part{&changed.Part}
+			repaired = []*trace.Run{&changed.Run}
 		}
-		policy.MarkRepaired(*c.repair, &changed.Part, repaired)
+		policy.MarkRepaired(*c.repair, &changed.Run, repaired)
 	}
 	policy.Apply(h.serial, parts)
 	for _, r := range h.runs {
 		// A new run that does not decide is announced too, and must not say PASS.
 		current := !r.Replaced || r == changed && c.joins && r.supersededBy == 0
 		if current && r.Serial == h.serial && !r.Carrier && !r.Master {
-			policy.Inherit(&r.Part, parts, h.overflow)
+			policy.Inherit(&r.Run, parts, h.overflow)
 		}
 	}
 	return err
 }
 
-// succeeds is inspection.FindingPolicy.Succeeds. It goes by the recipes and the job order of the run's time.
-func (t *Tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool, error) {
+// succeeds is trace.FindingPolicy.Succeeds. It goes by the recipes and the job order of the run's time.
+func (t *Tx) succeeds(run, old *trace.Run, f trace.ViewFinding) (bool, error) {
 	const asOf = "WHERE kind = 'recipe' AND name = $1 AND since <= $2 ORDER BY revision DESC LIMIT 1"
 	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).First(t.ctx, t)
 	if err != nil || revision.Number == 0 {
@@ -203,12 +204,12 @@ func (t *Tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 
 // hasDropped is inspection.Recipe.Dropped. It also knows a view that only other revisions than old's have required: a
 // camera may be ahead of a release, and a resent or spooled frame behind it.
-func (t *Tx) hasDropped(revision inspection.Revision, view string, old *inspection.Part) (bool, error) {
+func (t *Tx) hasDropped(revision inspection.Revision, view string, old *trace.Run) (bool, error) {
 	r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
 	switch {
 	case r == nil:
 		return false, nil
-	case r.Dropped(view, old):
+	case old.ViewDroppedBy(r, view):
 		return true, nil
 	case slices.Contains(r.Views, view):
 		return false, nil
@@ -228,7 +229,7 @@ func (t *Tx) writeHistory(h *partHistory, saved, announce *partRow) error {
 		if r == saved || r != announce && !r.changedSince(&h.was[i]) {
 			continue
 		}
-		before := h.was[i].Part
+		before := h.was[i].Run
 		if r == announce {
 			before.Event = 0
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -111,7 +112,7 @@ func (f *factory) decide(key inspection.FrameKey, kind inspection.DispositionKin
 
 func (f *factory) repair(serial, station string) {
 	f.t.Helper()
-	_, err := f.s.Repair(background, inspection.Repair{Serial: serial, Station: station, By: "Li"})
+	_, err := f.s.Repair(background, trace.Repair{Serial: serial, Station: station, By: "Li"})
 	f.must(err)
 }
 
@@ -124,7 +125,7 @@ func (f *factory) passesAt(serial, stations string) {
 			f.must(err)
 		}
 		want := strings.Contains(stations, station)
-		p := cmp.Or(got.Run(), &inspection.Part{})
+		p := cmp.Or(got.Run(), &trace.Run{})
 		if got.Allowed() != want || (p.Verdict == good) != want {
 			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
 		}
@@ -142,7 +143,7 @@ func (f *factory) vetoed(key inspection.FrameKey, want inspection.Reason) {
 }
 
 func (f *factory) countSerialsPerProduct() {
-	f.s.SetPartRules(store.PartRules{Findings: inspection.FindingPolicy{SerialsPerProduct: true}})
+	f.s.SetPartRules(store.PartRules{Findings: trace.FindingPolicy{SerialsPerProduct: true}})
 }
 
 var findingScenarios = map[string]func(f *factory){
@@ -168,7 +169,7 @@ var findingScenarios = map[string]func(f *factory){
 	},
 	"many defects elsewhere hide no rejection": func(f *factory) {
 		f.must(f.decide(f.inspect("AOI", "A", good), inspection.JudgedBad, 0))
-		for range inspection.MaxStandingFindings + 2 {
+		for range trace.MaxStandingFindings + 2 {
 			f.inspect("AOI", "A", bad)
 		}
 		f.inspect("FINAL", "A", good)

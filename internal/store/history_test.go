@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -34,7 +35,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 			func(t *Tx) error { return errors.Join(t.beginHistory(), t.recordRestore("test", time.Now())) }),
 	)
 	for c, want := range map[changeCursor]error{before: nil, {before.revision + 1, before.history}: inspection.ErrInvalid} {
-		_, err := s.PartsAfter(ctx, inspection.PartChanges{After: c.String()}, inspection.PartQuery{})
+		_, err := s.PartsAfter(ctx, trace.RunChanges{After: c.String()}, trace.RunQuery{})
 		if !errors.Is(err, want) {
 			t.Errorf("cursor %s: got %v, want %v", c, err, want)
 		}
@@ -44,7 +45,7 @@ func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 		if err != nil || p.Restored.Objects() != held || (len(s.RestoreWarnings(ctx)) > 0) != held {
 			t.Errorf("got %+v, %v and %q; want held: %v", p, err, s.RestoreWarnings(ctx), held)
 		}
-		check(s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))
+		check(s.FreeParts(ctx, trace.RestoreWaiver{All: true, By: "root", Reason: "r"}))
 	}
 }
 

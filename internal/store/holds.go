@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -64,7 +65,7 @@ func (h hold) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, 
 		return interlock.Objection(h.reason), nil
 	}
 	runs, err := selectParts(currentRuns(q.Dialect(), "$1"), p.Serial).All(ctx, q)
-	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Run > 1 || r.Order.Start <= h.since })
+	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Ordinal > 1 || r.Order.Start <= h.since })
 	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
 	if ranBefore && !repaired && !p.Carrier {
 		return interlock.Objection(h.reason), err
@@ -97,7 +98,7 @@ type receipt struct {
 }
 
 // trackStoppedSerial remembers that a write keeps a part from passing.
-func (t *Tx) trackStoppedSerial(p, before *inspection.Part) {
+func (t *Tx) trackStoppedSerial(p, before *trace.Run) {
 	stopsSerial := t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed
 	if stopsSerial && !slices.Contains(t.stopped, p.Serial) {
 		t.stopped = append(t.stopped, p.Serial)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
@@ -33,15 +34,15 @@ func (s imageIndex) readQueuedObjects(ctx context.Context, terms string, args ..
 }
 
 // needsEvidence reports whether a part is called or undecided. One that only waits for its next view is neither.
-func needsEvidence(p inspection.Part) bool {
+func needsEvidence(p trace.Run) bool {
 	return p.Closed ||
-		slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool {
+		slices.ContainsFunc(p.Views, func(v trace.ViewTally) bool {
 			return v.Verdict() != inspection.Pass
 		})
 }
 
 func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err error) {
-	sel, err := newPartFilter(s.dialect(), inspection.PartQuery{})
+	sel, err := newPartFilter(s.dialect(), trace.RunQuery{})
 	if err != nil {
 		return false, err
 	}
@@ -65,7 +66,7 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 			return err
 		}
 		for _, p := range parts {
-			if !needsEvidence(p.Part) {
+			if !needsEvidence(p.Run) {
 				continue
 			}
 			from, args := p.framesClause(t.Dialect())

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -51,7 +52,7 @@ func fillEveryTable(t *testing.T) string {
 	dir := t.TempDir()
 	noError(t, datadirtest.Copy(ctx, lost, dir))
 	s = storetest.Open(t, dir)
-	noError(t, s.FreeParts(ctx, inspection.RestoreWaiver{All: true, By: "root", Reason: "checked"}))
+	noError(t, s.FreeParts(ctx, trace.RestoreWaiver{All: true, By: "root", Reason: "checked"}))
 
 	fail := storetest.RunEntry(2, "odd\x00\xff", "1", bad)
 	showing("OTHER")(&fail)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -42,7 +43,7 @@ func (c *duplicateCamera) measure(v inspection.Verdict) {
 func (c *duplicateCamera) passesWhenMeasured() {
 	c.node.t.Helper()
 	c.node.eventually("a new measurement passes", func() error {
-		if _, err := c.node.store.Repair(background, inspection.Repair{Serial: "SN", By: "Li"}); err != nil {
+		if _, err := c.node.store.Repair(background, trace.Repair{Serial: "SN", By: "Li"}); err != nil {
 			return err
 		}
 		if c.measure(good); c.node.ask("A", "SN") != yes {

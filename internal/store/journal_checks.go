@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // A node writes each state of a check to its journal before it acts on it. So a journal has a waiver before the parts
@@ -16,13 +17,13 @@ import (
 
 // checkRecord is what a journal keeps of the checks with master parts.
 type checkRecord struct {
-	States   []inspection.ChallengeState `json:"states,omitempty"`
-	Suspects []inspection.SuspectRange   `json:"suspects,omitempty"`
-	Freed    []inspection.SuspectRange   `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
-	Audit    []inspection.AuditEntry     `json:"audit,omitempty"` // also of refused drafts; see AuditInJournal
+	States   []trace.ChallengeState  `json:"states,omitempty"`
+	Suspects []trace.SuspectRange    `json:"suspects,omitempty"`
+	Freed    []trace.SuspectRange    `json:"freed,omitempty"` // whole, because the wrong run may be replayed later
+	Audit    []inspection.AuditEntry `json:"audit,omitempty"` // also of refused drafts; see AuditInJournal
 	// Failed has a state with one mark for each wrong run that the node saw without the database. The database may
 	// not find it wrong: its master may have been replaced since, or a restore may have lost its revision.
-	Failed []inspection.ChallengeState `json:"failed,omitempty"`
+	Failed []trace.ChallengeState `json:"failed,omitempty"`
 }
 
 // maxRecentViews is how many frames of a station may lie between the views of a master.
@@ -58,8 +59,8 @@ func (t *Tx) replayChecks(r checkRecord) error {
 }
 
 // mergeFailures adds those of checkRecord.Failed that the database has not found itself.
-func (t *Tx) mergeFailures(failed []inspection.ChallengeState) error {
-	var missing []inspection.ChallengeState
+func (t *Tx) mergeFailures(failed []trace.ChallengeState) error {
+	var missing []trace.ChallengeState
 	for _, s := range failed {
 		run := s.Marks.Last(inspection.ChallengeWrong).Run
 		found, err := selectMarks("run = $3", s.Line, s.Station, string(run)).All(t.ctx, t)
@@ -73,7 +74,7 @@ func (t *Tx) mergeFailures(failed []inspection.ChallengeState) error {
 	return t.mergeChecks(missing)
 }
 
-func (t *Tx) mergeChecks(states []inspection.ChallengeState) error {
+func (t *Tx) mergeChecks(states []trace.ChallengeState) error {
 	if len(states) == 0 {
 		return nil
 	}
@@ -142,8 +143,8 @@ func (j *Journal) refreshChallenges(ctx context.Context) error {
 
 // masterRuns are those that a record completes, as the node judges them.
 type masterRuns struct {
-	right  []*inspection.Part
-	failed []inspection.ChallengeState
+	right  []*trace.Run
+	failed []trace.ChallengeState
 }
 
 // noteWrongMasters stops this node's stations for the wrong runs that a record completes.
@@ -164,8 +165,8 @@ func (j *Journal) noteWrongMasters(position int64, entries []inspection.Entry) (
 			runs.right = append(runs.right, run)
 		}
 		if outcome == inspection.ChallengeWrong {
-			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteWrong(run, why) })
-			failed := inspection.ChallengeState{Line: run.Line, Station: run.Station, Recipe: run.Recipe}
+			j.changeCheck(position, run, func(s *trace.ChallengeState) { s.NoteWrong(run, why) })
+			failed := trace.ChallengeState{Line: run.Line, Station: run.Station, Recipe: run.Recipe}
 			failed.Began = run.Start()
 			failed.NoteWrong(run, why)
 			runs.failed = append(runs.failed, failed)
@@ -185,7 +186,7 @@ func (j *Journal) adoptMasterRuns(ctx context.Context, position int64, runs mast
 	}
 	for _, run := range runs.right {
 		if rule := j.store.w.challenges.Load().byRecipe[run.Recipe]; rule != nil {
-			j.changeCheck(position, run, func(s *inspection.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
+			j.changeCheck(position, run, func(s *trace.ChallengeState) { s.NoteRight(rule, run, j.store.Now()) })
 		}
 	}
 	if len(runs.failed) == 0 {
@@ -199,7 +200,7 @@ func (j *Journal) adoptMasterRuns(ctx context.Context, position int64, runs mast
 }
 
 // changeCheck changes the node's copy of a run's check, until the database has the record at a position.
-func (j *Journal) changeCheck(position int64, run *inspection.Part, change func(*inspection.ChallengeState)) {
+func (j *Journal) changeCheck(position int64, run *trace.Run, change func(*trace.ChallengeState)) {
 	j.checks.mu.Lock()
 	defer j.checks.mu.Unlock()
 	cache := j.store.w.challenges
@@ -251,13 +252,13 @@ func (c *journalChecks) completeRun(e *inspection.Entry) (run []inspection.Entry
 }
 
 // masterRunOf returns the run that entries make up, or nil if it is no master's.
-func masterRunOf(rule *inspection.ChallengeRule, entries []inspection.Entry) (*inspection.Part, []inspection.Result) {
+func masterRunOf(rule *trace.ChallengeRule, entries []inspection.Entry) (*trace.Run, []inspection.Result) {
 	i := slices.IndexFunc(entries, func(e inspection.Entry) bool { return rule.Challenge.HasMaster(e.Frame.Serial) })
 	if i < 0 {
 		return nil, nil
 	}
 	named := entries[i].Frame
-	run := &inspection.Part{
+	run := &trace.Run{
 		ID:       entries[0].Frame.Key.ID(),
 		Line:     named.Key.Line,
 		Station:  named.Key.Station,
@@ -265,12 +266,12 @@ func masterRunOf(rule *inspection.ChallengeRule, entries []inspection.Entry) (*i
 		Recipe:   rule.Name,
 		Complete: true,
 		First:    entries[0].Received,
-		Order:    inspection.RunOrder{Start: entries[0].At.Taken},
+		Order:    trace.RunOrder{Start: entries[0].At.Taken},
 	}
 	var frames []inspection.Result
 	for _, e := range entries {
 		run.Order.Observe(e.At, e.Judgement.Verdict)
-		run.Order.AddSource(inspection.RunSource{View: e.Frame.View, Earliest: e.At.Earliest})
+		run.Order.AddSource(trace.RunSource{View: e.Frame.View, Earliest: e.At.Earliest})
 		frames = append(frames, inspection.Result{Frame: *e.Frame, Judgements: []inspection.Judgement{*e.Judgement}})
 	}
 	return run, frames

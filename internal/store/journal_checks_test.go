@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -57,11 +58,11 @@ func (n checkedNode) wantStopped(want bool) {
 	}
 }
 
-func (n checkedNode) await(what string, ok func(inspection.ChallengeStatus) bool) inspection.ChallengeStatus {
+func (n checkedNode) await(what string, ok func(trace.ChallengeStatus) bool) trace.ChallengeStatus {
 	n.t.Helper()
-	var all []inspection.ChallengeStatus
+	var all []trace.ChallengeStatus
 	n.eventually(what, func() (err error) {
-		if all, err = n.store.Challenges(background, inspection.ChallengeQuery{}); len(all) != 1 || !ok(all[0]) {
+		if all, err = n.store.Challenges(background, trace.ChallengeQuery{}); len(all) != 1 || !ok(all[0]) {
 			return errors.Join(err, fmt.Errorf("got %+v", all))
 		}
 		return nil
@@ -69,9 +70,9 @@ func (n checkedNode) await(what string, ok func(inspection.ChallengeStatus) bool
 	return all[0]
 }
 
-func hasSuspects(s inspection.ChallengeStatus) bool { return len(s.Suspects) > 0 }
+func hasSuspects(s trace.ChallengeStatus) bool { return len(s.Suspects) > 0 }
 
-func isDueByRestore(s inspection.ChallengeStatus) bool { return s.Cause == inspection.DueRestore }
+func isDueByRestore(s trace.ChallengeStatus) bool { return s.Cause == trace.DueRestore }
 
 func TestIntegrationANodeJudgesChecksWithoutTheDatabase(t *testing.T) {
 	t.Parallel()
@@ -109,7 +110,7 @@ func TestIntegrationAFailureInAJournalOutlastsItsMaster(t *testing.T) {
 	a.check(good)
 	(&checkedStation{t: t, s: b.store, recipe: b.recipe}).release("")
 	a.link.Cut(false)
-	b.await("the failure arrives", func(s inspection.ChallengeStatus) bool { return s.Stopped && hasSuspects(s) })
+	b.await("the failure arrives", func(s trace.ChallengeStatus) bool { return s.Stopped && hasSuspects(s) })
 }
 
 func TestIntegrationAStationThatLeavesANodeInDoubtStops(t *testing.T) {
@@ -191,7 +192,7 @@ func TestIntegrationAnOverdueStopSurvivesARestore(t *testing.T) {
 	restore()
 	a.refresh()
 	a.wantStopped(true)
-	b.await("the stop is back", func(s inspection.ChallengeStatus) bool { return s.Stopped && isDueByRestore(s) })
+	b.await("the stop is back", func(s trace.ChallengeStatus) bool { return s.Stopped && isDueByRestore(s) })
 	a.awaitHeartbeat()
 	a.check(bad)
 	b.answers("A", "before", yes)

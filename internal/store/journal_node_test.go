@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
@@ -145,7 +146,7 @@ func (n *journalNode) answers(station, serial, want string) {
 func (n *journalNode) passesWhenMeasured(station, serial string) {
 	n.t.Helper()
 	n.eventually("a new measurement passes", func() error {
-		_, err := n.store.Repair(background, inspection.Repair{Serial: serial, Station: station, By: "Li"})
+		_, err := n.store.Repair(background, trace.Repair{Serial: serial, Station: station, By: "Li"})
 		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
 			return err
 		}

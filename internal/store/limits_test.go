@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -84,7 +85,7 @@ func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 		var all sync.WaitGroup
 		all.Go(func() { _ = s.Watch(ctx, "", inspection.Query{Line: "other"}, nil) })
 		all.Go(func() {
-			_, _ = s.PartsAfter(ctx, inspection.PartChanges{Wait: time.Minute}, inspection.PartQuery{Line: "other"})
+			_, _ = s.PartsAfter(ctx, trace.RunChanges{Wait: time.Minute}, trace.RunQuery{Line: "other"})
 		})
 		synctest.Wait()
 		noError(t, s.Commit(t.Context(), newParts(1, 1)))

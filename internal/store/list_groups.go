@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // An index for each of line, station, product and recipe would cost every frame eight more index entries. Three do: a
@@ -58,7 +59,7 @@ func resultGroups(q inspection.Query) *groupIndex {
 	return nil
 }
 
-func partGroups(q inspection.PartQuery) *groupIndex {
+func partGroups(q trace.RunQuery) *groupIndex {
 	switch lines := filterValues(q.Line, q.Lines...); {
 	case excludesPass(q.Verdicts):
 	case q.Recipe != "" || q.Product != "":

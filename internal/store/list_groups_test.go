@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-func partQuery(q inspection.Query) inspection.PartQuery {
-	return inspection.PartQuery{
+func partQuery(q inspection.Query) trace.RunQuery {
+	return trace.RunQuery{
 		Line:    q.Line,
 		Lines:   q.Lines,
 		Station: q.Station,

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // isMaster reports whether a new frame is recorded as that of a master part.
@@ -25,16 +26,16 @@ func (p *partRow) continuesMaster(m frameInfo) bool {
 // recorded last decides, although the interlock refuses them all.
 func (t *Tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 	// What its images show of other parts still counts against these.
-	p.Findings = slices.DeleteFunc(p.Findings, func(f inspection.ViewFinding) bool { return f.Serial == "" })
+	p.Findings = slices.DeleteFunc(p.Findings, func(f trace.ViewFinding) bool { return f.Serial == "" })
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n || !c.joins })
 	for _, r := range others {
-		p.Run = max(p.Run, r.Run+1)
+		p.Ordinal = max(p.Ordinal, r.Ordinal+1)
 	}
 	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
 		return err
 	}
 	for _, r := range others {
-		before := r.Part
+		before := r.Run
 		r.Replaced = true
 		if r.Master { // a run from the serial's time as a product keeps its findings
 			r.supersededBy = p.n
@@ -70,7 +71,7 @@ func (t *Tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
 		}
 	}
 	for _, r := range runs.here {
-		overlaps := slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool { return r.Order.HasView(v.View) })
+		overlaps := slices.ContainsFunc(p.Views, func(v trace.ViewTally) bool { return r.Order.HasView(v.View) })
 		sameRun := r.RunID == p.RunID && r.Order.Continues(p.Order.Start, p.Until.Sub(p.First))
 		if r.Master && sameRun && !overlaps {
 			return t.joinRun(p, r, runs)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -66,9 +67,9 @@ func TestGoingLiveMakesACheckWithMastersDue(t *testing.T) {
 	station := storetest.Key(1).Station
 	noError(t, c.s.ChangeMode(t.Context(), modeChange(station, inspection.ModeSetup)))
 	c.inspect("BAD", inspection.Pass) // while the lens is off
-	c.want(inspection.PhaseGood, false)
+	c.want(trace.PhaseGood, false)
 	noError(t, c.s.ChangeMode(t.Context(), modeChange(station, inspection.ModeProduction)))
-	c.want(inspection.PhaseDue, false)
+	c.want(trace.PhaseDue, false)
 }
 
 func TestSetupFramesAreDeleted(t *testing.T) { testSetupFramesAreDeleted(t, store.Config{}) }

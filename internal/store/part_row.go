@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // partRow is a row of parts.
@@ -19,7 +20,7 @@ type partRow struct {
 	stored       partCount          // what it counted as when it was read
 	hadLeftQueue bool               // leftQueue, as the row has it
 	storedRework string             // Rework, as the row has it
-	inspection.Part
+	trace.Run
 }
 
 // storedPart is a row of parts as it is read.
@@ -38,7 +39,7 @@ func (p *storedPart) columns() []Column {
 		{"p.station", &p.Station},
 		{"p.serial", &p.Serial},
 		{"p.run_id", &p.RunID},
-		{"p.run", &p.Run},
+		{"p.run", &p.Ordinal},
 		{"p.lot", &p.Lot},
 		{"p.work_order", &p.WorkOrder},
 		{"p.product", &p.Product},
@@ -85,7 +86,7 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 	p.storedRework = stored.rework.String
 	p.Number = p.n
 	for _, v := range stored.views {
-		p.Views = append(p.Views, inspection.ViewTally{View: v.View, Frames: v.Frames})
+		p.Views = append(p.Views, trace.ViewTally{View: v.View, Frames: v.Frames})
 	}
 	p.stored = p.count()
 	p.hadLeftQueue = p.leftQueue()
@@ -146,7 +147,7 @@ func (p *partRow) changingColumns() ([]Column, error) {
 	}
 
 	return []Column{
-		{"run", p.Run},
+		{"run", p.Ordinal},
 		{"lot", p.Lot},
 		{"work_order", p.WorkOrder},
 		{"product", p.Product},
@@ -189,7 +190,7 @@ func partOfResult(id inspection.ResultID) Query[*partRow] {
 // stationSerial names a part at a station. The queries for its runs are lookups, however many runs it has.
 type stationSerial struct{ line, station, serial string }
 
-func stationSerialOf(p *inspection.Part) stationSerial {
+func stationSerialOf(p *trace.Run) stationSerial {
 	return stationSerial{p.Line, p.Station, p.Serial}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // PartRules say how frames become parts. They are the section parts of the plant's settings.
@@ -13,10 +14,10 @@ type PartRules struct {
 	Revision int // of that section
 	// NoRead lists what scanners send for an unreadable code. Such frames are parts without a serial.
 	NoRead []string
-	// MaxRuns is how many runs a serial may have within inspection.RepeatWindow before it is in doubt. 0: no limit.
+	// MaxRuns is how many runs a serial may have within trace.RepeatWindow before it is in doubt. 0: no limit.
 	MaxRuns int
 	// Findings says where a finding counts, and what clears it.
-	Findings inspection.FindingPolicy
+	Findings trace.FindingPolicy
 	// Carriers lists the stations, each as LINE/STATION, whose serials are those of reusable carriers.
 	Carriers []string
 }

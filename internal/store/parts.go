@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // maxPartResults bounds the result ids that come with a part.
@@ -15,7 +16,7 @@ const maxPartResults = 1000
 
 // Part returns the part that a frame belongs to by the frame's result id, or an error that wraps
 // inspection.ErrNotFound.
-func (s *Store) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
+func (s *Store) Part(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
 	var p *partRow
 	err := s.nodePool.Snapshot(ctx, func(q Querier) (err error) {
 		if p, err = partOfResult(id).First(ctx, q); err != nil {
@@ -27,14 +28,14 @@ func (s *Store) Part(ctx context.Context, id inspection.ResultID) (inspection.Pa
 		return p.readResultIDs(q.Dialect()).run(ctx, q)
 	})
 	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: part %s: %w", id, err)
+		return trace.Run{}, fmt.Errorf("store: part %s: %w", id, err)
 	}
 	return p.toPart(), nil
 }
 
 // toPart returns the part as callers see it. A carrier's next run is another part, and so replaces none.
-func (p *partRow) toPart() inspection.Part {
-	part := p.Part
+func (p *partRow) toPart() trace.Run {
+	part := p.Run
 	part.Replaced = p.Replaced && !p.Carrier
 	return part
 }
@@ -86,7 +87,7 @@ func (p *partRow) readResultIDs(d Dialect) readBatch {
 // addResultID lists a frame under its view, or else under the unnamed one.
 func (p *partRow) addResultID(view string, id inspection.ResultID) {
 	for _, name := range [...]string{view, ""} {
-		i := slices.IndexFunc(p.Views, func(v inspection.ViewTally) bool {
+		i := slices.IndexFunc(p.Views, func(v trace.ViewTally) bool {
 			return v.View == name
 		})
 		if i >= 0 {
@@ -97,7 +98,7 @@ func (p *partRow) addResultID(view string, id inspection.ResultID) {
 }
 
 // ListParts returns one page of parts, the newest run first. Pages are as those of List.
-func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page inspection.PartPage, err error) {
+func (s *Store) ListParts(ctx context.Context, q trace.RunQuery) (page trace.RunPage, err error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return page, err
@@ -147,7 +148,7 @@ func loadResultIDs(ctx context.Context, q Querier, ps []*partRow) error {
 	return reads.run(ctx, reusingStatements(q))
 }
 
-func newPartFilter(d Dialect, q inspection.PartQuery) (*filterSQL, error) {
+func newPartFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
@@ -215,32 +216,32 @@ func newPartFilter(d Dialect, q inspection.PartQuery) (*filterSQL, error) {
 // to continue with.
 func (s *Store) PartsAfter(
 	ctx context.Context,
-	c inspection.PartChanges,
-	q inspection.PartQuery,
-) (inspection.PartPage, error) {
+	c trace.RunChanges,
+	q trace.RunQuery,
+) (trace.RunPage, error) {
 	after, err := s.watchStart(ctx, c.After)
 	if err != nil {
-		return inspection.PartPage{}, err
+		return trace.RunPage{}, err
 	}
 	parts, next, err := s.awaitParts(ctx, after, c, q)
 	if err != nil {
-		return inspection.PartPage{}, fmt.Errorf("store: changes of parts: %w", err)
+		return trace.RunPage{}, fmt.Errorf("store: changes of parts: %w", err)
 	}
-	return inspection.PartPage{Parts: parts, Next: next.String()}, nil
+	return trace.RunPage{Parts: parts, Next: next.String()}, nil
 }
 
-// Events is PartsAfter for a Consumer, in the order of inspection.Part.Event. A consumer's cursor needs no history: it
+// Events is PartsAfter for a Consumer, in the order of trace.Run.Event. A consumer's cursor needs no history: it
 // is kept in this database and is restored with it.
 func (s *Store) Events(
 	ctx context.Context,
 	cursor uint64,
 	wait time.Duration,
-	q inspection.PartQuery,
-) ([]inspection.Part, uint64, error) {
-	var parts []inspection.Part
+	q trace.RunQuery,
+) ([]trace.Run, uint64, error) {
+	var parts []trace.Run
 	at, err := s.cursorOf(ctx, cursor)
 	if err == nil {
-		parts, at, err = s.awaitParts(ctx, at, inspection.PartChanges{Events: true, Wait: wait}, q)
+		parts, at, err = s.awaitParts(ctx, at, trace.RunChanges{Events: true, Wait: wait}, q)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("store: events of parts: %w", err)
@@ -251,9 +252,9 @@ func (s *Store) Events(
 func (s *Store) awaitParts(
 	ctx context.Context,
 	after changeCursor,
-	c inspection.PartChanges,
-	q inspection.PartQuery,
-) ([]inspection.Part, changeCursor, error) {
+	c trace.RunChanges,
+	q trace.RunQuery,
+) ([]trace.Run, changeCursor, error) {
 	limit, err := PageSize(q.Limit)
 	if err != nil {
 		return nil, after, err
@@ -295,7 +296,7 @@ func (s *Store) partsAfter(
 	after changeCursor,
 	events bool,
 	limit int,
-) (parts []inspection.Part, next changeCursor, err error) {
+) (parts []trace.Run, next changeCursor, err error) {
 	column := "revision"
 	if events {
 		column = "event"

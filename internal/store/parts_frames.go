@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // framesBatch is how many results EachPart reads at once.
@@ -17,8 +18,8 @@ const framesBatch = 200
 // not matter. No transaction is open during a visit. A part has at most 1000 frames here, without heatmap images.
 func (s *Store) EachPart(
 	ctx context.Context,
-	q inspection.PartQuery,
-	visit func(inspection.Part, []inspection.Result) bool,
+	q trace.RunQuery,
+	visit func(trace.Run, []inspection.Result) bool,
 ) error {
 	for q.Limit = framesBatch; ; {
 		page, err := s.ListParts(ctx, q)
@@ -44,7 +45,7 @@ func (s *Store) EachPart(
 }
 
 // readFrameBatch returns the frames of as many parts as fill a batch, and of at least one.
-func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (frames [][]inspection.Result, _ error) {
+func (s *Store) readFrameBatch(ctx context.Context, parts []trace.Run) (frames [][]inspection.Result, _ error) {
 	var ids []any
 	owner := map[inspection.ResultID]int{}
 	for i := 0; i < len(parts) && len(ids) < framesBatch; i++ {

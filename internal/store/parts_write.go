@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // addToPart counts a frame in its part. n is that of its result, revision that of the change.
@@ -20,7 +21,7 @@ func (t *Tx) addToPart(to placement, m frameInfo, n int64, revision uint64, stat
 	if recipe.Name == "" {
 		recipe.Name = f.Recipe
 	}
-	before := p.Part
+	before := p.Run
 	isNew := p.n == 0
 	if isNew {
 		if err := t.closeRequest(p.RunID); err != nil {
@@ -74,14 +75,14 @@ func (t *Tx) changePart(part int64, revision uint64, change func(p *partRow)) er
 	if p == nil {
 		return fmt.Errorf("part %d of a result is not there: %s", part, damagedRemedy)
 	}
-	before := p.Part
+	before := p.Run
 	change(p)
 	return t.resaveRun(p, before, revision)
 }
 
 // resaveRun writes a run that was among those of its serial before.
-func (t *Tx) resaveRun(p *partRow, before inspection.Part, revision uint64) error {
-	others, err := t.runsOf(stationSerialOf(&p.Part))
+func (t *Tx) resaveRun(p *partRow, before trace.Run, revision uint64) error {
+	others, err := t.runsOf(stationSerialOf(&p.Run))
 	if err != nil {
 		return err
 	}
@@ -168,11 +169,11 @@ func (t *Tx) assignPart(r *resultRow, m frameInfo) error {
 }
 
 // writePart writes a part under a revision. before is its previous state.
-func (t *Tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
+func (t *Tx) writePart(p *partRow, before trace.Run, revision uint64, isNew bool) error {
 	t.stats.trackPart(p)
 	t.invalidatePart(p)
 	p.Revision = revision
-	t.trackStoppedSerial(&p.Part, &before)
+	t.trackStoppedSerial(&p.Run, &before)
 	if p.ShouldNotify(before) {
 		p.Event = revision
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -273,7 +274,7 @@ func checkPlans(t *testing.T, s *Store) {
 		st := sel.changesQuery(5).Statement
 		check(st, "results_pkey", "results_changed")
 	}
-	for index, q := range map[string]inspection.PartQuery{
+	for index, q := range map[string]trace.RunQuery{
 		"parts_verdict":    {},
 		"parts_serial":     {Serial: "x", Line: "l", Station: "s"},
 		"parts_lot":        {Lot: "x"},
@@ -290,7 +291,7 @@ func checkPlans(t *testing.T, s *Store) {
 	}
 	const ownImages = "SELECT * FROM results WHERE image_node = $1 AND image_state = "
 	d := s.dialect()
-	frames, frameArgs := (&partRow{Part: inspection.Part{Serial: "x"}}).framesClause(d)
+	frames, frameArgs := (&partRow{Run: trace.Run{Serial: "x"}}).framesClause(d)
 	oneArg := []any{nil}
 	for _, c := range []struct {
 		index     string

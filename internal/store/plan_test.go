@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // TestListsScanAnIndex: every filter that people page through is one walk of an index in the order of the page, with no
@@ -95,15 +96,15 @@ func TestListsScanAnIndex(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		q     inspection.PartQuery
+		q     trace.RunQuery
 		index string
 	}{
-		"all":     {inspection.PartQuery{}, "parts_verdict (verdict=? AND began"},
-		"verdict": {inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}, Line: "l"}, "parts_verdict (verdict=? AND began"},
-		"station": {inspection.PartQuery{Serial: "x", Line: "l", Station: "s"}, "parts_serial (serial=? AND " +
+		"all":     {trace.RunQuery{}, "parts_verdict (verdict=? AND began"},
+		"verdict": {trace.RunQuery{Verdicts: []inspection.Verdict{inspection.Fail}, Line: "l"}, "parts_verdict (verdict=? AND began"},
+		"station": {trace.RunQuery{Serial: "x", Line: "l", Station: "s"}, "parts_serial (serial=? AND " +
 			"line=? AND station=? AND began"},
-		"lot":        {inspection.PartQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
-		"work order": {inspection.PartQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
+		"lot":        {trace.RunQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
+		"work order": {trace.RunQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
 	} {
 		sel, err := newPartFilter(s.dialect(), c.q)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -105,7 +106,7 @@ func (t *Tx) prefetchChanges(parts []*partRow) {
 		t.prefetch(scope, partByNumber(p.n).Statement)
 		if p.Serial != "" {
 			serials = append(serials, p.Serial)
-			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Part), p.n).Statement)
+			t.prefetch(scope, supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Run), p.n).Statement)
 		}
 	}
 	t.prefetchSerials(serials)
@@ -153,7 +154,7 @@ func (t *Tx) prefetchKnownSerials(items []preparedEntry) error {
 			return err
 		}
 		sameSerial := func(r *partRow) bool {
-			return stationSerialOf(&r.Part) == stationSerial{f.Key.Line, f.Key.Station, f.Serial}
+			return stationSerialOf(&r.Run) == stationSerial{f.Key.Line, f.Key.Station, f.Serial}
 		}
 		if !slices.ContainsFunc(runs, sameSerial) {
 			continue
@@ -174,17 +175,17 @@ func (t *Tx) prefetchRepeatedSerial(m frameInfo, serial string) {
 func (t *Tx) prefetchKnownSerial(m frameInfo, runs []*partRow) {
 	f := m.frame
 	scope := partScope(f.Serial)
-	p := &partRow{Part: inspection.Part{
+	p := &partRow{Run: trace.Run{
 		Line:    f.Key.Line,
 		Station: f.Key.Station,
 		Serial:  f.Serial,
 	}}
-	of := stationSerialOf(&p.Part)
+	of := stationSerialOf(&p.Run)
 
 	if f.RunID != "" {
 		t.prefetch(scope, namedRunQuery(t.Dialect(), of, f.RunID).Statement)
 	}
-	isOwn := func(r *partRow) bool { return stationSerialOf(&r.Part) == of && r.RunID == f.RunID }
+	isOwn := func(r *partRow) bool { return stationSerialOf(&r.Run) == of && r.RunID == f.RunID }
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
 		p.n = runs[i].n
 		t.prefetch(scope, supersededRunsQuery(t.Dialect(), of, p.n).Statement)

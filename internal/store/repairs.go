@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // maxRepairStations bounds the stations at which one repair is recorded.
@@ -18,8 +19,8 @@ const maxRepairStations = 32
 // seen it. lines limits them further, unless it is empty. The repair is dated now, and gets an id if it has none.
 //
 // A repeated id is ignored. Errors: ErrInvalid, ErrNotFound for a serial without a run, and those of
-// inspection.Part.AddRepair.
-func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
+// trace.Run.AddRepair.
+func (s *Store) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
@@ -48,15 +49,15 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 		return nil, fmt.Errorf("store: repair of part %q: %w", r.Serial, err)
 	}
 	s.changes.Notify()
-	parts := make([]inspection.Part, len(runs))
+	parts := make([]trace.Run, len(runs))
 	for i, p := range runs {
-		parts[i] = p.Part
+		parts[i] = p.Run
 	}
 	return parts, nil
 }
 
 // runsToRepair returns the deciding run of each station that a repair concerns.
-func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, error) {
+func (t *Tx) runsToRepair(r trace.Repair, lines []string) ([]*partRow, error) {
 	runs, err := selectParts(currentRuns(t.Dialect(), "$1")+" AND p.replaced = 0", r.Serial).All(t.ctx, t)
 	if err != nil {
 		return nil, err
@@ -67,17 +68,17 @@ func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 			len(lines) > 0 && !slices.Contains(lines, p.Line)
 	})
 	hasRepair := func(p *partRow) bool {
-		return slices.ContainsFunc(p.Repairs, func(known inspection.Repair) bool {
+		return slices.ContainsFunc(p.Repairs, func(known trace.Repair) bool {
 			return known.ID == r.ID
 		})
 	}
 	// A finding is repaired at its own station, if that is among them.
 	all := slices.Clone(runs)
 	hasFinding := func(p *partRow) bool {
-		return slices.ContainsFunc(p.StandingFindings(), func(f inspection.StandingFinding) bool {
+		return slices.ContainsFunc(p.StandingFindings(), func(f trace.StandingFinding) bool {
 			return !slices.ContainsFunc(all, func(origin *partRow) bool {
 				sameStation := origin.Line == f.Line && origin.Station == f.Station
-				return origin != p && sameStation && t.rules.Findings.SamePart(&p.Part, &origin.Part)
+				return origin != p && sameStation && t.rules.Findings.SamePart(&p.Run, &origin.Run)
 			})
 		})
 	}
@@ -94,7 +95,7 @@ func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 	case len(runs) == 0:
 		return nil, fmt.Errorf("%w: it has no run as a product: check serial, line and station with 'assay parts'",
 			inspection.ErrNotFound)
-	case slices.ContainsFunc(runs, func(p *partRow) bool { return !t.rules.Findings.SamePart(&p.Part, &runs[0].Part) }):
+	case slices.ContainsFunc(runs, func(p *partRow) bool { return !t.rules.Findings.SamePart(&p.Run, &runs[0].Run) }):
 		return nil, fmt.Errorf("%w: several products have this serial: name line and station", inspection.ErrInvalid)
 	case len(runs) > maxRepairStations:
 		return nil, fmt.Errorf("%w: %d stations have seen it: name line and station", inspection.ErrInvalid, len(runs))
@@ -103,13 +104,13 @@ func (t *Tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 }
 
 // addRepair records a repair with the run that decides at a station.
-func (t *Tx) addRepair(p *partRow, r inspection.Repair) error {
-	before := p.Part
+func (t *Tx) addRepair(p *partRow, r trace.Repair) error {
+	before := p.Run
 	findings := len(p.StandingFindings())
 	if added, err := p.AddRepair(r); !added {
 		return err
 	}
-	others, err := t.runsOf(stationSerialOf(&p.Part))
+	others, err := t.runsOf(stationSerialOf(&p.Run))
 	if err != nil {
 		return err
 	}

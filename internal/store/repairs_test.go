@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -144,7 +145,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.want(true, "one repair covers all")
 		},
 		"more FAILs than one change looks at": func(s *station) {
-			for range inspection.MaxStandingFindings + 5 {
+			for range trace.MaxStandingFindings + 5 {
 				s.run("", bad)
 			}
 			s.repair()
@@ -224,7 +225,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 		"a retry of the repair comes after the next defect": func(s *station) {
 			s.run("", bad)
 			for _, verdict := range []inspection.Verdict{bad, good} {
-				_, err := s.store.Repair(background, inspection.Repair{ID: "R1", Serial: "A", By: "Li"})
+				_, err := s.store.Repair(background, trace.Repair{ID: "R1", Serial: "A", By: "Li"})
 				s.must(err)
 				s.run("", verdict)
 			}
@@ -299,7 +300,7 @@ func TestRetestsClearOnlyCalledDefects(t *testing.T) {
 			s.allowRetests(10)
 			s.measure("0", bad)
 			for run := 1; run < 20; run++ {
-				s.wait(inspection.RetestSpacing - time.Second)
+				s.wait(trace.RetestSpacing - time.Second)
 				s.measure(fmt.Sprint(run), good)
 				s.want(false, "the next part follows too soon to be a retest")
 			}

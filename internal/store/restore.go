@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
@@ -54,7 +55,7 @@ func readRestored(p *partRow, fact *interlock.Fact) batchedRead {
 // FreeParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated waiver
 // keeps the first one's author and reason. ErrInvalid without them, ErrRefused where the store was never restored,
 // ErrNotFound for a serial that has no run; nothing is freed then.
-func (s *Store) FreeParts(ctx context.Context, r inspection.RestoreWaiver) error {
+func (s *Store) FreeParts(ctx context.Context, r trace.RestoreWaiver) error {
 	if err := r.Validate(); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
@@ -34,7 +35,7 @@ func measureRun(t *testing.T, s *store.Store, run uint64, serial string, v inspe
 }
 
 // wantRefusal asks the interlock; an empty refusal is its yes.
-func wantRefusal(t *testing.T, s *store.Store, serial string, want interlock.Refusal) inspection.Part {
+func wantRefusal(t *testing.T, s *store.Store, serial string, want interlock.Refusal) trace.Run {
 	t.Helper()
 	got, err := interlocktest.Ask(t.Context(), s, "L1", "S1", serial)
 	noError(t, err)
@@ -118,7 +119,7 @@ func TestARestartARenameAndAChmodAreNoRestore(t *testing.T) {
 	noError(t, os.Rename(dir, dir+"2"))
 	s = storetest.Open(t, dir+"2")
 	wantRefusal(t, s, "A", "")
-	err := s.FreeParts(t.Context(), inspection.RestoreWaiver{All: true, By: "root", Reason: "in advance"})
+	err := s.FreeParts(t.Context(), trace.RestoreWaiver{All: true, By: "root", Reason: "in advance"})
 	if w := s.RestoreWarnings(t.Context()); len(w) > 0 || !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got warnings %q and a waiver's %v, want none and ErrRefused", w, err)
 	}
@@ -134,7 +135,7 @@ func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 	measureRun(t, s, 3, "BAD", inspection.Fail)
 	noError(t, datadirtest.Copy(t.Context(), first, second))
 	s = storetest.Open(t, second)
-	for _, r := range []inspection.RestoreWaiver{
+	for _, r := range []trace.RestoreWaiver{
 		{All: true, By: "root", Reason: " "},
 		{All: true, Reason: "r"},
 		{By: "root", Reason: "r"},
@@ -145,11 +146,11 @@ func TestAWaiverCountsForItsPartsAndItsRestoreAlone(t *testing.T) {
 			t.Errorf("%+v is accepted", r)
 		}
 	}
-	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{Serials: []string{"A"}, By: "root", Reason: "r"}))
+	noError(t, s.FreeParts(t.Context(), trace.RestoreWaiver{Serials: []string{"A"}, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "A", "")
 	wantRefusal(t, s, "B", interlock.RefusalRestored)
 	before := s.RestoreWarnings(t.Context())
-	noError(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{All: true, By: "root", Reason: "r"}))
+	noError(t, s.FreeParts(t.Context(), trace.RestoreWaiver{All: true, By: "root", Reason: "r"}))
 	wantRefusal(t, s, "B", "")
 	wantRefusal(t, s, "BAD", interlock.RefusalVerdict)
 	if after := s.RestoreWarnings(t.Context()); len(before) != 1 || len(after) != 0 {
@@ -165,7 +166,7 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 	s := storetest.Open(t, dir)
 	poll := func(after, want string) string {
 		t.Helper()
-		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: after}, inspection.PartQuery{})
+		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: after}, trace.RunQuery{})
 		var got string
 		for _, p := range page.Parts {
 			got += p.Serial
@@ -189,7 +190,7 @@ func TestACursorOfAnotherHistoryIsAnsweredWithWhereToContinue(t *testing.T) {
 		measureRun(t, s, uint64(4+i), serial, inspection.Pass)
 	}
 	for cursor, remedy := range map[string]string{lost: fork, unknown: "0", "2": "0"} {
-		_, parts := s.PartsAfter(t.Context(), inspection.PartChanges{After: cursor}, inspection.PartQuery{})
+		_, parts := s.PartsAfter(t.Context(), trace.RunChanges{After: cursor}, trace.RunQuery{})
 		results := s.Watch(t.Context(), cursor, inspection.Query{},
 			func(inspection.Result, string) error { return errors.New("a result") })
 		for _, err := range []error{parts, results} {

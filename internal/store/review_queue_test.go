@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -155,7 +156,7 @@ func testQueueDropsClearedRuns(t *testing.T, a, b *store.Store) {
 	record(t, a, frameOfRun(1, "A", "1", inspection.Fail), frameOfRun(2, "A", "1", inspection.Fail))
 	cursor, _, err := b.Changes(t.Context(), "", queue, nil)
 	noError(t, err)
-	_, err = b.Repair(t.Context(), inspection.Repair{Serial: "A", By: "Li"})
+	_, err = b.Repair(t.Context(), trace.Repair{Serial: "A", By: "Li"})
 	noError(t, err)
 	wantListed(t, b, queue, 1, 2)
 	record(t, a, storetest.TakenNow(frameOfRun(100, "A", "2", inspection.Pass), a, b))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // frameInfo is a frame that is being assigned to a part.
@@ -19,7 +20,7 @@ type frameInfo struct {
 	received int64 // as its result has it
 	at       inspection.CaptureTime
 	inferred bool // the frame did not state its serial: its run id did
-	idUse    inspection.RunIDUse
+	idUse    trace.RunIDUse
 }
 
 // describeFrame describes an entry's frame.
@@ -53,7 +54,7 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 		return to, nil
 	}
 	t.prefetchRepeatedSerial(m, fresh.Serial)
-	if to.others, err = t.runsOf(stationSerialOf(&fresh.Part)); err != nil {
+	if to.others, err = t.runsOf(stationSerialOf(&fresh.Run)); err != nil {
 		return to, err
 	}
 	if fresh.Serial != "" && len(to.others.here) == 0 { // the usual case: a part that was never here
@@ -61,7 +62,7 @@ func (t *Tx) runOf(m frameInfo) (to placement, err error) {
 	}
 	accepts := func(r *partRow) bool { return r.acceptsByTime(m, fresh.Master) && !t.showsOtherProduct(fresh, r) }
 	if f.RunID != "" {
-		to.part, err = namedRunQuery(t.Dialect(), stationSerialOf(&fresh.Part), f.RunID).First(t.ctx, t)
+		to.part, err = namedRunQuery(t.Dialect(), stationSerialOf(&fresh.Run), f.RunID).First(t.ctx, t)
 		if err != nil {
 			return to, err
 		}
@@ -90,7 +91,7 @@ func (t *Tx) showsOtherProduct(next, run *partRow) bool {
 	case named && run.Order.Includes(next.Order.Start): // the sides of one part may have different recipes
 		return false
 	}
-	return !t.rules.Findings.SamePart(&next.Part, &run.Part)
+	return !t.rules.Findings.SamePart(&next.Run, &run.Run)
 }
 
 // acceptsByTime reports whether a frame of the run's serial that has no run id belongs to it.
@@ -133,16 +134,16 @@ func (t *Tx) newRun(m frameInfo) *partRow {
 	p := &partRow{
 		earliest: at,
 		deadline: m.at.Received.Add(wait),
-		Part: inspection.Part{
+		Run: trace.Run{
 			Line:    f.Key.Line,
 			Station: f.Key.Station,
 			Serial:  serial,
 			RunID:   f.RunID,
-			Run:     1,
+			Ordinal: 1,
 			Recipe:  f.Recipe,
 			First:   at,
 			Until:   at.Add(wait),
-			Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
+			Order:   trace.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
 			Carrier: t.rules.hasCarriers(f.Key),
 			Master:  t.challenges.masters[serial],
 		},
@@ -157,17 +158,17 @@ func (p *partRow) observe(m frameInfo, v inspection.Verdict) {
 	p.NoteRunID(m.idUse)
 	// A second image under a run id alone may show another part: it does not make the run a newer one.
 	if m.judged != nil && (!m.inferred || !p.Order.HasView(m.frame.View)) {
-		p.Order.AddSource(inspection.SourceOf(m.frame, m.at))
+		p.Order.AddSource(trace.SourceOf(m.frame, m.at))
 	}
 }
 
 // runChange is a change of a run, for saveRun.
 type runChange struct {
-	before   inspection.Part
+	before   trace.Run
 	revision uint64
-	insert   bool               // it has no row yet
-	joins    bool               // it is new among the runs of its serial
-	repair   *inspection.Repair // that was added to it
+	insert   bool          // it has no row yet
+	joins    bool          // it is new among the runs of its serial
+	repair   *trace.Repair // that was added to it
 }
 
 // saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of a station's runs that
@@ -178,7 +179,7 @@ func (t *Tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
 		return t.saveMasterRun(p, others, c)
 	}
 	if !c.joins && p.Serial != "" { // a late view may show that the run is older than it seemed
-		older, err := supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Part), p.n).All(t.ctx, t)
+		older, err := supersededRunsQuery(t.Dialect(), stationSerialOf(&p.Run), p.n).All(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -218,8 +219,8 @@ func (t *Tx) compareProducts(p *partRow, runs []*partRow) {
 		switch {
 		case r == p, r.Serial != p.Serial, r.Carrier, p.Carrier:
 		case !t.rules.Findings.SerialsPerProduct:
-			p.InheritProduct(&r.Part)
-		case r.SameStation(&p.Part) && !r.SameProduct(&p.Part):
+			p.InheritProduct(&r.Run)
+		case r.SameStation(&p.Run) && !r.SameProduct(&p.Run):
 			closeWindowBefore(r, p)
 			closeWindowBefore(p, r)
 		}
@@ -239,21 +240,21 @@ func (t *Tx) reconcileRuns(p *partRow, others []*partRow, c runChange) (deciding
 	all := append(slices.Clip(others), p)
 	decided := slices.IndexFunc(all, func(r *partRow) bool { return !r.Replaced })
 	deciding = orderRuns(p, others)
-	earlier := slices.DeleteFunc(slices.Clone(others), func(r *partRow) bool { return !samePart(&p.Part, &r.Part) })
+	earlier := slices.DeleteFunc(slices.Clone(others), func(r *partRow) bool { return !samePart(&p.Run, &r.Run) })
 	if c.joins && len(earlier) > 0 && !p.Carrier {
 		numberRun(p, earlier)
 		p.SerialInDoubt = t.rules.MaxRuns > 0 && p.Order.TrackRepeats(earlier[0].Order, t.rules.MaxRuns)
 	}
 	replaces := decided >= 0 && deciding != nil && all[decided] != deciding
-	if replaces && !deciding.Carrier && samePart(&deciding.Part, &all[decided].Part) {
-		deciding.InheritRepairs(&all[decided].Part)
+	if replaces && !deciding.Carrier && samePart(&deciding.Run, &all[decided].Run) {
+		deciding.InheritRepairs(&all[decided].Run)
 	}
 	return deciding
 }
 
 // changedSince reports whether saveRun has changed a run other than the one that it was given.
 func (p *partRow) changedSince(was *partRow) bool {
-	return p.supersededBy != was.supersededBy || p.Replaced != was.Replaced || p.Run != was.Run ||
+	return p.supersededBy != was.supersededBy || p.Replaced != was.Replaced || p.Ordinal != was.Ordinal ||
 		p.Order.Until != was.Order.Until || p.reworkJSON() != was.storedRework
 }
 
@@ -262,7 +263,7 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 	all := append(slices.Clip(others), p)
 	supersede := func(r *partRow, by []*partRow) {
 		r.supersededBy = 0
-		supersedes := func(b *partRow) bool { return b != r && b.Supersedes(&r.Part) }
+		supersedes := func(b *partRow) bool { return b != r && b.Supersedes(&r.Run) }
 		if i := slices.IndexFunc(by, supersedes); i >= 0 {
 			r.supersededBy = by[i].n
 		}
@@ -273,7 +274,7 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 		} else {
 			supersede(r, all[len(others):])
 		}
-		if r.supersededBy == 0 && (deciding == nil || r.Outranks(&deciding.Part)) {
+		if r.supersededBy == 0 && (deciding == nil || r.Outranks(&deciding.Run)) {
 			deciding = r
 		}
 	}
@@ -285,17 +286,17 @@ func orderRuns(p *partRow, others []*partRow) (deciding *partRow) {
 
 // numberRun gives a new run the next number, or that of a run that was taken after it, which moves up.
 func numberRun(p *partRow, others []*partRow) {
-	p.Run = 1 + slices.MaxFunc(others, func(a, b *partRow) int {
-		return cmp.Compare(a.Run, b.Run)
-	}).Run
+	p.Ordinal = 1 + slices.MaxFunc(others, func(a, b *partRow) int {
+		return cmp.Compare(a.Ordinal, b.Ordinal)
+	}).Ordinal
 	for _, r := range others {
 		if r.Order.Start > p.Order.Start || p.Order.NumberedBefore(&r.Order) {
-			p.Run = min(p.Run, r.Run)
+			p.Ordinal = min(p.Ordinal, r.Ordinal)
 		}
 	}
 	for _, r := range others {
-		if r.Run >= p.Run {
-			r.Run++
+		if r.Ordinal >= p.Ordinal {
+			r.Ordinal++
 		}
 	}
 }
@@ -313,7 +314,7 @@ func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err erro
 	}
 
 	for _, p := range serials {
-		warnings = append(warnings, fmt.Sprintf("%s/%s: %s", p.line, p.station, inspection.SerialDoubt(p.serial)))
+		warnings = append(warnings, fmt.Sprintf("%s/%s: %s", p.line, p.station, trace.SerialDoubt(p.serial)))
 	}
 	return warnings, nil
 }

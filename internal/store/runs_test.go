@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -156,8 +157,8 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 					s.cameraSkew = skew
 					scenario(s)
 					s.want(false, "the part is bad")
-					events, err := s.store.PartsAfter(background, inspection.PartChanges{After: "0", Events: true},
-						inspection.PartQuery{Serial: "A"})
+					events, err := s.store.PartsAfter(background, trace.RunChanges{After: "0", Events: true},
+						trace.RunQuery{Serial: "A"})
 					s.must(err)
 					if last := events.Parts[len(events.Parts)-1]; last.Verdict != bad || last.Replaced {
 						s.t.Errorf("the last that an MES receives is %s, replaced %v; want the FAIL",
@@ -293,7 +294,7 @@ func TestInterlockRefusesNoReadSerials(t *testing.T) {
 				s.t.Errorf("run %d: got warnings %q", run, warnings)
 			}
 		}
-		s.wait(inspection.RepeatWindow)
+		s.wait(trace.RepeatWindow)
 		s.measure("", good)
 		s.want(true, "ten minutes later")
 	})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -143,7 +144,7 @@ var scaleQueries = []struct {
 		return got.Allowed() == (part%25 != 0), err
 	}},
 	{"ListParts by lot", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
-		page, err := s.ListParts(ctx, inspection.PartQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
+		page, err := s.ListParts(ctx, trace.RunQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})
 		return len(page.Parts) == inspection.DefaultLimit && len(page.Parts[0].Views[1].Results) == 1, err
 	}},
 	{"ListResults by line", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // SetSerial binds a serial to a part that was measured without one, and returns the updated part. Its frames get the
@@ -14,7 +15,7 @@ import (
 //
 // id is the result id of any of the part's frames. The call is idempotent. It returns ErrNotFound for an unknown part,
 // and ErrExists if the part has another serial.
-func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error) {
 	err := s.w.transact(ctx, func(t *Tx) error {
 		p, err := t.partOf(id)
 		switch {
@@ -35,7 +36,7 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 		return t.bindSerial(p, serial)
 	})
 	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: serial of part %s: %w", id, err)
+		return trace.Run{}, fmt.Errorf("store: serial of part %s: %w", id, err)
 	}
 	s.changes.Notify()
 	return s.Part(ctx, id)
@@ -167,8 +168,8 @@ func (t *Tx) joinRun(p, into *partRow, runs serialRuns) error {
 	if err := t.moveFrames(p, into.n, into.Serial); err != nil {
 		return err
 	}
-	was, before := into.Part, p.Part
-	into.Merge(p.Part)
+	was, before := into.Run, p.Run
+	into.Merge(p.Run)
 	t.stats.recheck = append(t.stats.recheck, into.n)
 	for _, s := range [...]struct {
 		of    *string
@@ -197,7 +198,7 @@ func (t *Tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
 	if err := t.moveFrames(p, p.n, serial); err != nil {
 		return err
 	}
-	before := p.Part
+	before := p.Run
 	p.BindSerial(serial)
 	return t.writeBoundPart(p, runs, runChange{before: before, joins: true})
 }
@@ -216,7 +217,7 @@ func (t *Tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error
 }
 
 // rewritePart writes an existing part under a new revision.
-func (t *Tx) rewritePart(p *partRow, before inspection.Part) error {
+func (t *Tx) rewritePart(p *partRow, before trace.Run) error {
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
@@ -247,9 +248,9 @@ func (t *Tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 // bindingEndsWith reports whether a frame that has only the id of a run with a bound serial begins another part.
 func (p *partRow) bindingEndsWith(f *inspection.Frame) bool {
 	switch {
-	case isArmed(f.RunID), !p.Order.HasView(f.View), p.Order.IDUse == inspection.RunIDUnique:
+	case isArmed(f.RunID), !p.Order.HasView(f.View), p.Order.IDUse == trace.RunIDUnique:
 		return false
-	case p.Order.IDUse == inspection.RunIDPlain:
+	case p.Order.IDUse == trace.RunIDPlain:
 		return slices.Contains(p.Asked, f.View)
 	}
 	return f.Recipe == p.Recipe

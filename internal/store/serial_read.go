@@ -5,58 +5,59 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // bindReadSerial binds the serial that was read from a new frame to the frame's run id, before the frame is recorded.
 // The part's earlier frames get the serial now, and later ones through withBoundSerial. It returns how far the id can
 // be trusted.
-func (t *Tx) bindReadSerial(it *preparedEntry, now time.Time) (inspection.RunIDUse, error) {
+func (t *Tx) bindReadSerial(it *preparedEntry, now time.Time) (trace.RunIDUse, error) {
 	f := it.Frame
 	if !it.SerialRead || f.RunID == "" || f.Simulated || t.rules.isNoRead(f.Serial) {
-		return inspection.RunIDPlain, nil
+		return trace.RunIDPlain, nil
 	}
 	if known, err := resultByID(it.id).First(t.ctx, t); err != nil || known != nil && !known.stub {
-		return inspection.RunIDPlain, err
+		return trace.RunIDPlain, err
 	}
 	m := t.describeFrame(it, f, now)
 	bound, err := t.boundRun(m)
 	if err != nil {
-		return inspection.RunIDPlain, err
+		return trace.RunIDPlain, err
 	}
 	unnamed, err := t.currentRun(m, "")
 	if err != nil {
-		return inspection.RunIDPlain, err
+		return trace.RunIDPlain, err
 	}
 
 	switch {
-	case bound != nil && (bound.Serial != f.Serial || bound.Order.IDUse > inspection.RunIDUnique):
+	case bound != nil && (bound.Serial != f.Serial || bound.Order.IDUse > trace.RunIDUnique):
 		return t.reuseRunID(f, bound, unnamed)
 	case unnamed == nil:
-		return inspection.RunIDUnique, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
+		return trace.RunIDUnique, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
 	case unnamed.Frames() > maxBoundFrames:
-		return inspection.RunIDMixed, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
+		return trace.RunIDMixed, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
 	}
-	return inspection.RunIDUnique, t.bindSerial(unnamed, f.Serial)
+	return trace.RunIDUnique, t.bindSerial(unnamed, f.Serial)
 }
 
 // reuseRunID handles a frame whose run id has named two serials. bound is the run that has the id, and unnamed the run
 // without a serial under it, or nil. Parts that consist of one frame do not depend on the id. Of all others it is
 // unknown which frame shows which part.
-func (t *Tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (inspection.RunIDUse, error) {
+func (t *Tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (trace.RunIDUse, error) {
 	if err := t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial); err != nil {
-		return inspection.RunIDPlain, err
+		return trace.RunIDPlain, err
 	}
 	otherSide := unnamed != nil &&
 		(unnamed.HasSeveralSides() || unnamed.Recipe != f.Recipe || !unnamed.Order.HasView(f.View))
 	if !bound.HasSeveralSides() && !otherSide && !isArmed(f.RunID) {
-		return inspection.RunIDReused, nil
+		return trace.RunIDReused, nil
 	}
 	revision, err := t.nextRevision()
 	if err != nil {
-		return inspection.RunIDPlain, err
+		return trace.RunIDPlain, err
 	}
-	return inspection.RunIDMixed, t.changePart(bound.n, revision, func(p *partRow) {
-		p.NoteRunID(inspection.RunIDMixed)
+	return trace.RunIDMixed, t.changePart(bound.n, revision, func(p *partRow) {
+		p.NoteRunID(trace.RunIDMixed)
 	})
 }
 

@@ -172,7 +172,7 @@ func (t *Tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error 
 			return err
 		}
 		for _, p := range runs.here {
-			before := p.Part
+			before := p.Run
 			if p.Withdraw(taken); p.Master || p.Withdrawn() == before.Withdrawn() {
 				continue
 			}

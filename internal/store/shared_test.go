@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -67,8 +68,8 @@ func TestIntegrationSharedWriters(t *testing.T) {
 		return fmt.Errorf("the watch saw %d of %d results: %w", len(seen), frames, err)
 	})
 	g.Go(func() error {
-		page, err := watcher.PartsAfter(ctx, inspection.PartChanges{After: "0", Wait: 2 * time.Minute},
-			inspection.PartQuery{})
+		page, err := watcher.PartsAfter(ctx, trace.RunChanges{After: "0", Wait: 2 * time.Minute},
+			trace.RunQuery{})
 		if len(page.Parts) != 1 {
 			t.Errorf("long poll: got %d parts, want 1", len(page.Parts))
 		}

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/server/cameras"
@@ -203,7 +204,7 @@ func (s *station) decide(id inspection.ResultID, kind inspection.DispositionKind
 func (s *station) repair() {
 	s.t.Helper()
 	s.wait(time.Millisecond)
-	_, err := s.store.Repair(background, inspection.Repair{Serial: "A", By: "Li"})
+	_, err := s.store.Repair(background, trace.Repair{Serial: "A", By: "Li"})
 	s.must(err)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -101,7 +102,7 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 		q.Cursor = page.Next
 		more = page.Next != ""
 	}
-	for q, more := (inspection.PartQuery{Line: line}), true; more; {
+	for q, more := (trace.RunQuery{Line: line}), true; more; {
 		page, err := s.ListParts(ctx, q)
 		check(t, err)
 		for _, p := range page.Parts {
@@ -121,9 +122,9 @@ func wantRecount(ctx context.Context, t failer, s *store.Store, line string) {
 	}
 }
 
-func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]inspection.Result) {
+func (f figures) addPart(p trace.Run, results map[inspection.ResultID]inspection.Result) {
 	byModel := p.Complete
-	good := p.Run == 1 && p.OwnVerdict() == inspection.Pass
+	good := p.Ordinal == 1 && p.OwnVerdict() == inspection.Pass
 	for _, v := range p.Views {
 		for _, id := range v.Results {
 			byModel = byModel &&
@@ -132,7 +133,7 @@ func (f figures) addPart(p inspection.Part, results map[inspection.ResultID]insp
 	}
 	for name, is := range map[string]bool{
 		p.OwnVerdict().String(): true,
-		"first":                 p.Run == 1,
+		"first":                 p.Ordinal == 1,
 		"first good":            good,
 		"first pass":            good && byModel,
 		"escaped":               byModel && p.OwnVerdict() == inspection.Fail,

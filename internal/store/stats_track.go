@@ -30,7 +30,7 @@ type partChange struct{ before, after partCount }
 func (p *partRow) count() partCount {
 	return partCount{
 		statsScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot},
-		stats.CountPart(&p.Part, p.overruled),
+		stats.CountPart(&p.Run, p.overruled),
 	}
 }
 

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
-func selectSuspects(where string, args ...any) Query[inspection.SuspectRange] {
-	return SelectRows(func(r *inspection.SuspectRange) []Column {
+func selectSuspects(where string, args ...any) Query[trace.SuspectRange] {
+	return SelectRows(func(r *trace.SuspectRange) []Column {
 		return []Column{
 			{"id", &r.ID},
 			{"line", &r.Line},
@@ -30,7 +31,7 @@ func selectSuspects(where string, args ...any) Query[inspection.SuspectRange] {
 // openSuspectsQuery selects the ranges that await an engineer.
 var openSuspectsQuery = selectSuspects("freed = 0 AND containment = ''")
 
-func (t *Tx) insertSuspects(r inspection.SuspectRange) error {
+func (t *Tx) insertSuspects(r trace.SuspectRange) error {
 	t.checks.changed = true
 	return t.InsertIfNew("suspect_ranges", []Column{
 		{"id", string(r.ID)},
@@ -46,14 +47,14 @@ func (t *Tx) insertSuspects(r inspection.SuspectRange) error {
 }
 
 // addSuspects records the runs before a stop as suspect, if a wrong run has begun it.
-func (t *Tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
+func (t *Tx) addSuspects(c *checkState, wrong trace.CheckMark) error {
 	if wrong.Kind != inspection.ChallengeWrong {
 		return nil
 	}
 	// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
 	const lastGood = "kind = 'good' AND latest <= $3 ORDER BY latest DESC LIMIT 1"
-	var good, own inspection.CheckMark
-	var states []inspection.ChallengeState
+	var good, own trace.CheckMark
+	var states []trace.ChallengeState
 	err := readBatch{
 		selectChallengeStates("WHERE line = $1 AND station = $2", c.Line, c.Station).allInto(&states),
 		selectMarks(lastGood, c.Line, c.Station, int64(wrong.Latest)).firstInto(&good),
@@ -69,20 +70,20 @@ func (t *Tx) addSuspects(c *checkState, wrong inspection.CheckMark) error {
 	if err != nil || from.Taken >= wrong.Stop.From {
 		return err
 	}
-	return t.insertSuspects(inspection.SuspectRange{
+	return t.insertSuspects(trace.SuspectRange{
 		ID:      wrong.Run,
 		Line:    c.Line,
 		Station: c.Station,
 		Recipe:  c.Recipe,
 		Failure: wrong.Detail,
-		Taken:   inspection.Stop{From: from.Taken, Until: wrong.Stop.From},
+		Taken:   trace.Stop{From: from.Taken, Until: wrong.Stop.From},
 		From:    from.Received,
 		To:      cmp.Or(c.Marks.EndOf(wrong).Start.Received, t.w.wall().UTC().Truncate(time.Microsecond)),
 	})
 }
 
 // narrowSuspects fits the ranges to a good check or a waiver that was recorded after them.
-func (t *Tx) narrowSuspects(c *checkState, m inspection.CheckMark) error {
+func (t *Tx) narrowSuspects(c *checkState, m trace.CheckMark) error {
 	const ofRecipe = " WHERE line = $1 AND station = $2 AND recipe = $3 AND "
 	const end = "UPDATE suspect_ranges SET received_to = $4" + ofRecipe + "until < $5 AND received_to > $4"
 	const begin = "UPDATE suspect_ranges SET received_from = $4, since = $5" + ofRecipe + "since < $5 AND until > $6"
@@ -144,19 +145,19 @@ func (s *Store) hasSuspectRun(ctx context.Context, q Querier, p *partRow) (bool,
 	from := d.Indexed("parts p", "parts_serial") + hasStationSerial + " AND " + rowByRow(inRange) + " LIMIT $4"
 	runs, err := selectParts(from, p.Serial, p.Line, p.Station, maxStandingPerProduct).All(ctx, q)
 	samePart := s.w.rules.Load().Findings.SamePart
-	return slices.ContainsFunc(runs, func(r *partRow) bool { return samePart(&p.Part, &r.Part) }), err
+	return slices.ContainsFunc(runs, func(r *partRow) bool { return samePart(&p.Run, &r.Run) }), err
 }
 
 // hasOpenSuspects reports whether a frame's station has a range that awaits an engineer. It does no I/O.
 func (s *Store) hasOpenSuspects(key inspection.FrameKey) bool {
-	return slices.ContainsFunc(s.w.challenges.Load().suspects, func(r inspection.SuspectRange) bool {
+	return slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
 		return r.Line == key.Line && r.Station == key.Station
 	})
 }
 
 // isSuspect reports whether a run itself is in a range that awaits an engineer. It does no I/O.
 func (s *Store) isSuspect(p *partRow) bool {
-	return !p.Master && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r inspection.SuspectRange) bool {
+	return !p.Master && slices.ContainsFunc(s.w.challenges.Load().suspects, func(r trace.SuspectRange) bool {
 		return r.Line == p.Line && r.Station == p.Station && (r.Includes(p.Order.Start) || r.Includes(p.Order.Latest))
 	})
 }
@@ -172,7 +173,7 @@ func (t *Tx) AssignSuspects(c ContainmentSearch, undone bool) error {
 	if len(c.Replays) > 0 || len(scope.Recipes) > 0 || scope.Lot != "" {
 		return nil
 	}
-	stations := inspection.ChallengeQuery{Line: scope.Line, Station: scope.Station, Lines: scope.Lines}
+	stations := trace.ChallengeQuery{Line: scope.Line, Station: scope.Station, Lines: scope.Lines}
 	open, err := openSuspectsQuery.All(t.ctx, t)
 	for _, r := range open {
 		if stations.Matches(r.Line, r.Station) && !scope.From.After(r.From) && !scope.To.Before(r.To) {
@@ -186,7 +187,7 @@ func (t *Tx) AssignSuspects(c ContainmentSearch, undone bool) error {
 // hold, and frees no other range. A repeat changes nothing.
 //
 // Errors: ErrInvalid, and ErrNotFound if the station has no such range.
-func (s *Store) FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) error {
+func (s *Store) FreeSuspects(ctx context.Context, w trace.SuspectWaiver) error {
 	if err := w.Validate(); err != nil {
 		return err
 	}

@@ -7,25 +7,26 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-func waiverOf(r inspection.SuspectRange) inspection.SuspectWaiver {
-	w := inspection.ChallengeWaiver{Line: r.Line, Station: r.Station, By: "ana", Reason: "dust"}
-	return inspection.SuspectWaiver{ChallengeWaiver: w, ID: r.ID}
+func waiverOf(r trace.SuspectRange) trace.SuspectWaiver {
+	w := trace.ChallengeWaiver{Line: r.Line, Station: r.Station, By: "ana", Reason: "dust"}
+	return trace.SuspectWaiver{ChallengeWaiver: w, ID: r.ID}
 }
 
-func (c *checkedStation) free(r inspection.SuspectRange) {
+func (c *checkedStation) free(r trace.SuspectRange) {
 	c.t.Helper()
 	noError(c.t, c.s.FreeSuspects(c.t.Context(), waiverOf(r)))
 }
 
-func (c *checkedStation) wantSuspects(ranges int) []inspection.SuspectRange {
+func (c *checkedStation) wantSuspects(ranges int) []trace.SuspectRange {
 	c.t.Helper()
-	got := c.want(inspection.PhaseGood, false).Suspects
+	got := c.want(trace.PhaseGood, false).Suspects
 	if len(got) != ranges {
 		c.t.Fatalf("got the suspect ranges %+v, want %d", got, ranges)
 	}
@@ -84,7 +85,7 @@ func onlyAFreeLetsSuspectsPass(c *checkedStation) {
 	c.goodCheck()
 	c.inspect("second", inspection.Pass, func(e *inspection.Entry) { e.Frame.Recipe = "plain" })
 	c.inspect("OK", inspection.Fail)
-	w := waiverOf(c.want(inspection.PhaseFailed, true).Suspects[0])
+	w := waiverOf(c.want(trace.PhaseFailed, true).Suspects[0])
 	noError(t, c.s.WaiveChallenges(t.Context(), w.ChallengeWaiver))
 	c.release("")
 	ranges := c.wantSuspects(2)
@@ -179,9 +180,9 @@ func TestIntegrationSuspectsAndFreesSurviveARestore(t *testing.T) {
 			a.commit(e)
 		}
 	}
-	await := func(atA int) (all []inspection.ChallengeStatus) {
+	await := func(atA int) (all []trace.ChallengeStatus) {
 		b.eventually("the suspect ranges", func() (err error) {
-			all, err = b.store.Challenges(t.Context(), inspection.ChallengeQuery{})
+			all, err = b.store.Challenges(t.Context(), trace.ChallengeQuery{})
 			if len(all) != 2 || len(all[0].Suspects) != atA || len(all[1].Suspects) != 1 {
 				return errors.Join(err, fmt.Errorf("got %+v", all))
 			}

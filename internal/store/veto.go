@@ -56,15 +56,15 @@ func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed boo
 		suspect := s.isSuspect(p) // also without a serial
 		if p.Replaced && p.Order.SecondProduct == nil {
 			var latest *partRow
-			latest, err = latestRunQuery(q.Dialect(), stationSerialOf(&p.Part)).First(ctx, q)
-			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Part, &latest.Part) {
+			latest, err = latestRunQuery(q.Dialect(), stationSerialOf(&p.Run)).First(ctx, q)
+			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Run, &latest.Run) {
 				p = latest
 			}
 		}
 		if suspecting && !suspect && err == nil {
 			suspect, err = s.hasSuspectRun(ctx, q, p)
 		}
-		facts.Run = &p.Part
+		facts.Run = &p.Run
 		facts.Suspect = interlock.ObjectsIf(suspect)
 		if !containing || err != nil {
 			return err

@@ -8,21 +8,21 @@ import (
 
 	pb "google.golang.org/protobuf/proto"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-var causes = map[inspection.DueCause]string{
-	inspection.DueFirst:      "no check yet",
-	inspection.DueInterval:   "by time",
-	inspection.DueChangeover: "after a changeover",
-	inspection.DueRelease:    "after a release",
-	inspection.DueRestore:    "after a restore",
-	inspection.DueMove:       "it has left a node that may know of a failed check",
+var causes = map[trace.DueCause]string{
+	trace.DueFirst:      "no check yet",
+	trace.DueInterval:   "by time",
+	trace.DueChangeover: "after a changeover",
+	trace.DueRelease:    "after a release",
+	trace.DueRestore:    "after a restore",
+	trace.DueMove:       "it has left a node that may know of a failed check",
 }
 
-func hasFailed(c *assayv1.Challenge) bool { return c.GetPhase() == string(inspection.PhaseFailed) }
+func hasFailed(c *assayv1.Challenge) bool { return c.GetPhase() == string(trace.PhaseFailed) }
 
 func printJSON[M pb.Message](a *cli.App, all []M) error {
 	for _, m := range all {
@@ -59,13 +59,13 @@ func printChallenges(a *cli.App, all []*assayv1.Challenge) error {
 
 func nextStep(c *assayv1.Challenge) string {
 	run := "run " + strings.Join(c.GetAwaited(), ", ")
-	cause := causes[inspection.DueCause(c.GetCause())]
-	switch phase := inspection.ChallengePhase(c.GetPhase()); {
-	case phase == inspection.PhaseGood && c.GetDueIn() != nil:
+	cause := causes[trace.DueCause(c.GetCause())]
+	switch phase := trace.ChallengePhase(c.GetPhase()); {
+	case phase == trace.PhaseGood && c.GetDueIn() != nil:
 		return fmt.Sprintf("due in %v", c.GetDueIn().AsDuration().Round(time.Second))
-	case phase == inspection.PhaseGood:
+	case phase == trace.PhaseGood:
 		return "-"
-	case phase == inspection.PhaseDue:
+	case phase == trace.PhaseDue:
 		return fmt.Sprintf("%s (%s; %v of grace left)", run, cause, c.GetGraceLeft().AsDuration().Round(time.Second))
 	case len(c.GetAwaited()) == 0:
 		return "the recipe has no challenge any more: put it back, or resume"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -34,21 +35,21 @@ func Ask(ctx context.Context, record Record, line, station, serial string) (inte
 }
 
 // DecidingRun returns the run on which the answer of Ask rests.
-func DecidingRun(ctx context.Context, record Record, line, station, serial string) (inspection.Part, error) {
+func DecidingRun(ctx context.Context, record Record, line, station, serial string) (trace.Run, error) {
 	d, err := Ask(ctx, record, line, station, serial)
 	if err != nil {
-		return inspection.Part{}, err
+		return trace.Run{}, err
 	}
 	return *d.Run(), nil
 }
 
 // Decide answers a question as if the record had only this run, which may be nil, and knew nothing else against it.
-func Decide(q interlock.Question, run *inspection.Part) interlock.Decision {
+func Decide(q interlock.Question, run *trace.Run) interlock.Decision {
 	d, _ := Over(oneRun{run}).Check(context.Background(), q) // none of these sources fails
 	return d
 }
 
-type oneRun struct{ run *inspection.Part }
+type oneRun struct{ run *trace.Run }
 
 func (r oneRun) InterlockFacts(context.Context, interlock.Question) (interlock.Facts, error) {
 	return interlock.Facts{

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 const (
@@ -155,7 +156,7 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 	since := s.seq.earliest(im).Add(-s.seq.suspectWindow())
 	from := since.Add(-s.seq.timeout)
 	s.mu.Unlock()
-	page, err := s.store.ListParts(ctx, inspection.PartQuery{
+	page, err := s.store.ListParts(ctx, trace.RunQuery{
 		Line:    s.name.Line,
 		Station: s.name.Station,
 		From:    from,

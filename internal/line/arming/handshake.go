@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Exchange is one request with its answer.
 type Exchange struct {
-	inspection.ArmState
+	trace.ArmState
 	Serial              string
 	Number              uint16
 	Made, Armed, Imaged time.Time // zero: not yet
@@ -29,7 +30,7 @@ func (s *Station) Exchanges(ctx context.Context, n int) (all []Exchange) {
 		handle := &Request{station: s, request: r}
 		p := handle.progress()
 		e := Exchange{
-			ArmState: handle.state(ctx, inspection.ArmState{}),
+			ArmState: handle.state(ctx, trace.ArmState{}),
 			Serial:   p.serial,
 			Number:   p.number,
 			Made:     p.created,

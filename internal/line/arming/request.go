@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -43,15 +44,15 @@ func (r *Request) Withdraw() {
 
 // States yields the current state and then each change, until ctx ends. While the store cannot be read, the part is
 // UNDETERMINED.
-func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
-	return func(yield func(inspection.ArmState) bool) {
+func (r *Request) States(ctx context.Context) iter.Seq[trace.ArmState] {
+	return func(yield func(trace.ArmState) bool) {
 		s := r.station
 		changed := make(chan struct{}, 1)
 		s.step(func(time.Time) { s.watchers[changed] = r.request })
 		defer s.step(func(time.Time) { delete(s.watchers, changed) })
 		recheck := time.NewTicker(recheckInterval)
 		defer recheck.Stop()
-		for last := (inspection.ArmState{}); ; {
+		for last := (trace.ArmState{}); ; {
 			state := r.state(ctx, last)
 			state.RunID = r.request.runID
 			state.Phase = max(state.Phase, last.Phase)
@@ -95,23 +96,23 @@ func (r *Request) progress() progress {
 	return p
 }
 
-func faultState(why string) inspection.ArmState {
-	return inspection.ArmState{
+func faultState(why string) trace.ArmState {
+	return trace.ArmState{
 		Phase: inspection.ArmDecided,
 		Fault: true,
 		Why:   why,
 	}
 }
 
-func (r *Request) state(ctx context.Context, last inspection.ArmState) inspection.ArmState {
+func (r *Request) state(ctx context.Context, last trace.ArmState) trace.ArmState {
 	s, p := r.station, r.progress()
 	switch {
 	case p.phase < inspection.ArmInspecting:
-		return inspection.ArmState{Phase: p.phase}
+		return trace.ArmState{Phase: p.phase}
 	case p.unrecorded, p.setup && p.fault != "":
 		return faultState(p.fault)
 	case p.setup:
-		return inspection.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal}
+		return trace.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal}
 	}
 	question := interlock.Question{Line: s.name.Line, Station: s.name.Station, RunID: p.runID, Serial: p.serial}
 	answer, err := s.check(ctx, question)
@@ -119,7 +120,7 @@ func (r *Request) state(ctx context.Context, last inspection.ArmState) inspectio
 		return faultState(fault)
 	}
 	if err != nil {
-		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
+		return trace.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
 	if run := answer.Run(); p.fault == "" && (run == nil || !run.Complete || run.Frames() < p.frames) {
 		return r.incompleteState(p)
@@ -128,13 +129,13 @@ func (r *Request) state(ctx context.Context, last inspection.ArmState) inspectio
 }
 
 // incompleteState returns the state of a request whose frames are not all in its part.
-func (r *Request) incompleteState(p progress) inspection.ArmState {
+func (r *Request) incompleteState(p progress) trace.ArmState {
 	s := r.station
 	switch {
 	case p.armed.IsZero():
 		return faultState("this node does not know the request, and its part is not complete: inspect the part again")
 	case p.inFlight || p.recent:
-		return inspection.ArmState{Phase: inspection.ArmInspecting}
+		return trace.ArmState{Phase: inspection.ArmInspecting}
 	}
 	const why = "an image was not recorded, or repeats an earlier one of this serial: check assay status and the camera"
 	s.step(func(now time.Time) { s.seq.fail(r.request, why, now) })
@@ -146,10 +147,10 @@ func (s *Station) decidedState(
 	ctx context.Context,
 	p progress,
 	answer interlock.Decision,
-	last inspection.ArmState,
-) inspection.ArmState {
-	part := cmp.Or(answer.Run(), &inspection.Part{}) // a fault may still be in a journal
-	state := inspection.ArmState{
+	last trace.ArmState,
+) trace.ArmState {
+	part := cmp.Or(answer.Run(), &trace.Run{}) // a fault may still be in a journal
+	state := trace.ArmState{
 		Phase:   inspection.ArmDecided,
 		OK:      answer.Allowed(),
 		Verdict: part.Verdict,
@@ -161,7 +162,7 @@ func (s *Station) decidedState(
 		state.Fault = last.Fault
 		state.Findings = last.Findings
 	} else if err := s.readEvidence(ctx, &state); err != nil {
-		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
+		return trace.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
 	if !answer.Allowed() {
 		state.Why = cmp.Or(p.fault, answer.Why())
@@ -173,7 +174,7 @@ func (s *Station) decidedState(
 }
 
 // readEvidence sets Defects, Fault and Findings. Frames that are PASS are read only for their codes and values.
-func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) error {
+func (s *Station) readEvidence(ctx context.Context, state *trace.ArmState) error {
 	recipe := s.recipes(ctx, state.Part.Recipe, state.Part.RecipeRevision)
 	for _, view := range state.Part.Views {
 		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsIdentity() && !recipe.HasValues() {
@@ -190,7 +191,7 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 	return nil
 }
 
-func (s *Station) addEvidence(ctx context.Context, state *inspection.ArmState, result *inspection.Result) {
+func (s *Station) addEvidence(ctx context.Context, state *trace.ArmState, result *inspection.Result) {
 	state.Findings.AddValues(result)
 	passed := result.Effective.Verdict == inspection.Pass
 	for _, j := range result.Judgements {

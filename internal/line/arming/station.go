@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -191,7 +192,7 @@ func (s *Station) pendingFor(serial string) interlock.Pending {
 	if r := s.find(func(r *request) bool { return r.serial == serial && !r.setup }); r != nil {
 		newest = new(*r)
 	}
-	return func(run *inspection.Part) interlock.Fact {
+	return func(run *trace.Run) interlock.Fact {
 		faulted := slices.ContainsFunc(pending, func(e inspection.Entry) bool {
 			// The serial may have been bound later.
 			return e.Drop != nil && (e.Drop.Serial == serial || e.Drop.RunID == run.RunID)
@@ -202,7 +203,7 @@ func (s *Station) pendingFor(serial string) interlock.Pending {
 
 // covers reports whether a run contains all images of a request, or started after the request was closed. Checking the
 // frames in flight is not enough: the node may have refused an image, or its stream may have ended.
-func (s *Station) covers(p *inspection.Part, r *request) bool {
+func (s *Station) covers(p *trace.Run, r *request) bool {
 	if p.RunID == r.runID {
 		return p.Frames() >= r.frames
 	}
@@ -355,9 +356,9 @@ func (s *Station) timerLoop(ctx context.Context) {
 
 // watchParts wakes the watchers of parts that change. After an error they rely on their own rechecks, and report it.
 func (s *Station) watchParts(ctx context.Context) {
-	q := inspection.PartQuery{Line: s.name.Line, Station: s.name.Station}
+	q := trace.RunQuery{Line: s.name.Line, Station: s.name.Station}
 	for after := ""; ctx.Err() == nil; {
-		page, err := s.store.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: time.Minute}, q)
+		page, err := s.store.PartsAfter(ctx, trace.RunChanges{After: after, Wait: time.Minute}, q)
 		s.step(func(time.Time) {
 			for _, p := range page.Parts {
 				s.wake(p.RunID)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/line/arming"
@@ -32,20 +33,20 @@ func onLine(t *testing.T, test func(l line)) {
 }
 
 // watch returns a function that gives the latest state. No virtual time passes in it, so only events can update it.
-func (l line) watch(r *arming.Request) func() inspection.ArmState {
-	var last atomic.Pointer[inspection.ArmState]
+func (l line) watch(r *arming.Request) func() trace.ArmState {
+	var last atomic.Pointer[trace.ArmState]
 	go func() {
 		for s := range r.States(l.t.Context()) {
 			last.Store(&s)
 		}
 	}()
-	return func() inspection.ArmState {
+	return func() trace.ArmState {
 		synctest.Wait()
 		return *last.Load()
 	}
 }
 
-func (l line) arm(serial string) func() inspection.ArmState {
+func (l line) arm(serial string) func() trace.ArmState {
 	time.Sleep(10 * time.Millisecond)
 	r, err := l.Station.Arm(inspection.ArmRequest{Serial: serial})
 	l.must(err)
@@ -60,7 +61,7 @@ func (l line) must(err error) {
 	}
 }
 
-func (l line) want(s inspection.ArmState, v inspection.Verdict) {
+func (l line) want(s trace.ArmState, v inspection.Verdict) {
 	l.t.Helper()
 	if s.Phase != inspection.ArmDecided || s.Verdict != v || s.OK != (v == pass) {
 		l.t.Fatalf("got %+v, want %v", s, v)
@@ -383,7 +384,7 @@ func TestRequestLeftOpenByCrashYieldsToNextInspection(t *testing.T) {
 		_, err := l.CloseParts(l.t.Context())
 		l.must(err)
 		l.want(again(), pass)
-		page, err := l.ListParts(l.t.Context(), inspection.PartQuery{Serial: "A"})
+		page, err := l.ListParts(l.t.Context(), trace.RunQuery{Serial: "A"})
 		if l.must(err); len(page.Parts) != 2 || !l.mayPass("A") {
 			l.t.Errorf("A has %d runs and passes: %t; want one run for each request, and a pass",
 				len(page.Parts), l.mayPass("A"))
@@ -458,7 +459,7 @@ func TestOnlyAnExposureAfterTheNextRequestIsAFault(t *testing.T) {
 
 func TestRequestIsNotDisplacedWhileItIsBeingRecorded(t *testing.T) {
 	onLine(t, func(l line) {
-		var states []func() inspection.ArmState
+		var states []func() trace.ArmState
 		for _, serial := range []string{"A", "B"} {
 			r, err := l.Station.Arm(inspection.ArmRequest{Serial: serial})
 			l.must(err)

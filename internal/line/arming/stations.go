@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -41,8 +42,8 @@ type Recipes func(ctx context.Context, name string, revision int) *inspection.Re
 
 // Store reads parts and results; see package store.
 type Store interface {
-	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
-	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
+	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
 	IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	CaptureTime(c inspection.Capture) inspection.CaptureTime

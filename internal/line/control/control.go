@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/proto"
@@ -112,7 +113,7 @@ func (r *Router) station(line, name string) (*arming.Station, error) {
 		inspection.ErrRefused, line+"/"+name)
 }
 
-func fromState(state inspection.ArmState) *assayv1.ArmResponse {
+func fromState(state trace.ArmState) *assayv1.ArmResponse {
 	m := &assayv1.ArmResponse{
 		RunId:    state.RunID,
 		Phase:    assayv1.ArmPhase(state.Phase),

@@ -7,9 +7,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
-var passed = inspection.ArmState{Phase: inspection.ArmDecided, OK: true, Verdict: inspection.Pass}
+var passed = trace.ArmState{Phase: inspection.ArmDecided, OK: true, Verdict: inspection.Pass}
 
 func block(serial string, number uint16) []uint16 {
 	values := make([]uint16, HoldingRequest, HoldingCount)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/line/arming"
 )
 
@@ -373,7 +374,7 @@ func (b *belt) applyOperatorAction(c cycle) {
 	switch c.Action {
 	case repair, failedRepair:
 		if slices.ContainsFunc(p.sides[:], oracleSide.needsRepair) {
-			_, err := b.node.store.Repair(ctx, inspection.Repair{Serial: p.serial, ID: rand.Text(), By: "Li"})
+			_, err := b.node.store.Repair(ctx, trace.Repair{Serial: p.serial, ID: rand.Text(), By: "Li"})
 			must(b.t, err)
 			p.noteRepair(c.Action == repair)
 			b.logf("%s: %s", p.serial, c.Action)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // Slots is the number of result slots. Request n is answered in slot n mod Slots.
@@ -30,7 +31,7 @@ type partRequest struct {
 	made          time.Time
 	protocolError string // the PLC's mistake; if set, the slot never shows OK
 	armed         bool
-	state         inspection.ArmState
+	state         trace.ArmState
 
 	warning string // about the serial's format; it does not reject the part
 }
@@ -96,7 +97,7 @@ func (t *slotTable) add(p *partRequest) {
 
 func (t *slotTable) replace(slot int, p *partRequest) {
 	if old := t.slots[slot]; old != nil { // if it has no verdict, it counts as NG
-		t.update(old, inspection.ArmState{Phase: inspection.ArmDecided}, false)
+		t.update(old, trace.ArmState{Phase: inspection.ArmDecided}, false)
 	}
 	t.slots[slot] = p
 }
@@ -123,7 +124,7 @@ func (t *slotTable) bySerial(serial string) (newest *partRequest) {
 func (t *slotTable) holds(p *partRequest) bool { return t.slots[p.number%Slots] == p }
 
 // update takes the new state of a request. armed says whether the station is or was armed for it.
-func (t *slotTable) update(p *partRequest, state inspection.ArmState, armed bool) {
+func (t *slotTable) update(p *partRequest, state trace.ArmState, armed bool) {
 	if !t.holds(p) {
 		return
 	}
@@ -132,7 +133,7 @@ func (t *slotTable) update(p *partRequest, state inspection.ArmState, armed bool
 		t.armed = p
 	}
 	if p.protocolError != "" {
-		state = inspection.ArmState{Phase: state.Phase, Why: p.protocolError}
+		state = trace.ArmState{Phase: state.Phase, Why: p.protocolError}
 	}
 	state.RunID = p.state.RunID
 	if state.Phase == inspection.ArmDecided && p.state.Phase != inspection.ArmDecided {
@@ -154,7 +155,7 @@ func numberOf(p *partRequest) uint16 {
 
 // shown returns a request's state as every interface shows it. Setup mode revokes an OK at once, whereas the request
 // follows only at its next recheck.
-func (p *partRequest) shown(setup bool) inspection.ArmState {
+func (p *partRequest) shown(setup bool) trace.ArmState {
 	s := p.state
 	if setup && s.OK {
 		s.OK = false
@@ -164,7 +165,7 @@ func (p *partRequest) shown(setup bool) inspection.ArmState {
 	return s
 }
 
-func flags(s inspection.ArmState) uint16 {
+func flags(s trace.ArmState) uint16 {
 	switch {
 	case s.Phase != inspection.ArmDecided:
 		return 0

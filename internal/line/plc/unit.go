@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/line/arming"
 )
 
@@ -219,7 +220,7 @@ func (u *unit) submit(p *partRequest) (*arming.Request, error) {
 // arm submits a request and keeps its slot current. It is called under mu.
 func (u *unit) arm(p *partRequest) {
 	request, err := u.submit(p)
-	undetermined := inspection.ArmState{Phase: inspection.ArmDecided, Why: "this node no longer holds the station"}
+	undetermined := trace.ArmState{Phase: inspection.ArmDecided, Why: "this node no longer holds the station"}
 	if err != nil {
 		p.protocolError = err.Error()
 		u.registers.update(p, undetermined, false)
@@ -228,7 +229,7 @@ func (u *unit) arm(p *partRequest) {
 	p.state.RunID = request.RunID()
 	ctx, stop := u.term.Bind(u.server.ctx)
 	u.requests[p] = watchedRequest{request, stop}
-	update := func(state inspection.ArmState) {
+	update := func(state trace.ArmState) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.registers.update(p, state, request.Armed())

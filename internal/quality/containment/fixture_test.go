@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/quality/replay"
@@ -269,7 +270,7 @@ func (p *plant) wantListed(id string, kind Kind, want ...string) {
 // events returns the last message of each serial after a cursor, and the next cursor.
 func (p *plant) events(after uint64) (map[string]inspection.Verdict, uint64) {
 	p.t.Helper()
-	parts, next, err := p.store.Events(p.t.Context(), after, 0, inspection.PartQuery{})
+	parts, next, err := p.store.Events(p.t.Context(), after, 0, trace.RunQuery{})
 	p.must(err)
 	last := map[string]inspection.Verdict{}
 	for _, part := range parts {

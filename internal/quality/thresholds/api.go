@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
@@ -34,7 +35,7 @@ func (s handlers) GetScores(
 	if err := inspection.ValidName("recipe", r.GetRecipe()); err != nil {
 		return nil, err
 	}
-	q := inspection.PartQuery{
+	q := trace.RunQuery{
 		Recipe: r.GetRecipe(),
 		Limit:  int(r.GetLast()),
 		Lines:  access.Caller(ctx).Lines,

@@ -3,6 +3,7 @@ package thresholds
 import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -19,7 +20,7 @@ func (r *rescorer) rated(class string, frames []frame) (all []ratedFrame) {
 		}
 		one := ratedFrame{LineFrame: f.onLine}
 		if one.Truth == inspection.TruthDefective {
-			one.scored = new(r.sample(class, inspection.Part{}, one.Truth, frames[i:i+1]).ScoredPart)
+			one.scored = new(r.sample(class, trace.Run{}, one.Truth, frames[i:i+1]).ScoredPart)
 		}
 		all = append(all, one)
 	}

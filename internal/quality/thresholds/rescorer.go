@@ -7,6 +7,7 @@ import (
 	"github.com/assay-vision/assay/inference/tools/model"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -228,7 +229,7 @@ type sample struct {
 	weakest float64 // the lowest score of a confirmed defect, or else DefectScore
 }
 
-func (r *rescorer) sample(class string, p inspection.Part, found inspection.Truth, frames []frame) sample {
+func (r *rescorer) sample(class string, p trace.Run, found inspection.Truth, frames []frame) sample {
 	s := sample{
 		weakest: 1,
 		ScoredPart: inspection.ScoredPart{

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
@@ -68,7 +69,7 @@ func TestReportWarnsOfAConfirmedDefect(t *testing.T) {
 		l.add(l.judge(candidates{at(c.class, c.score, 0)}, c.decision))
 		l.model.Digest = "2" // an activation empties the chart, but not the warning
 		s := New(Deps{Catalog: l, Parts: l})
-		report := must(s.Scores(t.Context(), inspection.PartQuery{}, "a"))
+		report := must(s.Scores(t.Context(), trace.RunQuery{}, "a"))
 		d := report.Classes[0].WeakestConfirmed
 		warned := d != nil && !d.CalledBy(inspection.Thresholds{ReviewAt: c.reviewAt})
 		if warned != c.warned || warned && d.Score != c.score {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func must[T any](v T, err error) T {
@@ -59,11 +60,11 @@ func (l *fakeLine) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (in
 
 func (l *fakeLine) EachPart(
 	_ context.Context,
-	_ inspection.PartQuery,
-	visit func(inspection.Part, []inspection.Result) bool,
+	_ trace.RunQuery,
+	visit func(trace.Run, []inspection.Result) bool,
 ) error {
 	for _, frames := range slices.Backward(l.parts) {
-		if !visit(inspection.Part{Complete: true}, frames) {
+		if !visit(trace.Run{Complete: true}, frames) {
 			break
 		}
 	}
@@ -109,7 +110,7 @@ func (l *fakeLine) judge(found candidates, decisions ...inspection.Disposition) 
 func (l *fakeLine) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
 
 func (l *fakeLine) report(class string, last int) ScoreReport {
-	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), inspection.PartQuery{Limit: last}, class))
+	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), trace.RunQuery{Limit: last}, class))
 }
 
 var (
@@ -260,7 +261,7 @@ func TestProposalForATaughtModelFollowsTheReviewShare(t *testing.T) {
 		add(c.bad, bad)
 		add(c.undecided)
 		s := New(Deps{Parts: l, Catalog: l, IsTaught: func(inspection.ModelSelector) bool { return true }})
-		p := must(s.Scores(t.Context(), inspection.PartQuery{}, "a")).Classes[0].Proposal
+		p := must(s.Scores(t.Context(), trace.RunQuery{}, "a")).Classes[0].Proposal
 		if p == nil || p.ReviewAt != c.want {
 			t.Errorf("%s: got %+v, want review_at %g", c.what, p, c.want)
 		}

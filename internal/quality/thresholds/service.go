@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/models"
@@ -22,7 +23,7 @@ const (
 
 // Parts reads parts with their frames, the newest first, until visit returns false. store.Store implements it.
 type Parts interface {
-	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
+	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 	// DecidedResults returns the latest frames of a recipe that have an individual disposition and this effective
 	// verdict.
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
@@ -57,7 +58,7 @@ func New(deps Deps) *Service { return &Service{deps: deps} }
 // class is empty, for all. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrNotFound or ErrNotReady.
 func (s *Service) Scores(
 	ctx context.Context,
-	q inspection.PartQuery,
+	q trace.RunQuery,
 	class string,
 ) (out ScoreReport, err error) {
 	last := cmp.Or(q.Limit, defaultParts)
@@ -99,7 +100,7 @@ func (s *Service) Scores(
 	c.learned, c.err = s.learnedBy(active.Model)
 	rated := make([][]ratedFrame, len(names))
 	samples := make([][]sample, len(names))
-	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
+	err = s.deps.Parts.EachPart(ctx, q, func(p trace.Run, results []inspection.Result) bool {
 		if p.Master {
 			return true
 		}
@@ -154,7 +155,7 @@ type collector struct {
 }
 
 // frames returns nil for a part that is left out.
-func (c *collector) frames(ctx context.Context, p inspection.Part, results []inspection.Result) (frames []frame) {
+func (c *collector) frames(ctx context.Context, p trace.Run, results []inspection.Result) (frames []frame) {
 	unscored := func(r inspection.Result) bool { return truth.ScoredJudgementIndex(r) < 0 }
 	if !p.Complete || len(results) < p.Frames() || slices.ContainsFunc(results, unscored) {
 		c.report.NotJudged++

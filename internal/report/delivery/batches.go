@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // maxBatchAge is the longest time until a file is written for a lot that never pauses.
@@ -76,7 +76,7 @@ func (f *batchFeed) step(ctx context.Context, wait time.Duration) error {
 	return f.save(ctx)
 }
 
-func (f *batchFeed) add(p inspection.Part) {
+func (f *batchFeed) add(p trace.Run) {
 	hour := p.First.UTC().Truncate(time.Hour)
 	stem := hour.Format("2006-01-02T15Z")
 	byLot := f.files.Per == perLot && p.Lot != ""
@@ -151,7 +151,7 @@ func (f *batchFeed) writeRows(ctx context.Context, w io.Writer, events []uint64)
 		if next < events[0] {
 			return 0, errors.New("the database went back in time") // the lease ends, and the next one reads again
 		}
-		parts = slices.DeleteFunc(parts, func(p inspection.Part) bool {
+		parts = slices.DeleteFunc(parts, func(p trace.Run) bool {
 			_, found := slices.BinarySearch(events, p.Event)
 			return !found
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/delivery/cfx"
 )
@@ -75,7 +76,7 @@ func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 
 // sendPart sends a run, and makes sure that the last message about a serial is that of its latest run, which the
 // interlock uses too. CFX has no revisions: a factory system keeps the last message.
-func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
+func (s *cfxSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error {
 	if p.Serial == "" {
 		return s.checkAndSend(ctx, p)
 	}
@@ -106,7 +107,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) 
 var errNoDecision = errors.New("the interlock cannot answer for the part: check the database")
 
 // checkAndSend sends a run that the interlock does not find by a serial.
-func (s *cfxSink) checkAndSend(ctx context.Context, p inspection.Part) error {
+func (s *cfxSink) checkAndSend(ctx context.Context, p trace.Run) error {
 	d, err := s.check(ctx, interlock.AboutRun(p))
 	if err != nil {
 		return errNoDecision
@@ -115,7 +116,7 @@ func (s *cfxSink) checkAndSend(ctx context.Context, p inspection.Part) error {
 }
 
 // sendRun sends a run with the interlock's decision about that run.
-func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part, d interlock.Decision) error {
+func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision) error {
 	// These refusals end without an event. Refuse the part, so that it is retried as a dead letter until then.
 	refusal := d.Refusal()
 	withheld := slices.Contains([]interlock.Refusal{

@@ -17,6 +17,7 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
 	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
@@ -185,7 +186,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	o, stop = run(t, s, d)
 	record(t, s, "new", inspection.Undetermined)
 	readCFX(t, queue, `"new","OverallResult":"Error"`)
-	must(t, s.FreeParts(t.Context(), inspection.RestoreWaiver{Serials: []string{"freed"}, By: "admin", Reason: "test"}))
+	must(t, s.FreeParts(t.Context(), trace.RestoreWaiver{Serials: []string{"freed"}, By: "admin", Reason: "test"}))
 	readCFX(t, queue, `"freed","OverallResult":"Passed"`)
 	commit(t, s, entry(inspection.Frame{Serial: "again", RunID: "2"}, inspection.Fail))
 	readCFX(t, queue, `"again"`)

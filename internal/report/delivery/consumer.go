@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 const (
@@ -157,8 +158,8 @@ func (c *consumer) nextParts(
 	ctx context.Context,
 	cursor uint64,
 	wait time.Duration,
-) ([]inspection.Part, uint64, error) {
-	return readUntilRewind(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
+) ([]trace.Run, uint64, error) {
+	return readUntilRewind(ctx, c, cursor, func(ctx context.Context) ([]trace.Run, uint64, error) {
 		return c.store.Events(ctx, cursor, wait, c.pageQuery())
 	})
 }
@@ -236,7 +237,7 @@ func (c *consumer) recordSuccess(events int) {
 }
 
 // send delivers one part through the receiver's partSender.
-func (c *consumer) send(ctx context.Context, p inspection.Part, l chainLink) error {
+func (c *consumer) send(ctx context.Context, p trace.Run, l chainLink) error {
 	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, p, l) })
 	if err == nil {
 		c.recordSuccess(1)

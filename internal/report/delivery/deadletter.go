@@ -8,12 +8,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // retryInterval is the pause after a page of dead letters of which none was accepted, in units of Subscription.Pause.
 const retryInterval = 30
 
-func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why error) error {
+func (c *consumer) addDeadLetter(ctx context.Context, p trace.Run, why error) error {
 	if c.state().FailingSince.IsZero() { // an outage is logged once
 		c.log.Warn("a part was not delivered: it is set aside and tried again",
 			"part", p.ID, "serial", p.Serial, "error", why)
@@ -43,7 +44,7 @@ func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done 
 func (c *consumer) reloadPart(
 	ctx context.Context,
 	id inspection.ResultID,
-) (p inspection.Part, obsolete bool, err error) {
+) (p trace.Run, obsolete bool, err error) {
 	p, err = c.store.Part(ctx, id)
 	if errors.Is(err, inspection.ErrNotFound) {
 		return p, true, nil

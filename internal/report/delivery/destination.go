@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
@@ -26,10 +27,10 @@ type Destination interface {
 
 // Subscription is what all destinations have in common.
 type Subscription struct {
-	Name   string               // identifies the saved cursor; unique among all destinations
-	Filter inspection.PartQuery // only Line and Station apply to alarms
-	Alarms bool                 // also send alarms, with a cursor of their own
-	Pause  time.Duration        // before the second try, and the unit of all later pauses; 0 means 1 s
+	Name   string         // identifies the saved cursor; unique among all destinations
+	Filter trace.RunQuery // only Line and Station apply to alarms
+	Alarms bool           // also send alarms, with a cursor of their own
+	Pause  time.Duration  // before the second try, and the unit of all later pauses; 0 means 1 s
 	// Version must change whenever anything else of the destination does. See Outbox.Configure.
 	Version string
 }
@@ -52,14 +53,14 @@ func (s Subscription) backoff(failures int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-func (s Subscription) pageQuery() inspection.PartQuery {
+func (s Subscription) pageQuery() trace.RunQuery {
 	q := s.Filter
 	q.Limit = pageSize
 	return q
 }
 
 // partJSON returns the body of a part's message.
-func partJSON(ctx context.Context, details partdetails.Reader, p inspection.Part) ([]byte, error) {
+func partJSON(ctx context.Context, details partdetails.Reader, p trace.Run) ([]byte, error) {
 	messages, err := details.Messages(ctx, p)
 	if err != nil {
 		return nil, err
@@ -94,5 +95,5 @@ type sink interface {
 
 // partSender delivers one part. nil means that the receiver has acknowledged it.
 type partSender interface {
-	sendPart(context.Context, inspection.Part, chainLink) error
+	sendPart(context.Context, trace.Run, chainLink) error
 }

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func FuzzNames(f *testing.F) {
@@ -78,7 +79,7 @@ func TestBatchIsDueWhenIdleOrOld(t *testing.T) {
 		f := (&fileSink{Files: Files{Per: perLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batchFeed)
 		start := time.Now()
 		for hour := range 12 {
-			f.add(inspection.Part{Lot: "L", Event: uint64(hour + 1)})
+			f.add(trace.Run{Lot: "L", Event: uint64(hour + 1)})
 			if got, want := f.open["L"].due.Sub(start), time.Duration(min(hour+2, 12))*time.Hour; got != want {
 				t.Errorf("hour %d: due after %v, want %v", hour, got, want)
 			}

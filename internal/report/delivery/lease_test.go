@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -55,10 +56,10 @@ func TestIntegrationConsumerFailsOverToAnotherNode(t *testing.T) {
 	b := openShared(t, db, "b")
 	viaA := newMES(t)
 	viaB := newMES(t)
-	startOutbox(t, a, viaA, inspection.PartQuery{})
+	startOutbox(t, a, viaA, trace.RunQuery{})
 	record(t, b, "1", inspection.Pass)
 	viaA.waitForAttempts("1", 1)
-	standby, _ := startOutbox(t, b, viaB, inspection.PartQuery{})
+	standby, _ := startOutbox(t, b, viaB, trace.RunQuery{})
 	record(t, b, "2", inspection.Fail)
 	waitForAcks(t, standby)
 	viaB.waitForExactly()
@@ -79,7 +80,7 @@ func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	if err != nil || !lease.Held {
 		t.Fatalf("got %+v, %v; want the lease", lease, err)
 	}
-	startOutbox(t, b, m, inspection.PartQuery{})
+	startOutbox(t, b, m, trace.RunQuery{})
 	record(t, b, "1", inspection.Fail)
 	m.waitForAttempts("1", 1)
 	if err := a.RenewConsumer(t.Context(), at, &lease, time.Second); !errors.Is(err, inspection.ErrStale) {
@@ -92,7 +93,7 @@ func TestIntegrationConsumerSkipsNoPartAfterDatabaseRestore(t *testing.T) {
 	server, db := pgtest.Server(t)
 	a := openShared(t, db, "a")
 	m := newMES(t)
-	startOutbox(t, a, m, inspection.PartQuery{})
+	startOutbox(t, a, m, trace.RunQuery{})
 	record(t, a, "kept", inspection.Pass)
 	m.waitForAttempts("kept", 1)
 	backup := server.DataDir() + ".backup"

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
@@ -74,7 +75,7 @@ func (m MQTT) open(node Node, st Store) (receiver, error) {
 	nodeFields := fields{"{node}": node.Name}
 	at, err := m.endpoint("mqtt", "1883", "8883")
 	err = cmp.Or(err,
-		partFields(inspection.Part{}).check("topic", m.Topic),
+		partFields(trace.Run{}).check("topic", m.Topic),
 		alarmFields(inspection.Alarm{}).check("alarm_topic", m.AlarmTopic),
 		fields{"{node}": ""}.check("status_topic", m.StatusTopic),
 	)
@@ -106,7 +107,7 @@ type mqttSink struct {
 
 func (*mqttSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
 
-func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
+func (s *mqttSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error {
 	part, err := partJSON(ctx, s.details, p)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
 	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
@@ -104,7 +105,7 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	if m := expectChained(t, got, first, "B"); m.Verdict != "VERDICT_FAIL" {
 		t.Errorf("got %+v, want the current verdict", m)
 	}
-	page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: first.Cursor}, d.Filter)
+	page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: first.Cursor}, d.Filter)
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("after the first cursor: got %+v, %v; want B", page, err)
 	}
@@ -158,7 +159,7 @@ func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	run(t, s, d)
 	record(t, s, "new", inspection.Pass)
 	expectChained(t, got, kept, "new")
-	_, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: lost.Cursor}, d.Filter)
+	_, err := s.PartsAfter(t.Context(), trace.RunChanges{After: lost.Cursor}, d.Filter)
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("closing the gap: got %v, want the restore named", err)
 	}

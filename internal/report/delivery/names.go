@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // maxStem bounds a file's name before its number, in bytes. Windows limits whole paths to 260 characters.
@@ -28,7 +29,7 @@ func stationFields(line, station string) fields {
 	return fields{"{line}": line, "{station}": station}
 }
 
-func partFields(p inspection.Part) fields {
+func partFields(p trace.Run) fields {
 	return fields{
 		"{line}":    p.Line,
 		"{station}": p.Station,

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -23,9 +24,9 @@ type Store interface {
 		ctx context.Context,
 		cursor uint64,
 		wait time.Duration,
-		q inspection.PartQuery,
-	) ([]inspection.Part, uint64, error)
-	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+		q trace.RunQuery,
+	) ([]trace.Run, uint64, error)
+	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
 	Consumer(ctx context.Context, name string) (Consumer, error)
 	SaveConsumer(ctx context.Context, c Consumer) error
 	LeasesConsumers() bool

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/poll"
@@ -111,7 +112,7 @@ func startOutbox(
 	t *testing.T,
 	s delivery.SQLStore,
 	m *mes,
-	filter inspection.PartQuery,
+	filter trace.RunQuery,
 ) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	srv := httptest.NewServer(m)
@@ -189,7 +190,7 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
 	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
-	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
+	o, _ := startOutbox(t, s, m, trace.RunQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
 	d := waitForStatus(t, o, func(d delivery.Status) bool { return !d.FailingSince.IsZero() })
@@ -221,7 +222,7 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 func TestRedeliverySkipsNothingAndSurvivesRestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	o, stop := startOutbox(t, s, m, inspection.PartQuery{})
+	o, stop := startOutbox(t, s, m, trace.RunQuery{})
 	record(t, s, "A", inspection.Pass)
 	m.waitForExactly("A PASS")
 	waitForAcks(t, o)
@@ -233,7 +234,7 @@ func TestRedeliverySkipsNothingAndSurvivesRestart(t *testing.T) {
 	}
 	stop()
 	m.setAnswer(func(string) int { return http.StatusOK })
-	o, stop = startOutbox(t, s, m, inspection.PartQuery{})
+	o, stop = startOutbox(t, s, m, trace.RunQuery{})
 	m.waitForExactly("A PASS", "B PASS")
 	waitForAcks(t, o)
 	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
@@ -243,7 +244,7 @@ func TestRedeliverySkipsNothingAndSurvivesRestart(t *testing.T) {
 	}
 	stop()
 	m.setAnswer(func(string) int { return http.StatusOK })
-	startOutbox(t, s, m, inspection.PartQuery{})
+	startOutbox(t, s, m, trace.RunQuery{})
 	m.waitForExactly("A PASS", "B PASS", "A PASS", "B PASS", "C PASS")
 }
 
@@ -300,7 +301,7 @@ func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 func TestConsumerResumesAtItsCursor(t *testing.T) {
 	dir, m := t.TempDir(), newMES(t)
 	s := open(t, dir)
-	defects := inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}}
+	defects := trace.RunQuery{Verdicts: []inspection.Verdict{inspection.Fail}}
 	o, stop := startOutbox(t, s, m, defects)
 	record(t, s, "A", inspection.Fail)
 	record(t, s, "GOOD", inspection.Pass) // the filter leaves it out

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
 )
 
@@ -36,7 +37,7 @@ func refuseBad(status int) func(string) int {
 func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
+	o, _ := startOutbox(t, s, m, trace.RunQuery{})
 	record(t, s, "EARLIER", inspection.Pass)
 	waitForAcks(t, o)
 	m.setAnswer(func(string) int { return http.StatusBadRequest })
@@ -64,7 +65,7 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		s := open(t, t.TempDir())
 		m := newMES(t)
 		m.setAnswer(refuseBad(status))
-		o, stop := startOutbox(t, s, m, inspection.PartQuery{})
+		o, stop := startOutbox(t, s, m, trace.RunQuery{})
 		bad := record(t, s, "BAD", inspection.Pass)
 		waitForStatus(t, o, failing) // so far it may be the receiver
 		record(t, s, "C", inspection.Pass)
@@ -76,7 +77,7 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 		}
 		stop()
 		m.setAnswer(acceptAll)
-		o, _ = startOutbox(t, s, m, inspection.PartQuery{})
+		o, _ = startOutbox(t, s, m, trace.RunQuery{})
 		m.waitForExactly("C PASS", "BAD PASS")
 		waitForStatus(t, o, func(d delivery.Status) bool { return d.Refused == 0 })
 	}
@@ -90,7 +91,7 @@ func TestRefusedLotDoesNotHoldTheNext(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
 	m.setAnswer(refuseBad(http.StatusNotFound))
-	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
+	o, _ := startOutbox(t, s, m, trace.RunQuery{})
 	for i := range lot {
 		record(t, s, fmt.Sprint("BAD", i), inspection.Pass)
 	}

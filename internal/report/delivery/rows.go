@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -26,7 +27,7 @@ type cell struct {
 	value  any
 }
 
-func writePart(w io.Writer, format string, p inspection.Part, m *assayv1.Part, header bool) error {
+func writePart(w io.Writer, format string, p trace.Run, m *assayv1.Part, header bool) error {
 	if format == formatNDJSON {
 		return writeJSONLine(w, proto.PartJSON, m)
 	}
@@ -37,7 +38,7 @@ func writePart(w io.Writer, format string, p inspection.Part, m *assayv1.Part, h
 		{"station", p.Station},
 		{"serial", p.Serial},
 		{"verdict", p.Verdict},
-		{"run", p.Run},
+		{"run", p.Ordinal},
 		{"replaced", p.Replaced},
 		{"serial_in_doubt", p.SerialInDoubt},
 		{"complete", p.Complete},
@@ -51,16 +52,16 @@ func writePart(w io.Writer, format string, p inspection.Part, m *assayv1.Part, h
 		{"run_id", p.RunID},
 		{"first", timeCell(p.First)},
 		{"last", timeCell(p.Last)},
-		{"repaired_at", listCell(p.Repairs, func(r inspection.Repair) string {
+		{"repaired_at", listCell(p.Repairs, func(r trace.Repair) string {
 			return timeCell(r.At)
 		})},
-		{"repaired_by", listCell(p.Repairs, func(r inspection.Repair) string {
+		{"repaired_by", listCell(p.Repairs, func(r trace.Repair) string {
 			return r.By
 		})},
-		{"repair_code", listCell(p.Repairs, func(r inspection.Repair) string {
+		{"repair_code", listCell(p.Repairs, func(r trace.Repair) string {
 			return r.Code
 		})},
-		{"repair_note", listCell(p.Repairs, func(r inspection.Repair) string {
+		{"repair_note", listCell(p.Repairs, func(r trace.Repair) string {
 			return r.Note
 		})},
 		{"master", p.Master},

@@ -29,7 +29,7 @@ func (s SQLStore) AlarmEvents(
 // Consumer is a receiver of part events, such as a webhook. Only its cursor is stored; there is no queue.
 type Consumer struct {
 	Name         string
-	Cursor       uint64    // all events up to this one were handled; see inspection.Part.Event
+	Cursor       uint64    // all events up to this one were handled; see trace.Run.Event
 	Checkpoint   string    // what else it needs to resume at Cursor; a rewind clears it
 	FailingSince time.Time // zero: it is healthy
 	LastError    string

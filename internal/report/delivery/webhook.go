@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
@@ -98,7 +99,7 @@ func (s *webhookSink) run(ctx context.Context, _ func(error)) {
 	s.transport.CloseIdleConnections()
 }
 
-func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ chainLink) error {
+func (s *webhookSink) sendPart(ctx context.Context, p trace.Run, _ chainLink) error {
 	body, err := partJSON(ctx, s.details, p)
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 
 // message is a part that has still to be delivered.
 type message struct {
-	part           inspection.Part
+	part           trace.Run
 	event          uint64 // the consumer's cursor stays before it
 	due            time.Time
 	failures       int
@@ -109,7 +109,7 @@ func (w *windowFeed) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool {
+	i := slices.IndexFunc(newest.Parts, func(p trace.Run) bool {
 		return p.Event > w.read
 	})
 	if i >= 0 && w.send(ctx, newest.Parts[i], chainLink{}) == nil {

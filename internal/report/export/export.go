@@ -11,6 +11,7 @@ import (
 	"reflect"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 // Records reads the store. store.Store implements it.
 type Records interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
-	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
+	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
 }
 
 // Images opens the image of a result, on whichever node it is.
@@ -126,7 +127,7 @@ func (e *Exporter) eachPart(ctx context.Context, q inspection.Query, write func(
 		return err
 	}
 	var writeErr error
-	err = e.records.EachPart(ctx, parts, func(p inspection.Part, frames []inspection.Result) bool {
+	err = e.records.EachPart(ctx, parts, func(p trace.Run, frames []inspection.Result) bool {
 		writeErr = write(newPartRow(p, frames))
 		return writeErr == nil
 	})
@@ -134,7 +135,7 @@ func (e *Exporter) eachPart(ctx context.Context, q inspection.Query, write func(
 }
 
 // partQuery copies the fields of the same name. It refuses any other, so that no filter is ever ignored.
-func partQuery(q inspection.Query) (parts inspection.PartQuery, _ error) {
+func partQuery(q inspection.Query) (parts trace.RunQuery, _ error) {
 	for field, value := range reflect.ValueOf(q).Fields() {
 		if to := reflect.ValueOf(&parts).Elem().FieldByName(field.Name); to.IsValid() {
 			to.Set(value)

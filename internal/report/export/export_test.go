@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 func must[T any](v T, err error) T {
@@ -34,7 +35,7 @@ func (f pages) List(_ context.Context, q inspection.Query) (page inspection.Page
 	return page, err
 }
 
-func (pages) EachPart(context.Context, inspection.PartQuery, func(inspection.Part, []inspection.Result) bool) error {
+func (pages) EachPart(context.Context, trace.RunQuery, func(trace.Run, []inspection.Result) bool) error {
 	return nil
 }
 

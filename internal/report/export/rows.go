@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
@@ -40,10 +41,10 @@ type partRow struct {
 	DecidedAt time.Time `column:"decided_at"`
 }
 
-func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
+func newPartRow(p trace.Run, frames []inspection.Result) partRow {
 	row := partRow{
 		ID:       string(p.ID),
-		Run:      p.Run,
+		Run:      p.Ordinal,
 		Verdict:  p.Verdict.String(),
 		Decision: string(truth.OfPart(p, frames)),
 		Frames:   p.Frames(),

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -18,7 +19,7 @@ import (
 // Store reads frames and runs. Get and Part return ErrNotFound for what retention has deleted.
 type Store interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
-	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	// WithToolsOrDispositions returns those of the results that have a tool's output or a disposition.
 	WithToolsOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
 }
@@ -41,7 +42,7 @@ type Reader struct {
 
 // Messages returns the parts with their details, in the same order. It reads no frame that passed without tools and
 // without a decision. One query finds those for all parts, and a plain part needs none; see isPlain.
-func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assayv1.Part, error) {
+func (r Reader) Messages(ctx context.Context, parts ...trace.Run) ([]*assayv1.Part, error) {
 	var passed []inspection.ResultID
 	for _, p := range parts {
 		for _, view := range p.Views {
@@ -65,7 +66,7 @@ func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assa
 }
 
 // isPlain reports whether a part is one frame, unchanged since it was recorded, of a recipe without tools.
-func (r Reader) isPlain(p *inspection.Part) bool {
+func (r Reader) isPlain(p *trace.Run) bool {
 	if r.Recipe == nil || p.Frames() != 1 || p.Revision != uint64(p.Number) {
 		return false
 	}
@@ -75,7 +76,7 @@ func (r Reader) isPlain(p *inspection.Part) bool {
 
 func (r Reader) details(
 	ctx context.Context,
-	p *inspection.Part,
+	p *trace.Run,
 	notable map[inspection.ResultID]bool,
 ) (*assayv1.PartDetails, error) {
 	var c collector
@@ -85,7 +86,7 @@ func (r Reader) details(
 				return !notable[id]
 			})
 		}
-		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, p.Run) }); err != nil {
+		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, p.Ordinal) }); err != nil {
 			return nil, err
 		}
 	}
@@ -101,7 +102,7 @@ func (r Reader) details(
 }
 
 // addStanding adds the views of other runs that have a standing finding.
-func (r Reader) addStanding(ctx context.Context, c *collector, findings []inspection.StandingFinding) error {
+func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.StandingFinding) error {
 	views := map[inspection.ResultID][]string{}
 	var runs []inspection.ResultID // in the order of the findings, so that equal defects always have the same order
 	for _, f := range findings {
@@ -128,7 +129,7 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []inspec
 			if !slices.Contains(views[id], view.View) {
 				continue
 			}
-			if err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Run) }); err != nil {
+			if err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Ordinal) }); err != nil {
 				return err
 			}
 		}
@@ -140,7 +141,7 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []inspec
 func (r Reader) eachFrame(
 	ctx context.Context,
 	c *collector,
-	view inspection.ViewTally,
+	view trace.ViewTally,
 	visit func(*inspection.Result),
 ) error {
 	for _, id := range view.Results {
@@ -157,7 +158,7 @@ func (r Reader) eachFrame(
 }
 
 // lacksResults reports whether the store has left out some of the part's result ids.
-func lacksResults(p *inspection.Part) bool {
+func lacksResults(p *trace.Run) bool {
 	listed := 0
 	for _, view := range p.Views {
 		listed += len(view.Results)
@@ -166,7 +167,7 @@ func lacksResults(p *inspection.Part) bool {
 }
 
 // link opens the part's worst frame, in the list of its serial if it has one.
-func link(page string, p *inspection.Part, d *assayv1.PartDetails) string {
+func link(page string, p *trace.Run, d *assayv1.PartDetails) string {
 	id := string(p.ID)
 	if len(d.GetDefects()) > 0 {
 		id = d.GetDefects()[0].GetResultId()

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
@@ -158,7 +159,7 @@ func lastRequest(h *assayv1.Handshake) *assayv1.HandshakeRequest {
 }
 
 // strictestFrame returns the last frame that has the verdict of the part's strictest view, or nil.
-func (s handlers) strictestFrame(ctx context.Context, part *inspection.Part) (*assayv1.Result, error) {
+func (s handlers) strictestFrame(ctx context.Context, part *trace.Run) (*assayv1.Result, error) {
 	verdict := inspection.Pass
 	var ids []inspection.ResultID
 	for _, view := range part.Views {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -16,7 +17,7 @@ import (
 func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	type request = assayv1.HandshakeRequest
 	told := func(latestFirst ...*request) *assayv1.Handshake { return &assayv1.Handshake{Requests: latestFirst} }
-	good := &inspection.Part{Complete: true, Verdict: inspection.Pass}
+	good := &trace.Run{Complete: true, Verdict: inspection.Pass}
 	ok := &request{Decided: true, Ok: true}
 	noCamera := inspection.StationInfo{StationStatus: inspection.Station{}.Status()}
 	wentLive := inspection.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
@@ -25,7 +26,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	notReady.Modbus = &assayv1.ModbusLink{}
 	for name, c := range map[string]struct {
 		station inspection.StationInfo
-		part    *inspection.Part
+		part    *trace.Run
 		plc     *assayv1.Handshake
 		newest  *inspection.Effect // nil: PASS
 		want    string
@@ -37,8 +38,8 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
 		"a copy has failed":         {part: good, newest: &inspection.Effect{Verdict: inspection.Fail}, want: "VERDICT"},
 		"no part":                   {want: "NOT_INSPECTED"},
-		"a view is missing":         {part: &inspection.Part{Verdict: inspection.Pass}, want: "INCOMPLETE"},
-		"bad":                       {part: &inspection.Part{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
+		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},
+		"bad":                       {part: &trace.Run{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
 		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA", fault: true},
 		"stopped":                   {station: inspection.StationInfo{Stopped: true}, part: good, want: "STOPPED", fault: true},
 		"the next one has arrived":  {part: good, plc: told(&request{ImageAfter: durationpb.New(1)}, ok), want: "INCOMPLETE"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -50,7 +51,7 @@ func selectLotRevisions(d store.Dialect, line, lot string) store.Query[lotRevisi
 }
 
 // selectChecks also takes the last check before the frames and the first one after them: those vouch for them.
-func selectChecks(line string, r lotRevision) store.Query[inspection.ChallengeEvent] {
+func selectChecks(line string, r lotRevision) store.Query[trace.ChallengeEvent] {
 	const (
 		own      = "challenge_events WHERE line = $1 AND station = $2 AND recipe = $3"
 		outcomes = own + " AND kind IN ('good', 'wrong', 'resumed')"
@@ -78,7 +79,7 @@ func (s handlers) GetLot(ctx context.Context, r *assayv1.GetLotRequest) (*assayv
 		)
 	}
 	m := &assayv1.Lot{}
-	checks := map[int64]inspection.ChallengeEvent{}
+	checks := map[int64]trace.ChallengeEvent{}
 	for _, revision := range found {
 		m.Revisions = append(m.Revisions, &assayv1.LotRevision{
 			Station: revision.station,
@@ -97,7 +98,7 @@ func (s handlers) GetLot(ctx context.Context, r *assayv1.GetLotRequest) (*assayv
 		}
 	}
 	m.Checks = proto.FromChallengeEvents(
-		slices.SortedFunc(maps.Values(checks), func(a, b inspection.ChallengeEvent) int {
+		slices.SortedFunc(maps.Values(checks), func(a, b trace.ChallengeEvent) int {
 			return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Number, b.Number))
 		}),
 	)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
@@ -15,10 +16,10 @@ import (
 
 // Challenges keeps the stations' checks with master parts.
 type Challenges interface {
-	Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error)
-	ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error)
-	WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error
-	FreeSuspects(ctx context.Context, w inspection.SuspectWaiver) error
+	Challenges(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeStatus, error)
+	ChallengeEvents(ctx context.Context, q trace.ChallengeQuery) ([]trace.ChallengeEvent, error)
+	WaiveChallenges(ctx context.Context, w trace.ChallengeWaiver) error
+	FreeSuspects(ctx context.Context, w trace.SuspectWaiver) error
 }
 
 // ChallengeService serves the checks of the caller's lines.
@@ -33,8 +34,8 @@ func (s *ChallengeService) Register(server grpc.ServiceRegistrar, _ transport.Ro
 }
 
 // challengeQuery confines a request to the caller's lines.
-func challengeQuery(ctx context.Context, line, station string) inspection.ChallengeQuery {
-	return inspection.ChallengeQuery{
+func challengeQuery(ctx context.Context, line, station string) trace.ChallengeQuery {
+	return trace.ChallengeQuery{
 		Line:    inspection.CleanName(line),
 		Station: inspection.CleanName(station),
 		Lines:   access.Caller(ctx).Lines,
@@ -81,7 +82,7 @@ func (s *ChallengeService) ResumeStation(
 	ctx context.Context,
 	r *assayv1.ResumeStationRequest,
 ) (*assayv1.ResumeStationResponse, error) {
-	after, err := s.waive(ctx, r, func(ctx context.Context, w inspection.ChallengeWaiver) error {
+	after, err := s.waive(ctx, r, func(ctx context.Context, w trace.ChallengeWaiver) error {
 		w.ETags = r.GetEtags()
 		return s.Challenges.WaiveChallenges(ctx, w)
 	})
@@ -94,8 +95,8 @@ func (s *ChallengeService) FreeSuspects(
 	r *assayv1.FreeSuspectsRequest,
 ) (*assayv1.FreeSuspectsResponse, error) {
 	id := inspection.ResultID(r.GetId())
-	after, err := s.waive(ctx, r, func(ctx context.Context, w inspection.ChallengeWaiver) error {
-		return s.Challenges.FreeSuspects(ctx, inspection.SuspectWaiver{ChallengeWaiver: w, ID: id})
+	after, err := s.waive(ctx, r, func(ctx context.Context, w trace.ChallengeWaiver) error {
+		return s.Challenges.FreeSuspects(ctx, trace.SuspectWaiver{ChallengeWaiver: w, ID: id})
 	})
 	return &assayv1.FreeSuspectsResponse{Challenges: after}, err
 }
@@ -111,10 +112,10 @@ type waiverRequest interface {
 func (s *ChallengeService) waive(
 	ctx context.Context,
 	r waiverRequest,
-	record func(context.Context, inspection.ChallengeWaiver) error,
+	record func(context.Context, trace.ChallengeWaiver) error,
 ) ([]*assayv1.Challenge, error) {
 	q := challengeQuery(ctx, r.GetLine(), r.GetStation())
-	w := inspection.ChallengeWaiver{
+	w := trace.ChallengeWaiver{
 		Line:    q.Line,
 		Station: q.Station,
 		By:      AuthorName(ctx, r.GetBy()),

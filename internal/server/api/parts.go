@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -25,27 +26,27 @@ const maxLongPoll = time.Minute
 // Parts queries parts, and records late serials and dispositions.
 type Parts interface {
 	// Part returns the part that a frame belongs to, by the frame's result id, or ErrNotFound.
-	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	// ListParts returns a page. A cursor that is not of this query is ErrInvalid.
-	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
+	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
 	// PartsAfter returns the parts that changed after a cursor, in the order of their changes, and the cursor to resume
 	// from. It waits up to c.Wait for the first change.
-	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
+	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
 	// SetSerial sets the serial of a part that was measured without one. ErrNotFound, or ErrExists where it has another
 	// one.
-	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
+	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error)
 	// RecordPartDispositions applies Results.Dispose to each frame of a part.
 	DisposePart(
 		ctx context.Context,
 		id inspection.ResultID,
 		dispositions ...inspection.Disposition,
-	) (inspection.Part, error)
+	) (trace.Run, error)
 	// Repair records a repair on the given lines, or on all, and returns the runs that decide at the stations
 	// concerned. ErrInvalid, ErrNotFound for a serial without a run, or ErrExists if its id belongs to a different
 	// repair.
-	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
+	Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error)
 	// FreeParts records which parts count again after a restore.
-	FreeParts(ctx context.Context, w inspection.RestoreWaiver) error
+	FreeParts(ctx context.Context, w trace.RestoreWaiver) error
 }
 
 // maxDetailedParts bounds a page of parts with details, so that these fit into gRPC's default limit of 4 MiB.
@@ -54,7 +55,7 @@ const maxDetailedParts = 100
 // PartDetails makes the messages that consumers get.
 type PartDetails interface {
 	// Messages returns the parts with their details, in the same order.
-	Messages(ctx context.Context, parts ...inspection.Part) ([]*assayv1.Part, error)
+	Messages(ctx context.Context, parts ...trace.Run) ([]*assayv1.Part, error)
 }
 
 // RecipeRevisions finds the recipe that judged a part.
@@ -125,7 +126,7 @@ func (s *PartService) GetPart(ctx context.Context, r *assayv1.GetPartRequest) (*
 }
 
 // messages converts parts that the caller may see.
-func (s *PartService) messages(ctx context.Context, details bool, parts ...inspection.Part) ([]*assayv1.Part, error) {
+func (s *PartService) messages(ctx context.Context, details bool, parts ...trace.Run) ([]*assayv1.Part, error) {
 	if details && s.Details != nil {
 		return s.Details.Messages(ctx, parts...)
 	}
@@ -168,7 +169,7 @@ func (s *PartService) listPartChanges(
 	if r.GetDetails() {
 		q.Limit = min(q.Limit, maxDetailedParts)
 	}
-	page, err := s.Parts.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: wait}, q)
+	page, err := s.Parts.PartsAfter(ctx, trace.RunChanges{After: after, Wait: wait}, q)
 	if err != nil {
 		return nil, fmt.Errorf("changes of parts: %w", err)
 	}
@@ -180,9 +181,9 @@ func (s *PartService) listPartChanges(
 }
 
 // parsePartQuery parses and validates a filter.
-func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (inspection.PartQuery, error) {
+func parsePartQuery(f *assayv1.PartFilter, pageSize int32, cursor string) (trace.RunQuery, error) {
 	if pageSize < 0 || pageSize > maxPageSize {
-		return inspection.PartQuery{}, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100",
+		return trace.RunQuery{}, fmt.Errorf("%w: page_size is %d: give 1 to %d, or 0 for 100",
 			inspection.ErrInvalid, pageSize, maxPageSize)
 	}
 	q, err := proto.ToPartQuery(f)

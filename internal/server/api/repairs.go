@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -15,7 +16,7 @@ func (s *PartService) RecordRepair(
 	r *assayv1.RecordRepairRequest,
 ) (*assayv1.RecordRepairResponse, error) {
 	caller := AuthorName(ctx, "")
-	parts, err := s.Parts.Repair(ctx, inspection.Repair{
+	parts, err := s.Parts.Repair(ctx, trace.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),
 		Line:       inspection.CleanName(r.GetLine()),
 		Station:    inspection.CleanName(r.GetStation()),

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -13,7 +14,7 @@ func (s *PartService) FreeParts(
 	ctx context.Context,
 	r *assayv1.FreePartsRequest,
 ) (*assayv1.FreePartsResponse, error) {
-	waiver := inspection.RestoreWaiver{
+	waiver := trace.RestoreWaiver{
 		All:    r.GetAll(),
 		By:     access.Caller(ctx).Name,
 		Reason: r.GetReason(),

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 )
 
@@ -91,37 +92,37 @@ func (s scopedImages) Open(
 
 type scopedParts struct{ Parts }
 
-func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
+func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (trace.Run, error) {
 	p, err := s.Parts.Part(ctx, id)
 	if err == nil && !access.Caller(ctx).CanAccessLine(p.Line) {
-		return inspection.Part{}, inspection.ErrOtherLine
+		return trace.Run{}, inspection.ErrOtherLine
 	}
 	return p, err
 }
 
-func (s scopedParts) ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error) {
+func (s scopedParts) ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error) {
 	var err error
 	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
-		return inspection.PartPage{}, err
+		return trace.RunPage{}, err
 	}
 	return s.Parts.ListParts(ctx, q)
 }
 
 func (s scopedParts) PartsAfter(
 	ctx context.Context,
-	c inspection.PartChanges,
-	q inspection.PartQuery,
-) (inspection.PartPage, error) {
+	c trace.RunChanges,
+	q trace.RunQuery,
+) (trace.RunPage, error) {
 	var err error
 	if q.Lines, err = AllowedLines(ctx, q.Lines); err != nil {
-		return inspection.PartPage{}, err
+		return trace.RunPage{}, err
 	}
 	return s.Parts.PartsAfter(ctx, c, q)
 }
 
-func (s scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error) {
+func (s scopedParts) SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error) {
 	if err := s.visible(ctx, id); err != nil {
-		return inspection.Part{}, err
+		return trace.Run{}, err
 	}
 	return s.Parts.SetSerial(ctx, id, serial)
 }
@@ -130,14 +131,14 @@ func (s scopedParts) DisposePart(
 	ctx context.Context,
 	id inspection.ResultID,
 	dispositions ...inspection.Disposition,
-) (inspection.Part, error) {
+) (trace.Run, error) {
 	if err := s.visible(ctx, id); err != nil {
-		return inspection.Part{}, err
+		return trace.Run{}, err
 	}
 	return s.Parts.DisposePart(ctx, id, dispositions...)
 }
 
-func (s scopedParts) Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error) {
+func (s scopedParts) Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error) {
 	if r.Line != "" {
 		lines = []string{r.Line}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -57,8 +58,8 @@ func (s *PartService) recipeRevision(ctx context.Context, name string, revision 
 }
 
 // sumUp returns a part's findings and the number of its called defects, as a slot of the PLC handshake has them.
-func (s *PartService) sumUp(ctx context.Context, p *inspection.Part) (*assayv1.PartFindings, uint32, error) {
-	sum := inspection.ArmState{Phase: inspection.ArmDecided}
+func (s *PartService) sumUp(ctx context.Context, p *trace.Run) (*assayv1.PartFindings, uint32, error) {
+	sum := trace.ArmState{Phase: inspection.ArmDecided}
 	for _, view := range p.Views {
 		for _, id := range view.Results {
 			frame, err := s.Results.Get(ctx, id)

@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -215,7 +216,7 @@ func WantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
 func Repair(t *testing.T, s *store.Store, serials ...string) {
 	t.Helper()
 	for _, serial := range serials {
-		_, err := s.Repair(t.Context(), inspection.Repair{Serial: serial, By: "Li"})
+		_, err := s.Repair(t.Context(), trace.Repair{Serial: serial, By: "Li"})
 		check(t, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
@@ -39,7 +40,7 @@ func inPart(sh shot) inspection.Entry {
 	return e
 }
 
-func latest(t *testing.T, s Store, station, serial string) inspection.Part {
+func latest(t *testing.T, s Store, station, serial string) trace.Run {
 	t.Helper()
 	p, err := interlocktest.DecidingRun(t.Context(), s, "L1", station, serial)
 	if err != nil {
@@ -124,13 +125,13 @@ func runsOfParts(t *testing.T, s Store) {
 			sh.serial = serial
 			commit(t, s, inPart(sh))
 		}
-		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: serial})
+		page, err := s.ListParts(t.Context(), trace.RunQuery{Serial: serial})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var got []state
 		for _, p := range page.Parts {
-			got = append(got, state{p.Run, p.Verdict, p.Complete, p.Replaced, p.Frames()})
+			got = append(got, state{p.Ordinal, p.Verdict, p.Complete, p.Replaced, p.Frames()})
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
@@ -157,8 +158,8 @@ func partOrder(t *testing.T, s Store) {
 	})
 	commit(t, s, second)
 	commit(t, s, first)
-	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || p.Run != 2 {
-		t.Errorf("got run %d with %s, want run 2 with FAIL", p.Run, p.Verdict)
+	if p := latest(t, s, "S1", "A"); p.Verdict != inspection.Fail || p.Ordinal != 2 {
+		t.Errorf("got run %d with %s, want run 2 with FAIL", p.Ordinal, p.Verdict)
 	}
 }
 
@@ -197,7 +198,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 		verdict: inspection.Pass,
 	})
 	commit(t, s, a, b)
-	step := func(what string, want inspection.Verdict) inspection.Part {
+	step := func(what string, want inspection.Verdict) trace.Run {
 		t.Helper()
 		p := latest(t, s, "S1", "A")
 		if p.Verdict != want {
@@ -257,7 +258,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 	came.Frame.Key = gap
 	commit(t, s, came)
 	p = step("the lost frame came", inspection.Fail)
-	showsGap := func(v inspection.ViewTally) bool {
+	showsGap := func(v trace.ViewTally) bool {
 		return v.View == "side" && slices.Equal(v.Results, []inspection.ResultID{gap.ID()})
 	}
 	if !slices.ContainsFunc(p.Views, showsGap) || p.Frames() != 3 {
@@ -294,7 +295,7 @@ func closedParts(t *testing.T, s Store) {
 	})
 	commit(t, s, top, inPart(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
 	notified := func() (ids []string) {
-		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
+		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -332,7 +333,7 @@ func closedParts(t *testing.T, s Store) {
 	}
 }
 
-func allParts(t *rapid.T, s Store, q inspection.PartQuery) (out []inspection.Part) {
+func allParts(t *rapid.T, s Store, q trace.RunQuery) (out []trace.Run) {
 	for range 10_000 {
 		page, err := s.ListParts(t.Context(), q)
 		if err != nil {
@@ -356,7 +357,7 @@ func partChanges(t *testing.T, s Store) {
 	next := "0"
 	take := func(limit int, want ...string) {
 		t.Helper()
-		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: next}, inspection.PartQuery{Limit: limit})
+		page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: next}, trace.RunQuery{Limit: limit})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -380,8 +381,8 @@ func partChanges(t *testing.T, s Store) {
 	go func() {
 		page, err := s.PartsAfter(
 			t.Context(),
-			inspection.PartChanges{After: next, Wait: time.Hour},
-			inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Review}},
+			trace.RunChanges{After: next, Wait: time.Hour},
+			trace.RunQuery{Verdicts: []inspection.Verdict{inspection.Review}},
 		)
 		if err == nil && (len(page.Parts) != 1 || page.Parts[0].Serial != "E") {
 			err = fmt.Errorf("got %+v, want part E alone", page.Parts)
@@ -395,8 +396,8 @@ func partChanges(t *testing.T, s Store) {
 	}
 	_, err := s.PartsAfter(
 		t.Context(),
-		inspection.PartChanges{After: "999999"},
-		inspection.PartQuery{},
+		trace.RunChanges{After: "999999"},
+		trace.RunQuery{},
 	)
 	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("a cursor that was not given out: got %v, want ErrInvalid", err)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // partsWithFrames crosses the border of a page and of a batch.
@@ -22,8 +23,8 @@ func partsWithFrames(t *testing.T, s Store) {
 	left := parts
 	err := s.EachPart(
 		t.Context(),
-		inspection.PartQuery{Recipe: "board"},
-		func(p inspection.Part, frames []inspection.Result) bool {
+		trace.RunQuery{Recipe: "board"},
+		func(p trace.Run, frames []inspection.Result) bool {
 			left--
 			want := fmt.Sprint("S", left)
 			if p.Serial != want || len(frames) != 2 || frames[1].Frame.Serial != want ||

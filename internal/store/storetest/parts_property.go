@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
@@ -22,7 +23,7 @@ func partsAgree(t *testing.T, s Store) {
 		round++
 		lot := fmt.Sprintf("agree-%d", round)
 		keys := recordRandomLot(t.Context(), rt, s, lot)
-		parts := allParts(rt, s, inspection.PartQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
+		parts := allParts(rt, s, trace.RunQuery{Lot: lot, Limit: rapid.IntRange(1, 4).Draw(rt, "page")})
 		of := map[inspection.ResultID]int{}
 		counts := map[string]int{}
 		for _, p := range parts {
@@ -96,7 +97,7 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 }
 
 // checkFramesOfPart compares a part with its frames, and counts each frame in of.
-func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.Part, of map[inspection.ResultID]int) {
+func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p trace.Run, of map[inspection.ResultID]int) {
 	var verdicts []inspection.Verdict
 	for _, v := range p.Views {
 		for _, id := range v.Results {
@@ -120,7 +121,7 @@ func checkFramesOfPart(ctx context.Context, rt *rapid.T, s Store, p inspection.P
 
 // checkDefectsStand checks that the run that decides is no better than any called defect of its serial. The lot has no
 // repairs and no dispositions.
-func checkDefectsStand(rt *rapid.T, parts []inspection.Part) {
+func checkDefectsStand(rt *rapid.T, parts []trace.Run) {
 	for _, p := range parts {
 		want := p.OwnVerdict()
 		for _, other := range parts {
@@ -137,8 +138,8 @@ func checkDefectsStand(rt *rapid.T, parts []inspection.Part) {
 }
 
 // checkPartFilter checks a random filter against all parts of a lot.
-func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) {
-	q := inspection.PartQuery{
+func checkPartFilter(rt *rapid.T, s Store, lot string, parts []trace.Run) {
+	q := trace.RunQuery{
 		Lot:     lot,
 		Station: rapid.SampledFrom([]string{"", "S1"}).Draw(rt, "of station"),
 		Serial:  rapid.SampledFrom([]string{"", lot + "A"}).Draw(rt, "of serial"),
@@ -146,12 +147,12 @@ func checkPartFilter(rt *rapid.T, s Store, lot string, parts []inspection.Part) 
 			Draw(rt, "of verdicts"),
 		Limit: 2,
 	}
-	want := slices.DeleteFunc(slices.Clone(parts), func(p inspection.Part) bool {
+	want := slices.DeleteFunc(slices.Clone(parts), func(p trace.Run) bool {
 		return q.Station != "" && p.Station != q.Station || q.Serial != "" && p.Serial != q.Serial ||
 			q.Verdicts != nil && !slices.Contains(q.Verdicts, p.Verdict)
 	})
 	got := allParts(rt, s, q)
-	if !slices.EqualFunc(got, want, func(a, b inspection.Part) bool { return a.ID == b.ID }) {
+	if !slices.EqualFunc(got, want, func(a, b trace.Run) bool { return a.ID == b.ID }) {
 		rt.Fatalf("%+v: got %d parts, want %d", q, len(got), len(want))
 	}
 }

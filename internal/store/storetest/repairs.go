@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // TakenNow dates an entry after all that the given stores, which share a timeline, have recorded so far.
@@ -59,7 +60,7 @@ func repairs(t *testing.T, s Store) {
 		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, standing)
 	}
 
-	repair := inspection.Repair{
+	repair := trace.Repair{
 		ID:     "R1",
 		Serial: "A",
 		By:     "Li",
@@ -90,8 +91,8 @@ func repairs(t *testing.T, s Store) {
 }
 
 // refusedRepairs expects that repair is recorded.
-func refusedRepairs(t *testing.T, s Store, repair inspection.Repair) {
-	for want, r := range map[error]inspection.Repair{
+func refusedRepairs(t *testing.T, s Store, repair trace.Repair) {
+	for want, r := range map[error]trace.Repair{
 		inspection.ErrExists:   {ID: "R1", Serial: "A", By: "Bo"},
 		inspection.ErrNotFound: {Serial: "A", Station: "S3", By: "Li"},
 		inspection.ErrInvalid:  {Serial: "A"},

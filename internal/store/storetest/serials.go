@@ -6,9 +6,10 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
-func setSerial(t *testing.T, s Store, e inspection.Entry, serial string) inspection.Part {
+func setSerial(t *testing.T, s Store, e inspection.Entry, serial string) trace.Run {
 	t.Helper()
 	p, err := s.SetSerial(t.Context(), e.Key.ID(), serial)
 	if err != nil {
@@ -96,17 +97,17 @@ func laterRuns(t *testing.T, s Store) {
 		commit(t, s, known, later)
 		setSerial(t, s, later, name)
 		p := latest(t, s, "S1", name)
-		if p.Frames() != c.frames || p.Run != c.run || p.Verdict != c.verdict || p.Replaced {
+		if p.Frames() != c.frames || p.Ordinal != c.run || p.Verdict != c.verdict || p.Replaced {
 			t.Errorf("%s: got run %d with %s of %d frames, want run %d with %s of %d",
-				name, p.Run, p.Verdict, p.Frames(), c.run, c.verdict, c.frames)
+				name, p.Ordinal, p.Verdict, p.Frames(), c.run, c.verdict, c.frames)
 		}
-		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: name})
+		page, err := s.ListParts(t.Context(), trace.RunQuery{Serial: name})
 		if err != nil || len(page.Parts) != 3-c.frames || len(page.Parts) == 2 && !page.Parts[1].Replaced {
 			t.Errorf("%s: %d runs are listed, %v; want %d", name, len(page.Parts), err, 3-c.frames)
 		}
 		for _, e := range []inspection.Entry{known, later} {
 			of, err := s.Part(t.Context(), e.Key.ID())
-			hasFrame := func(v inspection.ViewTally) bool { return slices.Contains(v.Results, e.Key.ID()) }
+			hasFrame := func(v trace.ViewTally) bool { return slices.Contains(v.Results, e.Key.ID()) }
 			if err != nil || !slices.ContainsFunc(of.Views, hasFrame) {
 				t.Errorf("%s: frame %s finds part %+v, %v; want one that has it", name, e.Key, of, err)
 			}
@@ -136,7 +137,7 @@ func serialsOfRuns(t *testing.T, s Store) {
 		verdict: inspection.Pass,
 	})
 	commit(t, s, bottom)
-	if p := latest(t, s, "S1", "A"); !p.Complete || p.Verdict != inspection.Pass || p.Run != 1 {
+	if p := latest(t, s, "S1", "A"); !p.Complete || p.Verdict != inspection.Pass || p.Ordinal != 1 {
 		t.Errorf("got %+v, want one complete run", p)
 	}
 	if r := get(t, s, bottom.Key); r.Frame.Serial != "A" {
@@ -163,7 +164,7 @@ func partDispositions(t *testing.T, s Store) {
 		Code:     "FC-7",
 		Operator: "op",
 	}
-	dispose := func(d inspection.Disposition) (inspection.Part, error) {
+	dispose := func(d inspection.Disposition) (trace.Run, error) {
 		return s.DisposePart(t.Context(), top.Key.ID(), d)
 	}
 	if p, err := dispose(good); err != nil || p.Verdict != inspection.Undetermined ||
@@ -195,7 +196,7 @@ func partDispositions(t *testing.T, s Store) {
 	if r := get(t, s, top.Key); len(r.Dispositions) != 2 || r.Dispositions[0].Code != "FC-7" {
 		t.Errorf("the first frame has dispositions %+v, want two, with their code", r.Dispositions)
 	}
-	page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
+	page, err := s.PartsAfter(t.Context(), trace.RunChanges{After: "0", Events: true}, trace.RunQuery{})
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
@@ -32,19 +33,19 @@ type Store interface {
 	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
 	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
 	Attachment(ctx context.Context, digest string) ([]byte, error)
-	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	Part(ctx context.Context, id inspection.ResultID) (trace.Run, error)
 	interlocktest.Record
-	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
-	EachPart(ctx context.Context, q inspection.PartQuery, visit func(inspection.Part, []inspection.Result) bool) error
-	PartsAfter(ctx context.Context, c inspection.PartChanges, q inspection.PartQuery) (inspection.PartPage, error)
-	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (inspection.Part, error)
+	ListParts(ctx context.Context, q trace.RunQuery) (trace.RunPage, error)
+	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	PartsAfter(ctx context.Context, c trace.RunChanges, q trace.RunQuery) (trace.RunPage, error)
+	SetSerial(ctx context.Context, id inspection.ResultID, serial string) (trace.Run, error)
 	DisposePart(
 		ctx context.Context,
 		id inspection.ResultID,
 		dispositions ...inspection.Disposition,
-	) (inspection.Part, error)
+	) (trace.Run, error)
 	CloseParts(ctx context.Context) (closed int, err error)
-	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
+	Repair(ctx context.Context, r trace.Repair, lines ...string) ([]trace.Run, error)
 	Now() inspection.Instant
 	CaptureTime(c inspection.Capture) inspection.CaptureTime
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/partdetails"
@@ -64,7 +65,7 @@ type region struct {
 
 // UnitsInspected describes a part with the results of its frames. OverallResult is Passed only if the interlock's
 // decision about the run says yes, and all results are PASS. CFX has no REVIEW: that is Failed and NotVerifiedYet.
-func UnitsInspected(source string, p inspection.Part, d interlock.Decision, results []inspection.Result) Envelope {
+func UnitsInspected(source string, p trace.Run, d interlock.Decision, results []inspection.Result) Envelope {
 	u := unit{UnitIdentifier: p.Serial, Verification: notVerified}
 	verdict := p.Verdict
 	for _, r := range results { // they may be newer than p

@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 )
 
 func TestOnlyAPartThatMayPassIsPassed(t *testing.T) {
-	type part = inspection.Part
+	type part = trace.Run
 	for name, c := range map[string]struct {
 		verdict, frame inspection.Verdict
 		change         func(*part)
@@ -75,8 +76,8 @@ func TestDefectsAreCountedAsInTheStatistics(t *testing.T) {
 }
 
 func TestRepairIsSentWithTheRunThatItFollowed(t *testing.T) {
-	p := inspection.Part{ID: "p2", Number: 2, Serial: "SN1"}
-	p.Repairs = []inspection.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
+	p := trace.Run{ID: "p2", Number: 2, Serial: "SN1"}
+	p.Repairs = []trace.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
 	messages := UnitsRepaired("", p)
 	if len(messages) != 1 {
 		t.Fatalf("got %d messages, want 1", len(messages))

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
 )
 
 // repairSuccessful is the RepairResult of each recorded repair. The next inspection says whether the part is good.
@@ -29,7 +29,7 @@ type repair struct {
 }
 
 // UnitsRepaired returns one message for each repair that followed the run p. Its TransactionId is that of p.
-func UnitsRepaired(source string, p inspection.Part) (messages []Envelope) {
+func UnitsRepaired(source string, p trace.Run) (messages []Envelope) {
 	for _, r := range p.Repairs {
 		if r.After != p.Number {
 			continue

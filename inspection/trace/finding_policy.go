@@ -1,9 +1,11 @@
-package inspection
+package trace
 
 import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // RetestSpacing is the minimum time from a finding or retest to the retest that clears the finding. An earlier run may
@@ -21,21 +23,21 @@ const RetestSpacing = 10 * time.Second
 type FindingPolicy struct {
 	// MaxRetests is how many runs after a called defect may clear it without a repair.
 	MaxRetests int
-	// SerialsPerProduct means that runs with one serial show different parts, unless Part.SameProduct holds.
+	// SerialsPerProduct means that runs with one serial show different parts, unless Run.SameProduct holds.
 	SerialsPerProduct bool
 	// Succeeds reports whether run takes the place of the view or recipe of old's finding, because that is gone. It is
 	// asked only about repaired findings. nil: none does.
-	Succeeds func(run, old *Part, f ViewFinding) bool
+	Succeeds func(run, old *Run, f ViewFinding) bool
 }
 
 // SamePart reports whether two runs under one serial show the same physical part.
-func (policy FindingPolicy) SamePart(a, b *Part) bool {
+func (policy FindingPolicy) SamePart(a, b *Run) bool {
 	return !policy.SerialsPerProduct || a.SameProduct(b)
 }
 
 // reaches reports whether a finding of old counts against run.
-func (policy FindingPolicy) reaches(run, old *Part, f StandingFinding) bool {
-	return policy.SamePart(run, old) && (f.Kind != FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
+func (policy FindingPolicy) reaches(run, old *Run, f StandingFinding) bool {
+	return policy.SamePart(run, old) && (f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
 }
 
 // MarkRepaired marks the findings that a repair concerns. at is the run that it was recorded with, and runs are as for
@@ -43,7 +45,7 @@ func (policy FindingPolicy) reaches(run, old *Part, f StandingFinding) bool {
 //
 // A repair concerns all that stops the part there. If it names a station that has findings of its own, it leaves out
 // those of other stations and recipes.
-func (policy FindingPolicy) MarkRepaired(r Repair, at *Part, runs []*Part) {
+func (policy FindingPolicy) MarkRepaired(r Repair, at *Run, runs []*Run) {
 	hasLocal := slices.ContainsFunc(at.StandingFindings(), func(f StandingFinding) bool { return f.Station == "" })
 	onlyLocal := hasLocal && r.Line+r.Station != ""
 	for _, old := range runs {
@@ -64,7 +66,7 @@ func (policy FindingPolicy) MarkRepaired(r Repair, at *Part, runs []*Part) {
 //
 // The passing run must show the finding's view under the same recipe, at any station. If it stops passing, the finding
 // stands again.
-func (policy FindingPolicy) Apply(serial string, runs []*Part) {
+func (policy FindingPolicy) Apply(serial string, runs []*Run) {
 	for _, old := range runs {
 		for i := range old.Findings {
 			f := &old.Findings[i]
@@ -88,14 +90,14 @@ func (policy FindingPolicy) Apply(serial string, runs []*Part) {
 	}
 }
 
-func (p *Part) clearedBy(run *Part) bool {
+func (p *Run) clearedBy(run *Run) bool {
 	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == run.Number
 	})
 }
 
 // applyRetest counts run as a retest of a standing finding of old, and clears the finding if the policy allows it.
-func (policy FindingPolicy) applyRetest(run, old *Part, f *ViewFinding) {
+func (policy FindingPolicy) applyRetest(run, old *Run, f *ViewFinding) {
 	isRetest := run.Order.Latest > old.Order.Latest && run.coversFinding(old, f)
 	if isRetest && f.retestIndex(run) < 0 && len(f.Retests) < policy.MaxRetests {
 		f.Retests = append(f.Retests, Retest{Run: run.Number, Taken: run.Order.Latest})
@@ -110,12 +112,12 @@ func (policy FindingPolicy) applyRetest(run, old *Part, f *ViewFinding) {
 }
 
 // clears reports whether run clears a finding of old.
-func (policy FindingPolicy) clears(run, old *Part, f *ViewFinding) bool {
-	return run.OwnVerdict() == Pass && policy.wouldClear(run, old, f, run.coversFinding(old, f))
+func (policy FindingPolicy) clears(run, old *Run, f *ViewFinding) bool {
+	return run.OwnVerdict() == inspection.Pass && policy.wouldClear(run, old, f, run.coversFinding(old, f))
 }
 
 // wouldClear reports whether run clears a finding of old if it passes. covers says whether it shows that view.
-func (policy FindingPolicy) wouldClear(run, old *Part, f *ViewFinding, covers bool) bool {
+func (policy FindingPolicy) wouldClear(run, old *Run, f *ViewFinding, covers bool) bool {
 	if f.Kind.IsHold() || run.SerialInDoubt || !run.Supersedes(old) {
 		return false
 	}
@@ -127,7 +129,7 @@ func (policy FindingPolicy) wouldClear(run, old *Part, f *ViewFinding, covers bo
 	if retest < 0 && len(f.Retests) < policy.MaxRetests { // it is counted when that view arrives
 		retest = len(f.Retests)
 	}
-	if !covers || f.Kind != FindingCalled || retest < 0 {
+	if !covers || f.Kind != inspection.FindingCalled || retest < 0 {
 		return false
 	}
 	previous := f.Since
@@ -138,39 +140,39 @@ func (policy FindingPolicy) wouldClear(run, old *Part, f *ViewFinding, covers bo
 	return taken.Sub(previous) >= RetestSpacing
 }
 
-func (f *ViewFinding) retestIndex(run *Part) int {
+func (f *ViewFinding) retestIndex(run *Run) int {
 	return slices.IndexFunc(f.Retests, func(r Retest) bool { return r.Run == run.Number })
 }
 
-func (f *ViewFinding) repairedBefore(run *Part) bool {
+func (f *ViewFinding) repairedBefore(run *Run) bool {
 	taken, _ := run.Order.StartTimes()
 	return f.Repaired != 0 && f.Repaired < taken
 }
 
 // coversFinding reports whether the run has an image with the view and recipe of old's finding.
-func (p *Part) coversFinding(old *Part, f *ViewFinding) bool {
-	if !old.Order.HasView(f.View) && f.Kind != FindingCalled {
+func (p *Run) coversFinding(old *Run, f *ViewFinding) bool {
+	if !old.Order.HasView(f.View) && f.Kind != inspection.FindingCalled {
 		// an operator rejected a gap, which has no image: any image counts
 		return len(p.Order.Sources) > 0 && (p.SameStation(old) || p.usesRecipe(f.Recipe))
 	}
 	return slices.ContainsFunc(p.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
 }
 
-// Dropped reports whether the recipe no longer inspects a view of an earlier run.
-func (r *Recipe) Dropped(view string, old *Part) bool {
-	if len(r.Tools) > 0 && (!r.knowsView(view) || len(r.ToolRegions(view)) == 0) {
+// ViewDroppedBy reports whether a later recipe no longer inspects a view of the run.
+func (p *Run) ViewDroppedBy(r *inspection.Recipe, view string) bool {
+	if r.HasNoToolFor(view) {
 		return true
 	}
 	// A camera may send a view that was never required, and it still can.
-	wasRequired := slices.Contains(old.Asked, view) || len(old.Asked) == 0 && len(r.Views) > 0
+	wasRequired := slices.Contains(p.Asked, view) || len(p.Asked) == 0 && len(r.Views) > 0
 	// But one that came in place of a required view was misnamed, as when its node had missed a changeover.
-	wasMisnamed := len(old.Missing()) > 0
+	wasMisnamed := len(p.Missing()) > 0
 	return (wasRequired || wasMisnamed) && !slices.Contains(r.Views, view)
 }
 
 // Inherit sets p.Inherited from the runs of Apply, which may include p, and updates its verdict. overflow is the first
 // of the runs with findings that were too many to load, or nil. It stands for them all, so it counts everywhere.
-func (policy FindingPolicy) Inherit(p *Part, runs []*Part, overflow *Part) {
+func (policy FindingPolicy) Inherit(p *Run, runs []*Run, overflow *Run) {
 	var standing []StandingFinding
 	for _, old := range append(slices.Clip(runs), overflow) {
 		if old == nil || old == p {
@@ -191,7 +193,7 @@ func (policy FindingPolicy) Inherit(p *Part, runs []*Part, overflow *Part) {
 	}
 	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
 		return cmp.Or(
-			cmp.Compare(b.Verdict.rank(), a.Verdict.rank()),
+			b.Verdict.CompareStrictness(a.Verdict),
 			cmp.Compare(b.Kind, a.Kind),
 			cmp.Compare(b.Run, a.Run),
 			cmp.Compare(b.Part, a.Part),
@@ -202,7 +204,7 @@ func (policy FindingPolicy) Inherit(p *Part, runs []*Part, overflow *Part) {
 }
 
 // awaitsViews reports whether run will clear a finding of old if its missing views arrive and pass.
-func (policy FindingPolicy) awaitsViews(run, old *Part, s StandingFinding) bool {
+func (policy FindingPolicy) awaitsViews(run, old *Run, s StandingFinding) bool {
 	// A recipe need not list its views. One is expected too if it came with this run's other views before.
 	hasNewView := slices.ContainsFunc(run.Views, func(v ViewTally) bool { return !old.hasView(v.View) })
 	cameBefore := run.usesRecipe(s.Recipe) && !run.hasView(s.View) && !hasNewView

@@ -1,17 +1,19 @@
-package inspection
+package trace
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 const (
-	// MaxStandingFindings bounds Part.Inherited, and the runs with standing findings that are loaded for one update of
+	// MaxStandingFindings bounds Run.Inherited, and the runs with standing findings that are loaded for one update of
 	// a serial. Findings beyond the limit remain standing.
 	MaxStandingFindings = 32
-	// maxRepairs bounds Part.Repairs. A new run inherits at most half as many, to leave room for its own.
+	// maxRepairs bounds Run.Repairs. A new run inherits at most half as many, to leave room for its own.
 	maxRepairs = 32
 )
 
@@ -28,35 +30,35 @@ type Repair struct {
 	Note       string `json:"note,omitempty"`
 
 	// The store sets these.
-	At      time.Time `json:"at"`      // of receipt
-	Instant Instant   `json:"instant"` // the same, on the timeline
-	After   int64     `json:"after"`   // Part.Number of the deciding run at that time
+	At      time.Time          `json:"at"`      // of receipt
+	Instant inspection.Instant `json:"instant"` // the same, on the timeline
+	After   int64              `json:"after"`   // Run.Number of the deciding run at that time
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that r breaks, or nil.
 func (r Repair) Validate() error {
 	switch {
 	case r.Serial == "":
-		return fmt.Errorf("%w: serial is empty: give the one that is on the repaired part", ErrInvalid)
+		return fmt.Errorf("%w: serial is empty: give the one that is on the repaired part", inspection.ErrInvalid)
 	case r.By == "":
-		return fmt.Errorf("%w: by is empty: say who repaired the part", ErrInvalid)
-	case len(r.Note) > MaxComment:
-		return fmt.Errorf("%w: note has %d bytes: write at most %d", ErrInvalid, len(r.Note), MaxComment)
+		return fmt.Errorf("%w: by is empty: say who repaired the part", inspection.ErrInvalid)
+	case len(r.Note) > inspection.MaxComment:
+		return fmt.Errorf("%w: note has %d bytes: write at most %d", inspection.ErrInvalid, len(r.Note), inspection.MaxComment)
 	}
 	return cmp.Or(
-		ValidName("serial", r.Serial),
-		ValidName("line", r.Line),
-		ValidName("station", r.Station),
-		ValidName("id", r.ID),
-		ValidName("by", r.By),
-		ValidName("code", r.Code),
+		inspection.ValidName("serial", r.Serial),
+		inspection.ValidName("line", r.Line),
+		inspection.ValidName("station", r.Station),
+		inspection.ValidName("id", r.ID),
+		inspection.ValidName("by", r.By),
+		inspection.ValidName("code", r.Code),
 	)
 }
 
 // Rework holds a run's findings and repairs. It is zero for a part that never had a finding.
 type Rework struct {
 	Findings []ViewFinding `json:"findings,omitempty"` // of its own frames, cleared ones included
-	// Inherited are the standing findings of the serial's other runs, the strictest first. They count in Part.Verdict.
+	// Inherited are the standing findings of the serial's other runs, the strictest first. They count in Run.Verdict.
 	// A run keeps those that it had when it was replaced.
 	Inherited []StandingFinding `json:"inherited,omitempty"`
 	Cleared   []Clearance       `json:"cleared,omitempty"` // the runs whose findings this one cleared
@@ -67,7 +69,7 @@ type Rework struct {
 
 // Clearance names a run whose finding was cleared by another run.
 type Clearance struct {
-	Run    int64 `json:"run"`              // Part.Number
+	Run    int64 `json:"run"`              // Run.Number
 	Retest bool  `json:"retest,omitempty"` // without a repair
 }
 
@@ -83,18 +85,18 @@ func (r *Rework) Retested() bool {
 
 // AddRepair adds a repair to the deciding run. It returns false for a duplicate, ErrExists if the id belongs to a
 // different repair, and ErrRefused if the list is full.
-func (p *Part) AddRepair(r Repair) (added bool, err error) {
+func (p *Run) AddRepair(r Repair) (added bool, err error) {
 	sameID := func(known Repair) bool { return known.ID == r.ID }
 	if i := slices.IndexFunc(p.Repairs, sameID); i >= 0 {
 		if known := p.Repairs[i]; known.By != r.By || known.Code != r.Code || known.Note != r.Note {
 			return false, fmt.Errorf("%w: repair %q has different content: give every repair its own id",
-				ErrExists, r.ID)
+				inspection.ErrExists, r.ID)
 		}
 		return false, nil
 	}
 	if len(p.Repairs) >= maxRepairs {
 		return false, fmt.Errorf("%w: the part has %d repairs: measure it before you record more",
-			ErrRefused, maxRepairs)
+			inspection.ErrRefused, maxRepairs)
 	}
 	r.After = p.Number
 	p.Repairs = append(slices.Clip(p.Repairs), r)
@@ -102,7 +104,7 @@ func (p *Part) AddRepair(r Repair) (added bool, err error) {
 }
 
 // InheritRepairs copies the latest repairs from the previous deciding run.
-func (p *Part) InheritRepairs(previous *Part) {
+func (p *Run) InheritRepairs(previous *Run) {
 	for _, r := range previous.Repairs[max(0, len(previous.Repairs)-maxRepairs/2):] {
 		sameID := func(known Repair) bool { return known.ID == r.ID }
 		if !slices.ContainsFunc(p.Repairs, sameID) {
@@ -112,14 +114,14 @@ func (p *Part) InheritRepairs(previous *Part) {
 }
 
 // RepairedBefore reports whether a finding of the run was repaired before an image was taken.
-func (p *Part) RepairedBefore(taken Instant) bool {
+func (p *Run) RepairedBefore(taken inspection.Instant) bool {
 	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
 		return f.Repaired != 0 && f.Repaired < taken
 	})
 }
 
 // RepairedSince reports whether the run was taken after a repair that was recorded after the given instant.
-func (p *Part) RepairedSince(at Instant) bool {
+func (p *Run) RepairedSince(at inspection.Instant) bool {
 	taken, _ := p.Order.StartTimes()
 	return slices.ContainsFunc(p.Repairs, func(r Repair) bool {
 		return at < r.Instant && r.Instant < taken

@@ -1,9 +1,11 @@
-package inspection
+package trace
 
 import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // maxFreed bounds the serials of one waiver, because recording it blocks the commits of frames.
@@ -20,30 +22,30 @@ type RestoreWaiver struct {
 func (r RestoreWaiver) Validate() error {
 	switch {
 	case r.All == (len(r.Serials) > 0):
-		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", ErrInvalid)
+		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", inspection.ErrInvalid)
 	case len(r.Serials) > maxFreed:
 		return fmt.Errorf("%w: there are %d serials: give at most %d at a time",
-			ErrInvalid, len(r.Serials), maxFreed)
+			inspection.ErrInvalid, len(r.Serials), maxFreed)
 	case slices.Contains(r.Serials, ""):
-		return fmt.Errorf("%w: a serial is empty: give the one that is on the part", ErrInvalid)
+		return fmt.Errorf("%w: a serial is empty: give the one that is on the part", inspection.ErrInvalid)
 	case strings.TrimSpace(r.By) == "":
-		return fmt.Errorf("%w: by is empty: say who frees the parts", ErrInvalid)
+		return fmt.Errorf("%w: by is empty: say who frees the parts", inspection.ErrInvalid)
 	case strings.TrimSpace(r.Reason) == "":
 		return fmt.Errorf("%w: reason is empty: say how you know that the parts did not fail after the backup",
-			ErrInvalid)
+			inspection.ErrInvalid)
 	}
 	return nil
 }
 
 // AuditEntry describes the waiver, which overrides the refusal after a restore.
-func (r RestoreWaiver) AuditEntry() AuditEntry {
-	e := AuditEntry{
+func (r RestoreWaiver) AuditEntry() inspection.AuditEntry {
+	e := inspection.AuditEntry{
 		Action:   "part.free",
 		Subject:  "all parts",
 		Detail:   "measured before the last restore",
 		Reason:   r.Reason,
 		Override: true,
-		Actor:    Actor{Name: r.By},
+		Actor:    inspection.Actor{Name: r.By},
 	}
 	switch {
 	case r.All:
@@ -51,7 +53,7 @@ func (r RestoreWaiver) AuditEntry() AuditEntry {
 		e.Subject = r.Serials[0]
 	default:
 		e.Subject = fmt.Sprintf("%d parts", len(r.Serials))
-		e.After = AuditJSON(r.Serials)
+		e.After = inspection.AuditJSON(r.Serials)
 	}
 	return e
 }

@@ -1,4 +1,4 @@
-package inspection
+package trace
 
 // RunIDUse says how far a run id identifies a part whose serial was read from one of its images. The part's other
 // frames have nothing but that id, and cameras reuse ids. See ADR 0071.
@@ -13,7 +13,7 @@ const (
 )
 
 // NoteRunID records what has become known about the run's id. Trust is never regained.
-func (p *Part) NoteRunID(use RunIDUse) {
+func (p *Run) NoteRunID(use RunIDUse) {
 	if use > p.Order.IDUse {
 		p.Order.IDUse = use
 		p.recompute()
@@ -21,24 +21,11 @@ func (p *Part) NoteRunID(use RunIDUse) {
 }
 
 // HasSeveralSides reports whether the run has or awaits frames of several views or recipes.
-func (p *Part) HasSeveralSides() bool {
+func (p *Run) HasSeveralSides() bool {
 	return len(p.Asked) > 1 || len(p.Views) > 1 || p.OtherRecipe != ""
 }
 
 // MixesParts reports whether the run may have a frame of another part, or lack one of its own. It cannot pass then.
-func (p *Part) MixesParts() bool {
+func (p *Run) MixesParts() bool {
 	return p.Order.IDUse == RunIDMixed || p.Order.IDUse == RunIDReused && p.HasSeveralSides()
-}
-
-// ReadsSerial reports whether a code in a frame of the view gives the frame its serial.
-func (r *Recipe) ReadsSerial(view string) bool {
-	if r == nil || len(r.Tools) == 0 {
-		return false
-	}
-	for _, g := range r.Regions {
-		if r.Tools[g.Tool].Identity.Serial == IdentitySets && g.applies(view) {
-			return true
-		}
-	}
-	return false
 }

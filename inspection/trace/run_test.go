@@ -1,10 +1,12 @@
-package inspection
+package trace
 
 import (
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 var partViews = []string{"top", "bottom", "side"}
@@ -13,13 +15,13 @@ var partViews = []string{"top", "bottom", "side"}
 func genFrames() *rapid.Generator[[]ViewTally] {
 	return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) ViewTally {
 		f := ViewTally{View: rapid.SampledFrom(partViews).Draw(t, "view")}
-		f.Frames[genVerdict().Draw(t, "verdict")] = 1
+		f.Frames[anyVerdict().Draw(t, "verdict")] = 1
 		return f
 	}), 0, 6)
 }
 
-func partFromFrames(spec PartSpec, frames []ViewTally) *Part {
-	p := &Part{}
+func partFromFrames(spec inspection.PartSpec, frames []ViewTally) *Run {
+	p := &Run{}
 	for _, f := range frames {
 		p.Add(spec, f.View, f.Verdict())
 	}
@@ -28,10 +30,10 @@ func partFromFrames(spec PartSpec, frames []ViewTally) *Part {
 
 func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		spec := PartSpec{Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec")}
+		spec := inspection.PartSpec{Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec")}
 		frames := genFrames().Draw(t, "frames")
 		p := partFromFrames(spec, frames)
-		all := []Verdict{}
+		all := []inspection.Verdict{}
 		missing := slices.Clone(spec.Views)
 		for _, f := range frames {
 			all = append(all, f.Verdict())
@@ -41,9 +43,9 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 			t.Fatalf("complete is %v, want %v", p.Complete, complete)
 		}
 		if !p.Complete {
-			all = append(all, Undetermined)
+			all = append(all, inspection.Undetermined)
 		}
-		if want := Strictest(all...); p.Verdict != want || p.Frames() != len(frames) {
+		if want := inspection.Strictest(all...); p.Verdict != want || p.Frames() != len(frames) {
 			t.Fatalf("got %v of %d frames, want %v of %d", p.Verdict, p.Frames(), want, len(frames))
 		}
 		if len(frames) > 0 && !slices.Equal(p.Missing(), missing) && len(p.Missing())+len(missing) > 0 {
@@ -58,7 +60,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		}
 		// A frame that is judged again counts as if it had been judged so at once.
 		i := rapid.IntRange(0, len(frames)-1).Draw(t, "again")
-		to := genVerdict().Draw(t, "to")
+		to := anyVerdict().Draw(t, "to")
 		was := frames[i]
 		frames[i] = ViewTally{View: was.View}
 		frames[i].Frames[to] = 1
@@ -71,13 +73,17 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 }
 
 func TestPartBoundsItsViews(t *testing.T) {
-	p := &Part{}
+	p := &Run{}
 	for i := range 2 * maxPartViews {
-		p.Add(PartSpec{Views: []string{"top"}}, string(rune('一'+i)), Pass)
+		p.Add(inspection.PartSpec{Views: []string{"top"}}, string(rune('一'+i)), inspection.Pass)
 	}
-	p.Add(PartSpec{}, "one more", Fail)
-	if len(p.Views) > maxPartViews+1 || p.Frames() != 2*maxPartViews+1 || p.Verdict != Fail {
+	p.Add(inspection.PartSpec{}, "one more", inspection.Fail)
+	if len(p.Views) > maxPartViews+1 || p.Frames() != 2*maxPartViews+1 || p.Verdict != inspection.Fail {
 		t.Errorf("got %d views, %d frames, %v; want every frame counted under few views",
 			len(p.Views), p.Frames(), p.Verdict)
 	}
+}
+
+func anyVerdict() *rapid.Generator[inspection.Verdict] {
+	return rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined})
 }

@@ -1,52 +1,37 @@
-package inspection
+package trace
 
 import (
 	"slices"
 	"time"
-)
 
-// DefaultPartTimeout is how long to wait for a part's frames if the recipe sets no part_timeout.
-const DefaultPartTimeout = 30 * time.Second
+	"github.com/assay-vision/assay/inspection"
+)
 
 // maxPartViews bounds the distinct views of a part. Further views are counted together under the empty name.
 const maxPartViews = 256
 
-// PartSpec says what makes a part complete, and how long it may take.
-type PartSpec struct {
-	Views   []string      // the required views; empty: any single frame completes the part
-	Timeout time.Duration // from the run's first frame until it is closed; 0 means DefaultPartTimeout
-}
-
-// PartSpec returns the recipe's requirements for a part, or the zero value for a nil recipe.
-func (r *Recipe) PartSpec() PartSpec {
-	if r == nil {
-		return PartSpec{}
-	}
-	return PartSpec{Views: r.Views, Timeout: r.PartTimeout}
-}
-
-// Part is one run: the combined frames and verdict of one measurement at one station. A physical part has a Part for
+// Run is the combined frames and verdict of one measurement at one station. A physical part has a Run for
 // each station that it passes, and another for each re-measurement. The zero value is UNDETERMINED.
 //
 // A run with the verdict PASS is no permission for its part to move on. Only the interlock gives that permission.
-type Part struct {
-	ID     ResultID // the result id of the run's first frame
-	Number int64    // increases in recording order
+type Run struct {
+	ID     inspection.ResultID // the result id of the run's first frame
+	Number int64               // increases in recording order
 
 	Line, Station string
 	Serial        string // empty if it was not read
 	RunID         string // as the frames state it; may be empty
-	Run           int    // which run of this serial at this station it is, from 1
+	Ordinal       int    // which run of this serial at this station it is, from 1
 
 	Lot, WorkOrder, Product string // of the first frame that states it
 	Recipe                  string // of the first frame
 	RecipeRevision          int
 	OtherRecipe             string // a different recipe that judged a later frame; usually empty
 
-	Verdict  Verdict // the strictest of OwnVerdict and the standing findings of other runs
-	Complete bool    // all required views have arrived
-	Closed   bool    // it timed out while incomplete
-	Replaced bool    // another run decides: a later one, or a worse one that may be later
+	Verdict  inspection.Verdict // the strictest of OwnVerdict and the standing findings of other runs
+	Complete bool               // all required views have arrived
+	Closed   bool               // it timed out while incomplete
+	Replaced bool               // another run decides: a later one, or a worse one that may be later
 
 	Asked []string    // the views that the frames' recipes require
 	Views []ViewTally // the views received, in order of arrival
@@ -68,59 +53,51 @@ type Part struct {
 // ViewTally is one view of a part.
 type ViewTally struct {
 	View    string
-	Frames  [4]int     // how many of its frames have each Verdict
-	Results []ResultID // its frames in order of receipt; a store may truncate a long list
+	Frames  [4]int                // how many of its frames have each Verdict
+	Results []inspection.ResultID // its frames in order of receipt; a store may truncate a long list
 }
 
 // Verdict returns the strictest verdict of the view's frames.
-func (v ViewTally) Verdict() Verdict {
-	var all []Verdict
+func (v ViewTally) Verdict() inspection.Verdict {
+	var all []inspection.Verdict
 	for verdict, n := range v.Frames {
 		if n > 0 {
-			all = append(all, Verdict(verdict))
+			all = append(all, inspection.Verdict(verdict))
 		}
 	}
-	return Strictest(all...)
+	return inspection.Strictest(all...)
 }
 
 // Add counts one more frame.
-func (p *Part) Add(spec PartSpec, view string, v Verdict) {
+func (p *Run) Add(spec inspection.PartSpec, view string, v inspection.Verdict) {
 	for _, required := range spec.Views {
 		if !slices.Contains(p.Asked, required) {
 			p.Asked = append(slices.Clip(p.Asked), required)
 		}
 	}
-	p.tally(view).Frames[v.orUndetermined()]++
+	p.tally(view).Frames[orUndetermined(v)]++
 	p.recompute()
 }
 
 // Change recounts a frame whose view or verdict changed.
-func (p *Part) Change(view string, v Verdict, toView string, to Verdict) {
-	if previous := p.tally(view); previous.Frames[v.orUndetermined()] > 0 {
-		previous.Frames[v.orUndetermined()]--
-		p.tally(toView).Frames[to.orUndetermined()]++
+func (p *Run) Change(view string, v inspection.Verdict, toView string, to inspection.Verdict) {
+	if previous := p.tally(view); previous.Frames[orUndetermined(v)] > 0 {
+		previous.Frames[orUndetermined(v)]--
+		p.tally(toView).Frames[orUndetermined(to)]++
 	}
 	p.recompute()
 }
 
 // Remove uncounts a frame that was replaced by another.
-func (p *Part) Remove(view string, v Verdict) {
-	if previous := p.tally(view); previous.Frames[v.orUndetermined()] > 0 {
-		previous.Frames[v.orUndetermined()]--
+func (p *Run) Remove(view string, v inspection.Verdict) {
+	if previous := p.tally(view); previous.Frames[orUndetermined(v)] > 0 {
+		previous.Frames[orUndetermined(v)]--
 	}
 	p.recompute()
 }
 
-// orUndetermined returns v, or UNDETERMINED if v is invalid.
-func (v Verdict) orUndetermined() Verdict {
-	if !v.Valid() {
-		return Undetermined
-	}
-	return v
-}
-
 // tally returns the counters of a view, and creates them if needed.
-func (p *Part) tally(view string) *ViewTally {
+func (p *Run) tally(view string) *ViewTally {
 	at := func() int {
 		return slices.IndexFunc(p.Views, func(t ViewTally) bool {
 			return t.View == view
@@ -139,7 +116,7 @@ func (p *Part) tally(view string) *ViewTally {
 }
 
 // recompute derives Complete, Closed and Verdict from the view counters.
-func (p *Part) recompute() {
+func (p *Run) recompute() {
 	p.Views = slices.DeleteFunc(p.Views, func(t ViewTally) bool {
 		return t.Frames == [4]int{}
 	})
@@ -147,28 +124,28 @@ func (p *Part) recompute() {
 	p.Closed = p.Closed && !p.Complete
 	p.Verdict = p.OwnVerdict()
 	if p.Withdrawn() {
-		p.Verdict = Strictest(p.Verdict, Undetermined)
+		p.Verdict = inspection.Strictest(p.Verdict, inspection.Undetermined)
 	}
 	for _, f := range p.Inherited {
-		p.Verdict = Strictest(p.Verdict, f.Verdict)
+		p.Verdict = inspection.Strictest(p.Verdict, f.Verdict)
 	}
 }
 
 // OwnVerdict returns the strictest verdict of the run's own frames. A missing view counts as UNDETERMINED, and so
 // does a doubt about which frames are its own, or a serial that is another product's.
-func (p *Part) OwnVerdict() Verdict {
-	verdict := Pass
+func (p *Run) OwnVerdict() inspection.Verdict {
+	verdict := inspection.Pass
 	if !p.Complete || len(p.Views) == 0 || p.MixesParts() || p.Order.SecondProduct != nil {
-		verdict = Undetermined
+		verdict = inspection.Undetermined
 	}
 	for _, t := range p.Views {
-		verdict = Strictest(verdict, t.Verdict())
+		verdict = inspection.Strictest(verdict, t.Verdict())
 	}
 	return verdict
 }
 
 // Missing returns the required views that have not arrived.
-func (p *Part) Missing() (missing []string) {
+func (p *Run) Missing() (missing []string) {
 	for _, required := range p.Asked {
 		if !p.hasView(required) {
 			missing = append(missing, required)
@@ -177,14 +154,14 @@ func (p *Part) Missing() (missing []string) {
 	return missing
 }
 
-func (p *Part) hasView(view string) bool {
+func (p *Run) hasView(view string) bool {
 	return slices.ContainsFunc(p.Views, func(t ViewTally) bool {
 		return t.View == view
 	})
 }
 
 // Frames returns how many frames the part has.
-func (p *Part) Frames() (n int) {
+func (p *Run) Frames() (n int) {
 	for _, t := range p.Views {
 		for _, frames := range t.Frames {
 			n += frames
@@ -196,7 +173,7 @@ func (p *Part) Frames() (n int) {
 // ShouldNotify reports whether the change from before to p is an event for webhooks and other consumers. The first
 // event is when the part is complete or closed. Others follow when its verdict, completeness, serial or lot changes,
 // when a repair is recorded, and when it becomes the deciding run again.
-func (p *Part) ShouldNotify(before Part) bool {
+func (p *Run) ShouldNotify(before Run) bool {
 	if !p.Complete && !p.Closed || len(p.Views) == 0 {
 		return false
 	}
@@ -206,7 +183,7 @@ func (p *Part) ShouldNotify(before Part) bool {
 }
 
 // Merge adds the frames of r, which turned out to belong to the same run, to p.
-func (p *Part) Merge(r Part) {
+func (p *Run) Merge(r Run) {
 	p.Order.merge(r.Order)
 	p.SerialInDoubt = p.SerialInDoubt || r.SerialInDoubt
 	p.Last = later(p.Last, r.Last)
@@ -241,7 +218,7 @@ func (p *Part) Merge(r Part) {
 }
 
 // Clear removes all frames, after they were merged into another part.
-func (p *Part) Clear() {
+func (p *Run) Clear() {
 	p.Views = nil
 	p.Rework = Rework{OtherSerials: p.OtherSerials}
 	p.recompute()
@@ -254,12 +231,12 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// PartQuery selects parts. Zero fields do not limit; all that are set must hold.
-type PartQuery struct {
+// RunQuery selects parts. Zero fields do not limit; all that are set must hold.
+type RunQuery struct {
 	Serial, Line, Station  string
 	Lot, WorkOrder         string
 	Product, Recipe, RunID string
-	Verdicts               []Verdict
+	Verdicts               []inspection.Verdict
 	From, To               time.Time // by the receipt of the run's first frame, From inclusive, To exclusive
 	Lines                  []string  `json:",omitempty"` // the lines that the caller may see; empty: all
 
@@ -267,22 +244,30 @@ type PartQuery struct {
 	Cursor string // opaque, from the previous page
 }
 
-// PartChanges describes a long poll for changed parts.
-type PartChanges struct {
+// RunChanges describes a long poll for changed parts.
+type RunChanges struct {
 	After  string        // the cursor of the previous call; empty: from now on, "0": from the first one
-	Events bool          // only notification events, see Part.ShouldNotify
+	Events bool          // only notification events, see Run.ShouldNotify
 	Wait   time.Duration // how long to wait for the first one; 0: not at all
 }
 
-// PartPage is one page of parts, the newest run first.
-type PartPage struct {
-	Parts []Part
+// RunPage is one page of parts, the newest run first.
+type RunPage struct {
+	Parts []Run
 	Next  string // cursor of the next page; empty at the end
 }
 
 // CleanNames passes all identifying strings of q through CleanName.
-func (q *PartQuery) CleanNames() {
+func (q *RunQuery) CleanNames() {
 	for _, s := range [...]*string{&q.Serial, &q.Line, &q.Station, &q.Lot, &q.WorkOrder, &q.Product, &q.Recipe, &q.RunID} {
-		*s = CleanName(*s)
+		*s = inspection.CleanName(*s)
 	}
+}
+
+// orUndetermined returns v, or UNDETERMINED if v is invalid.
+func orUndetermined(v inspection.Verdict) inspection.Verdict {
+	if !v.Valid() {
+		return inspection.Undetermined
+	}
+	return v
 }

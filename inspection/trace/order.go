@@ -1,41 +1,54 @@
-package inspection
+package trace
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
+
+// SerialDoubt explains to a person why a serial is in doubt.
+func SerialDoubt(serial string) string {
+	return fmt.Sprintf(
+		"many parts had the serial %q within %.0f minutes, and none passes under it: if the reader sends it for "+
+			"an unread code, list it in parts.no_read; if one part is measured so often, raise parts.max_runs",
+		serial,
+		RepeatWindow.Minutes(),
+	)
+}
 
 // maxRunSources bounds the distinct sources of a run.
 const maxRunSources = maxPartViews
 
 // RunOrder holds the data that orders a run among the runs of its serial at its station. See ADR 0027.
 type RunOrder struct {
-	Start   Instant     `json:"start"`         // estimated capture of the first frame
-	Until   Instant     `json:"until"`         // frames without a run id that were taken before this join the run
-	Latest  Instant     `json:"latest"`        // no frame was taken after this
-	LastBad Instant     `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
-	Sources []RunSource `json:"sources,omitempty"`
-	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
-	IDUse   RunIDUse    `json:"id,omitempty"`
+	Start   inspection.Instant   `json:"start"`         // estimated capture of the first frame
+	Until   inspection.Instant   `json:"until"`         // frames without a run id that were taken before this join the run
+	Latest  inspection.Instant   `json:"latest"`        // no frame was taken after this
+	LastBad inspection.Instant   `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
+	Sources []RunSource          `json:"sources,omitempty"`
+	Recent  []inspection.Instant `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
+	IDUse   RunIDUse             `json:"id,omitempty"`
 
-	Product       ProductID `json:"product,omitempty"` // the first that was read with the serial
-	SecondProduct ProductID `json:"second,omitempty"`  // another one, which this run shows
-	// FailedInSetup is when the serial last had a defect in setup mode at this station; see Part.Withdrawn.
-	FailedInSetup Instant `json:"setup,omitempty"`
+	Product       inspection.ProductID `json:"product,omitempty"` // the first that was read with the serial
+	SecondProduct inspection.ProductID `json:"second,omitempty"`  // another one, which this run shows
+	// FailedInSetup is when the serial last had a defect in setup mode at this station; see Run.Withdrawn.
+	FailedInSetup inspection.Instant `json:"setup,omitempty"`
 }
 
 // RunSource describes the newest image of one view and one camera session in a run.
 type RunSource struct {
-	View     string   `json:"v,omitempty"`
-	Recipe   string   `json:"p,omitempty"`
-	Camera   string   `json:"c"` // name and host
-	Session  string   `json:"s"`
-	Seq      uint64   `json:"n"`
-	Earliest Instant  `json:"e"`
-	Received Instant  `json:"r"`
-	Conflict Conflict `json:"x,omitempty"`
+	View     string              `json:"v,omitempty"`
+	Recipe   string              `json:"p,omitempty"`
+	Camera   string              `json:"c"` // name and host
+	Session  string              `json:"s"`
+	Seq      uint64              `json:"n"`
+	Earliest inspection.Instant  `json:"e"`
+	Received inspection.Instant  `json:"r"`
+	Conflict inspection.Conflict `json:"x,omitempty"`
 }
 
 // sameSide reports whether two images show the same side of a part. The recipe is compared too, because one camera may
@@ -45,7 +58,7 @@ func (s RunSource) sameSide(o RunSource) bool {
 }
 
 // SourceOf describes a frame for RunOrder.AddSource.
-func SourceOf(f *Frame, at CaptureTime) RunSource {
+func SourceOf(f *inspection.Frame, at inspection.CaptureTime) RunSource {
 	return RunSource{
 		View:     f.View,
 		Recipe:   f.Recipe,
@@ -60,20 +73,20 @@ func SourceOf(f *Frame, at CaptureTime) RunSource {
 
 // Includes reports whether a frame without a run id belongs to the run. One captured near the run's start does, so that
 // a double trigger cannot replace a FAIL. A later one begins a new run.
-func (o *RunOrder) Includes(taken Instant) bool {
+func (o *RunOrder) Includes(taken inspection.Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
 }
 
 // Continues reports whether a frame with the run's id and no serial belongs to the run. Cameras reuse ids, so the frame
 // must have been taken within timeout of the run's other frames.
-func (o *RunOrder) Continues(taken Instant, timeout time.Duration) bool {
+func (o *RunOrder) Continues(taken inspection.Instant, timeout time.Duration) bool {
 	return len(o.Sources) == 0 || taken > o.Start.Add(-timeout) && taken < o.Latest.Add(timeout)
 }
 
 // Observe updates the run's time bounds with a frame or a gap.
-func (o *RunOrder) Observe(at CaptureTime, v Verdict) {
+func (o *RunOrder) Observe(at inspection.CaptureTime, v inspection.Verdict) {
 	o.Latest = max(o.Latest, at.Latest)
-	if v != Pass {
+	if v != inspection.Pass {
 		o.LastBad = max(o.LastBad, at.Received)
 	}
 }
@@ -119,7 +132,7 @@ func (o *RunOrder) merge(other RunOrder) {
 
 // StartTimes returns a lower bound on the capture time of the newest image of every view, and the earliest receipt
 // among those images. Both are 0 for a run without images.
-func (o *RunOrder) StartTimes() (taken, received Instant) {
+func (o *RunOrder) StartTimes() (taken, received inspection.Instant) {
 	if len(o.Sources) == 0 {
 		return 0, 0
 	}
@@ -136,7 +149,7 @@ func (o *RunOrder) StartTimes() (taken, received Instant) {
 }
 
 // CloseWindow makes each image from an instant on start a new run.
-func (p *Part) CloseWindow(at Instant) {
+func (p *Run) CloseWindow(at inspection.Instant) {
 	if at < p.Order.Until {
 		p.Until = p.Until.Add(at.Sub(p.Order.Until))
 		p.Order.Until = at
@@ -144,7 +157,7 @@ func (p *Part) CloseWindow(at Instant) {
 }
 
 // Withdraw records that the part had a defect in setup mode, in an image that was taken no later than at.
-func (p *Part) Withdraw(at Instant) {
+func (p *Run) Withdraw(at inspection.Instant) {
 	if taken, _ := p.Order.StartTimes(); at != 0 && taken <= at {
 		p.Order.FailedInSetup = max(p.Order.FailedInSetup, at)
 		p.CloseWindow(at)
@@ -153,11 +166,11 @@ func (p *Part) Withdraw(at Instant) {
 }
 
 // Withdrawn reports whether the part failed in setup mode after the run. That is no finding: any later run ends it.
-func (p *Part) Withdrawn() bool { return p.Order.FailedInSetup != 0 }
+func (p *Run) Withdrawn() bool { return p.Order.FailedInSetup != 0 }
 
 // Supersedes reports whether p is certainly a later measurement of the same part than old. If the order is uncertain,
 // both runs count. The findings of a superseded run remain standing; see FindingPolicy.Apply.
-func (p *Part) Supersedes(old *Part) bool {
+func (p *Run) Supersedes(old *Run) bool {
 	taken, received := p.Order.StartTimes()
 	switch {
 	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
@@ -185,7 +198,7 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 // mayReplace reports whether camera conflicts allow the run to replace an older image.
 func (o *RunOrder) mayReplace(old RunSource) bool {
 	// Only an ongoing conflict counts: once it is resolved, a new measurement must be able to pass.
-	conflict := NoConflict
+	conflict := inspection.NoConflict
 	sameCamera := false
 	sameSession := false
 	lacksView := !o.HasView(old.View) // without that view, the cameras of its other views are compared
@@ -196,18 +209,18 @@ func (o *RunOrder) mayReplace(old RunSource) bool {
 			sameSession = sameSession || s.Session == old.Session
 		}
 	}
-	return conflict == NoConflict || sameSession || conflict == ConflictCamera && sameCamera
+	return conflict == inspection.NoConflict || sameSession || conflict == inspection.ConflictCamera && sameCamera
 }
 
 // Outranks reports whether p is the deciding run when neither run supersedes the other. The stricter verdict wins, and
 // the newer run breaks a tie.
-func (p *Part) Outranks(other *Part) bool {
+func (p *Run) Outranks(other *Run) bool {
 	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
 		return mine.StricterThan(theirs)
 	}
 	mine, _ := p.Order.StartTimes()
 	theirs, _ := other.Order.StartTimes()
-	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Run, other.Run)) > 0
+	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Ordinal, other.Ordinal)) > 0
 }
 
 // RepeatWindow is the period within which too many runs of one serial suggest a placeholder, such as a no-read text.
@@ -216,7 +229,7 @@ const RepeatWindow = 10 * time.Minute
 // TrackRepeats updates the sliding window of run starts from the previous run. It reports whether the serial now has
 // more than limit runs within RepeatWindow.
 func (o *RunOrder) TrackRepeats(previous RunOrder, limit int) (tooMany bool) {
-	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start Instant) bool {
+	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start inspection.Instant) bool {
 		return o.Start.Sub(start).Abs() > RepeatWindow
 	})
 	o.Recent = recent[max(0, len(recent)-limit):]

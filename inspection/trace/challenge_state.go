@@ -1,4 +1,4 @@
-package inspection
+package trace
 
 import (
 	"cmp"
@@ -7,21 +7,23 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // ChallengeRule is the active revision of a recipe that has a Challenge.
 type ChallengeRule struct {
-	*Recipe                    // without the images of its templates
-	Released Instant           // its revision, or the last activation of a model that it follows
-	Active   map[string]string // by name: the digest of the active version of each model that it follows
+	*inspection.Recipe                    // without the images of its templates
+	Released           inspection.Instant // its revision, or the last activation of a model that it follows
+	Active             map[string]string  // by name: the digest of the active version of each model that it follows
 }
 
 // IsCurrent reports whether a judgement was made by this revision and the active model versions.
-func (r *ChallengeRule) IsCurrent(j Judgement) bool {
+func (r *ChallengeRule) IsCurrent(j inspection.Judgement) bool {
 	members := j.Model.Members()
 	for name, digest := range r.Active {
-		named := func(m ModelRef) bool { return m.Name == name }
-		active := func(m ModelRef) bool { return named(m) && m.Digest == digest }
+		named := func(m inspection.ModelRef) bool { return m.Name == name }
+		active := func(m inspection.ModelRef) bool { return named(m) && m.Digest == digest }
 		if slices.ContainsFunc(members, named) && !slices.ContainsFunc(members, active) {
 			return false
 		}
@@ -30,11 +32,11 @@ func (r *ChallengeRule) IsCurrent(j Judgement) bool {
 }
 
 // JudgeRun is JudgeMaster of the revision that has inspected a run. After a release, only the new one proves a station.
-func (r *ChallengeRule) JudgeRun(by *Recipe, run *Part, frames []Result) (outcome ChallengeEventKind, why string) {
-	outcome, why = by.JudgeMaster(run, frames)
-	replaced := slices.ContainsFunc(frames, func(f Result) bool { return !r.IsCurrent(f.Primary()) })
-	if outcome == ChallengeRight && r.Challenge.AfterRelease && replaced && run.Order.Latest >= r.Released {
-		return ChallengeUnproven, "a recipe revision or model version judged it that was replaced"
+func (r *ChallengeRule) JudgeRun(by *inspection.Recipe, run *Run, frames []inspection.Result) (outcome inspection.ChallengeEventKind, why string) {
+	outcome, why = by.JudgeMaster(run.Serial, frames, doubtOnMaster(by, run, frames))
+	replaced := slices.ContainsFunc(frames, func(f inspection.Result) bool { return !r.IsCurrent(f.Primary()) })
+	if outcome == inspection.ChallengeRight && r.Challenge.AfterRelease && replaced && run.Order.Latest >= r.Released {
+		return inspection.ChallengeUnproven, "a recipe revision or model version judged it that was replaced"
 	}
 	return outcome, why
 }
@@ -54,29 +56,31 @@ const (
 )
 
 // StillStopped is the Until of a Stop that has not ended.
-const StillStopped = Instant(math.MaxInt64)
+const StillStopped = inspection.Instant(math.MaxInt64)
 
 // Stop is a time in which a station passes no part. From is inclusive. The zero value is no stop.
 type Stop struct {
-	From  Instant `json:"from"`
-	Until Instant `json:"until"`
+	From  inspection.Instant `json:"from"`
+	Until inspection.Instant `json:"until"`
 }
 
 // Open reports whether the stop has not ended.
 func (s Stop) Open() bool { return s.Until == StillStopped }
 
 // refuses reports whether the stop refuses an image that was taken at an instant and is judged now.
-func (s Stop) refuses(taken Instant) bool { return s.Open() || s.From <= taken && taken < s.Until }
+func (s Stop) refuses(taken inspection.Instant) bool {
+	return s.Open() || s.From <= taken && taken < s.Until
+}
 
 // StopReason says why a part is refused because of a stop, with the remedy. open means that the stop has not ended.
-func StopReason(recipe string, kind ChallengeEventKind, open bool) string {
+func StopReason(recipe string, kind inspection.ChallengeEventKind, open bool) string {
 	cause := "its check with the master parts of recipe %q is overdue"
 	switch {
 	case !open:
 		return "the station was stopped when it inspected the part: measure it again"
-	case kind == ChallengeWrong:
+	case kind == inspection.ChallengeWrong:
 		cause = "its check with the master parts of recipe %q has failed"
-	case kind == ChallengeMoved:
+	case kind == inspection.ChallengeMoved:
 		cause = "it has left a node that may know of a failed check, and must run the master parts of recipe %q"
 	}
 	return fmt.Sprintf("the station is stopped, because "+cause+": see 'assay challenges'", recipe)
@@ -84,36 +88,36 @@ func StopReason(recipe string, kind ChallengeEventKind, open bool) string {
 
 // RunStart is the time of a run's first frame.
 type RunStart struct {
-	Taken    Instant   `json:"taken"`
-	Received time.Time `json:"received"`
+	Taken    inspection.Instant `json:"taken"`
+	Received time.Time          `json:"received"`
 }
 
 // Start returns the time of the run's first frame.
-func (p *Part) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
+func (p *Run) Start() RunStart { return RunStart{Taken: p.Order.Start, Received: p.First} }
 
 // GraceClock adds up the time in which a station has made a recipe's parts while its check was due. It runs from
 // the first part until a job order for another recipe.
 type GraceClock struct {
-	Used    time.Duration `json:"used"` // up to At
-	At      Instant       `json:"at"`
-	Running bool          `json:"running"`
+	Used    time.Duration      `json:"used"` // up to At
+	At      inspection.Instant `json:"at"`
+	Running bool               `json:"running"`
 }
 
 // usedBy returns the time used by an instant. For one before At, as of a spooled frame, that is a lower bound.
-func (g *GraceClock) usedBy(at Instant) time.Duration {
+func (g *GraceClock) usedBy(at inspection.Instant) time.Duration {
 	if !g.Running {
 		at = min(at, g.At)
 	}
 	return max(g.Used+at.Sub(g.At), 0)
 }
 
-func (g *GraceClock) start(at Instant) {
+func (g *GraceClock) start(at inspection.Instant) {
 	if !g.Running && at >= g.At { // an earlier part is of a lot that is counted already
 		*g = GraceClock{Used: g.Used, At: at, Running: true}
 	}
 }
 
-func (g *GraceClock) pause(now Instant) {
+func (g *GraceClock) pause(now inspection.Instant) {
 	if g.Running {
 		*g = GraceClock{Used: max(g.Used, g.usedBy(now)), At: now}
 	}
@@ -122,27 +126,27 @@ func (g *GraceClock) pause(now Instant) {
 // ChallengeState is the state of one station's checks with one recipe. Its times are on the store's timeline, so a
 // wall clock that is set changes nothing. Methods that take a rule accept nil for a recipe that has lost its Challenge.
 type ChallengeState struct {
-	Line     string  `json:"line"`
-	Station  string  `json:"station"`
-	Recipe   string  `json:"recipe"`
-	Restored Instant `json:"restored,omitempty"` // when the database last lost commits
+	Line     string             `json:"line"`
+	Station  string             `json:"station"`
+	Recipe   string             `json:"recipe"`
+	Restored inspection.Instant `json:"restored,omitempty"` // when the database last lost commits
 
-	Began      RunStart `json:"began"`                // the first frame
-	Changeover Instant  `json:"changeover,omitempty"` // the last one
+	Began      RunStart           `json:"began"`                // the first frame
+	Changeover inspection.Instant `json:"changeover,omitempty"` // the last one
 	// Marks has at least the newest ones. To note a late mark, it needs all since the good check or waiver before that.
 	Marks CheckMarks `json:"marks,omitempty"`
 
-	Grace   GraceClock `json:"grace,omitzero"`
-	Overdue Instant    `json:"overdue,omitempty"` // the first part beyond the grace; 0: none
+	Grace   GraceClock         `json:"grace,omitzero"`
+	Overdue inspection.Instant `json:"overdue,omitempty"` // the first part beyond the grace; 0: none
 }
 
 // checked returns when the last good check began, or a check was waived. 0: never.
-func (s *ChallengeState) checked() Instant {
-	return max(s.Marks.Last(ChallengeGood).Earliest, s.Marks.Last(ChallengeResumed).Earliest)
+func (s *ChallengeState) checked() inspection.Instant {
+	return max(s.Marks.Last(inspection.ChallengeGood).Earliest, s.Marks.Last(inspection.ChallengeResumed).Earliest)
 }
 
 // StoppedAt returns the time of the last mark of a kind if it still stops the station, or else 0.
-func (s *ChallengeState) StoppedAt(kind ChallengeEventKind) Instant {
+func (s *ChallengeState) StoppedAt(kind inspection.ChallengeEventKind) inspection.Instant {
 	if m := s.Marks.Last(kind); m.Stop.Open() {
 		return m.Start.Taken
 	}
@@ -155,8 +159,8 @@ func (s *ChallengeState) Stopped() bool {
 }
 
 // Doubted returns the time of the last wrong run or move, at the latest.
-func (s *ChallengeState) Doubted() Instant {
-	return max(s.Marks.Last(ChallengeWrong).Latest, s.Marks.Last(ChallengeMoved).Latest)
+func (s *ChallengeState) Doubted() inspection.Instant {
+	return max(s.Marks.Last(inspection.ChallengeWrong).Latest, s.Marks.Last(inspection.ChallengeMoved).Latest)
 }
 
 // ETag differs between a station's states, and changes with Doubted.
@@ -164,9 +168,9 @@ func (s *ChallengeState) ETag() string { return fmt.Sprintf("%s@%d", s.Recipe, s
 
 // Due returns the latest cause that has made a check due by an instant, and since when. The cause is empty if no check
 // is due.
-func (s *ChallengeState) Due(r *ChallengeRule, at Instant) (cause DueCause, since Instant) {
+func (s *ChallengeState) Due(r *ChallengeRule, at inspection.Instant) (cause DueCause, since inspection.Instant) {
 	checked := s.checked()
-	note := func(applies bool, c DueCause, from Instant) {
+	note := func(applies bool, c DueCause, from inspection.Instant) {
 		if applies && checked < from && since <= from && from <= at {
 			cause = c
 			since = from
@@ -180,9 +184,9 @@ func (s *ChallengeState) Due(r *ChallengeRule, at Instant) (cause DueCause, sinc
 		note(true, DueRestore, s.Restored)
 	}
 	switch {
-	case s.StoppedAt(ChallengeWrong) != 0:
+	case s.StoppedAt(inspection.ChallengeWrong) != 0:
 		return DueFailure, since
-	case s.StoppedAt(ChallengeMoved) != 0:
+	case s.StoppedAt(inspection.ChallengeMoved) != 0:
 		return DueMove, since
 	case r != nil && checked == 0:
 		return DueFirst, since
@@ -192,7 +196,7 @@ func (s *ChallengeState) Due(r *ChallengeRule, at Instant) (cause DueCause, sinc
 
 // nextCheck returns the check that the right runs add up to at an instant, and the serials of the masters that it
 // still needs.
-func (s *ChallengeState) nextCheck(r *ChallengeRule, at Instant) (good CheckMark, awaited []string) {
+func (s *ChallengeState) nextCheck(r *ChallengeRule, at inspection.Instant) (good CheckMark, awaited []string) {
 	if r == nil {
 		return good, nil
 	}
@@ -201,8 +205,8 @@ func (s *ChallengeState) nextCheck(r *ChallengeRule, at Instant) (good CheckMark
 	if every := r.Challenge.Every; every > 0 {
 		since = max(since, at.Add(-every))
 	}
-	used := s.Marks.Last(ChallengeGood).Latest
-	good = CheckMark{Kind: ChallengeGood, Detail: "all masters were right", Earliest: math.MaxInt64}
+	used := s.Marks.Last(inspection.ChallengeGood).Latest
+	good = CheckMark{Kind: inspection.ChallengeGood, Detail: "all masters were right", Earliest: math.MaxInt64}
 	for _, master := range r.Challenge.Masters {
 		var proof CheckMark
 		for _, m := range s.Marks {
@@ -223,7 +227,7 @@ func (s *ChallengeState) nextCheck(r *ChallengeRule, at Instant) (good CheckMark
 }
 
 // NotePart notes that the station has inspected a part, whose image was taken at an instant.
-func (s *ChallengeState) NotePart(r *ChallengeRule, taken Instant) {
+func (s *ChallengeState) NotePart(r *ChallengeRule, taken inspection.Instant) {
 	cause, since := s.Due(r, taken)
 	if cause == "" || cause == DueFailure || cause == DueMove {
 		return
@@ -240,8 +244,8 @@ func (s *ChallengeState) NotePart(r *ChallengeRule, taken Instant) {
 			s.Grace = GraceClock{Used: used, At: taken, Running: true}
 		}
 		s.Overdue = cmp.Or(s.Overdue, taken)
-		if r.Challenge.StopOverdue && s.StoppedAt(ChallengeOverdue) == 0 {
-			s.add(stopMark(ChallengeOverdue, RunStart{Taken: taken}, since, ""))
+		if r.Challenge.StopOverdue && s.StoppedAt(inspection.ChallengeOverdue) == 0 {
+			s.add(stopMark(inspection.ChallengeOverdue, RunStart{Taken: taken}, since, ""))
 		}
 	}
 }
@@ -249,7 +253,7 @@ func (s *ChallengeState) NotePart(r *ChallengeRule, taken Instant) {
 func (s *ChallengeState) add(marks ...CheckMark) {
 	checked := s.checked()
 	s.Marks = s.Marks.With(marks...)
-	if s.checked() > checked && s.StoppedAt(ChallengeOverdue) == 0 {
+	if s.checked() > checked && s.StoppedAt(inspection.ChallengeOverdue) == 0 {
 		s.Grace = GraceClock{}
 		s.Overdue = 0
 	}
@@ -257,8 +261,8 @@ func (s *ChallengeState) add(marks ...CheckMark) {
 
 // NoteRight notes a run in which a master was right, and the good check that it completes. A stop ends with the check's
 // last run, although a journal or a spool may deliver that much later.
-func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) {
-	right := CheckMark{Kind: ChallengeRight, Serial: run.Serial, Start: run.Start(), Latest: run.Order.Latest}
+func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.Instant) {
+	right := CheckMark{Kind: inspection.ChallengeRight, Serial: run.Serial, Start: run.Start(), Latest: run.Order.Latest}
 	right.Earliest, _ = run.Order.StartTimes()
 	s.add(right)
 	for _, last := range s.Marks[slices.IndexFunc(s.Marks, right.Same):] { // the check's later runs may have come first
@@ -269,7 +273,7 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) {
 		then.Marks = slices.DeleteFunc(slices.Clone(s.Marks), func(m CheckMark) bool {
 			return m.Start.Taken > last.Start.Taken
 		})
-		if good, awaited := then.nextCheck(r, last.Latest); last.Kind == ChallengeRight && len(awaited) == 0 {
+		if good, awaited := then.nextCheck(r, last.Latest); last.Kind == inspection.ChallengeRight && len(awaited) == 0 {
 			s.add(good)
 			s.FollowRule(r, now)
 			return
@@ -279,22 +283,22 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) {
 
 // NoteWrong notes a run in which a master was wrong. The station is stopped from that run until the first good check
 // or waiver after it.
-func (s *ChallengeState) NoteWrong(run *Part, why string) {
-	wrong := stopMark(ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
+func (s *ChallengeState) NoteWrong(run *Run, why string) {
+	wrong := stopMark(inspection.ChallengeWrong, run.Start(), run.Order.Latest, run.Serial+": "+why)
 	wrong.Run = run.ID
 	s.add(wrong)
 }
 
 // NoteMove stops a station that has left a node whose journal may hold a wrong run.
-func (s *ChallengeState) NoteMove(at Instant, node string) {
+func (s *ChallengeState) NoteMove(at inspection.Instant, node string) {
 	detail := fmt.Sprintf("the station has left node %s, which may know of a failed check", node)
-	s.add(stopMark(ChallengeMoved, RunStart{Taken: at}, at, detail))
+	s.add(stopMark(inspection.ChallengeMoved, RunStart{Taken: at}, at, detail))
 }
 
 // Waive ends the stops without a good check. The next check is due as if there had been one now.
 func (s *ChallengeState) Waive(now RunStart, detail string) {
-	at := max(now.Taken, s.Doubted()+1, s.Marks.Last(ChallengeOverdue).Latest+1) // another node's clock may be ahead
-	s.add(CheckMark{Kind: ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
+	at := max(now.Taken, s.Doubted()+1, s.Marks.Last(inspection.ChallengeOverdue).Latest+1) // another node's clock may be ahead
+	s.add(CheckMark{Kind: inspection.ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
 }
 
 // Merge adds what an earlier copy of the state knows. Copies may come in any order, and more than once.
@@ -309,18 +313,18 @@ func (s *ChallengeState) Merge(o ChallengeState) {
 		s.Grace = o.Grace
 		s.Overdue = o.Overdue
 	}
-	s.Overdue = cmp.Or(s.Overdue, s.StoppedAt(ChallengeOverdue))
+	s.Overdue = cmp.Or(s.Overdue, s.StoppedAt(inspection.ChallengeOverdue))
 }
 
-func (s *ChallengeState) endOverdue(now Instant) {
+func (s *ChallengeState) endOverdue(now inspection.Instant) {
 	s.Grace.pause(now)
 	s.Overdue = 0
 	s.endOverdueStop(now)
 }
 
-func (s *ChallengeState) endOverdueStop(now Instant) {
+func (s *ChallengeState) endOverdueStop(now inspection.Instant) {
 	for _, m := range s.Marks {
-		if m.Kind == ChallengeOverdue && m.Stop.Open() {
+		if m.Kind == inspection.ChallengeOverdue && m.Stop.Open() {
 			m.Stop.Until = max(m.Start.Taken, now)
 			s.add(m)
 		}
@@ -329,7 +333,7 @@ func (s *ChallengeState) endOverdueStop(now Instant) {
 
 // NoteChangeover notes the station's new job order. A recipe that no longer runs there is not overdue, but a failed
 // check stays. So does the grace that it has used, or two job orders would replace a check.
-func (s *ChallengeState) NoteChangeover(o JobOrder, now Instant) {
+func (s *ChallengeState) NoteChangeover(o inspection.JobOrder, now inspection.Instant) {
 	s.Changeover = now
 	if o.Contradicts(s.Recipe) {
 		s.endOverdue(now)
@@ -337,7 +341,7 @@ func (s *ChallengeState) NoteChangeover(o JobOrder, now Instant) {
 }
 
 // FollowRule ends what a changed rule no longer asks for. No change of a rule ends the stop of a failed check.
-func (s *ChallengeState) FollowRule(r *ChallengeRule, now Instant) {
+func (s *ChallengeState) FollowRule(r *ChallengeRule, now inspection.Instant) {
 	switch cause, _ := s.Due(r, now); {
 	case r == nil: // taking the challenge out and putting it back gives no new grace
 		s.endOverdue(now)
@@ -351,33 +355,14 @@ func (s *ChallengeState) FollowRule(r *ChallengeRule, now Instant) {
 
 // Refuses says why the station must not pass a part that was taken at an instant and is judged now by a recipe. It
 // returns "" if it may.
-func (s *ChallengeState) Refuses(recipe string, taken Instant) string {
-	for _, kind := range [...]ChallengeEventKind{ChallengeWrong, ChallengeMoved, ChallengeOverdue} {
+func (s *ChallengeState) Refuses(recipe string, taken inspection.Instant) string {
+	for _, kind := range [...]inspection.ChallengeEventKind{inspection.ChallengeWrong, inspection.ChallengeMoved, inspection.ChallengeOverdue} {
 		stop := s.Marks.Last(kind).Stop
-		if stop.refuses(taken) && (kind != ChallengeOverdue || recipe == s.Recipe) {
+		if stop.refuses(taken) && (kind != inspection.ChallengeOverdue || recipe == s.Recipe) {
 			return StopReason(s.Recipe, kind, stop.Open())
 		}
 	}
 	return ""
-}
-
-// StoppedJudgement returns what keeps a frame from passing at a stopped station. It stands beside the frame's primary
-// judgement, which the frame needs if it turns out to show a master.
-func StoppedJudgement(primary Judgement, why string) Judgement {
-	return Judgement{
-		Role:   RoleLate,
-		Source: SourceRule,
-		Reason: ReasonStationStopped,
-		Detail: why,
-		Recipe: primary.Recipe,
-		Node:   primary.Node,
-		At:     primary.At,
-	}
-}
-
-// Stopped reports whether the frame was inspected by a stopped station.
-func (r *Result) Stopped() bool {
-	return slices.ContainsFunc(r.Judgements, func(j Judgement) bool { return j.Reason == ReasonStationStopped })
 }
 
 // ChallengePhase sums up a ChallengeState. The values are part of the API.
@@ -407,15 +392,15 @@ type ChallengeStatus struct {
 }
 
 // Status describes the state at an instant, without Suspects.
-func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
+func (s *ChallengeState) Status(r *ChallengeRule, now inspection.Instant) ChallengeStatus {
 	status := ChallengeStatus{
 		Line:     s.Line,
 		Station:  s.Station,
 		Recipe:   s.Recipe,
 		Phase:    PhaseGood,
 		Stopped:  s.Stopped(),
-		LastGood: s.Marks.Last(ChallengeGood).Start.Received,
-		Failure:  s.Marks.Last(ChallengeWrong).Detail,
+		LastGood: s.Marks.Last(inspection.ChallengeGood).Start.Received,
+		Failure:  s.Marks.Last(inspection.ChallengeWrong).Detail,
 		ETag:     s.ETag(),
 	}
 	_, status.Awaited = s.nextCheck(r, now)
@@ -445,11 +430,11 @@ type ChallengeWaiver struct {
 func (w ChallengeWaiver) Validate() error {
 	switch {
 	case w.Line == "" || w.Station == "":
-		return fmt.Errorf("%w: line is %q and station %q: name both", ErrInvalid, w.Line, w.Station)
+		return fmt.Errorf("%w: line is %q and station %q: name both", inspection.ErrInvalid, w.Line, w.Station)
 	case w.By == "" || strings.TrimSpace(w.Reason) == "":
-		return fmt.Errorf("%w: a name or the reason is missing: say who overrides the check, and why", ErrInvalid)
-	case len(w.Reason) > MaxReason:
-		return fmt.Errorf("%w: the reason has %d bytes: at most %d are allowed", ErrInvalid, len(w.Reason), MaxReason)
+		return fmt.Errorf("%w: a name or the reason is missing: say who overrides the check, and why", inspection.ErrInvalid)
+	case len(w.Reason) > inspection.MaxReason:
+		return fmt.Errorf("%w: the reason has %d bytes: at most %d are allowed", inspection.ErrInvalid, len(w.Reason), inspection.MaxReason)
 	}
-	return ValidName("by", w.By)
+	return inspection.ValidName("by", w.By)
 }

@@ -1,21 +1,23 @@
-package inspection
+package trace
 
 import (
 	"cmp"
 	"slices"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // CheckMark is one fact in the history of a station's checks with a recipe. The stops follow from the marks' times, so
 // marks may arrive in any order, and more than once.
 type CheckMark struct {
-	Kind   ChallengeEventKind `json:"kind"`
-	Serial string             `json:"serial,omitempty"` // only for ChallengeRight
-	Run    ResultID           `json:"run,omitempty"`    // only for ChallengeWrong
-	Detail string             `json:"detail,omitempty"`
-	Start  RunStart           `json:"start"` // of a good check: that of its oldest run
+	Kind   inspection.ChallengeEventKind `json:"kind"`
+	Serial string                        `json:"serial,omitempty"` // only for ChallengeRight
+	Run    inspection.ResultID           `json:"run,omitempty"`    // only for ChallengeWrong
+	Detail string                        `json:"detail,omitempty"`
+	Start  RunStart                      `json:"start"` // of a good check: that of its oldest run
 	// Earliest and Latest bound when it happened. For ChallengeOverdue, they are when the check became due.
-	Earliest Instant `json:"earliest"`
-	Latest   Instant `json:"latest"`
+	Earliest inspection.Instant `json:"earliest"`
+	Latest   inspection.Instant `json:"latest"`
 	// Stop is the stop that the mark begins or prolongs. That of ChallengeOverdue refuses only the recipe's parts.
 	Stop Stop `json:"stop,omitzero"`
 }
@@ -26,7 +28,9 @@ func (m CheckMark) Same(o CheckMark) bool {
 }
 
 // Clears reports whether the mark is a good check or a waiver.
-func (m CheckMark) Clears() bool { return m.Kind == ChallengeGood || m.Kind == ChallengeResumed }
+func (m CheckMark) Clears() bool {
+	return m.Kind == inspection.ChallengeGood || m.Kind == inspection.ChallengeResumed
+}
 
 // BeginsStop reports whether the station was not stopped for the same cause before.
 func (m CheckMark) BeginsStop() bool { return m.Stop.Until != 0 && m.Stop.From == m.Start.Taken }
@@ -36,7 +40,7 @@ func compareMarks(a, b CheckMark) int {
 	return cmp.Or(cmp.Compare(a.Stop.Until, b.Stop.Until), cmp.Compare(a.Start.Taken, b.Start.Taken))
 }
 
-func stopMark(kind ChallengeEventKind, start RunStart, latest Instant, detail string) CheckMark {
+func stopMark(kind inspection.ChallengeEventKind, start RunStart, latest inspection.Instant, detail string) CheckMark {
 	return CheckMark{
 		Kind:     kind,
 		Detail:   detail,
@@ -51,7 +55,7 @@ func stopMark(kind ChallengeEventKind, start RunStart, latest Instant, detail st
 type CheckMarks []CheckMark
 
 // Last returns the last mark of a kind, or the zero value.
-func (h CheckMarks) Last(kind ChallengeEventKind) (last CheckMark) {
+func (h CheckMarks) Last(kind inspection.ChallengeEventKind) (last CheckMark) {
 	for _, m := range h {
 		if m.Kind == kind && compareMarks(m, last) > 0 {
 			last = m
@@ -82,7 +86,7 @@ func (h CheckMarks) EndOf(m CheckMark) (first CheckMark) {
 // stop too, because a job order ends those without the history.
 func (h CheckMarks) Newest() CheckMarks {
 	return slices.DeleteFunc(slices.Clone(h), func(m CheckMark) bool {
-		return (m.Kind != ChallengeOverdue || !m.Stop.Open()) && slices.ContainsFunc(h, func(o CheckMark) bool {
+		return (m.Kind != inspection.ChallengeOverdue || !m.Stop.Open()) && slices.ContainsFunc(h, func(o CheckMark) bool {
 			return o.Kind == m.Kind && o.Serial == m.Serial && compareMarks(o, m) > 0
 		})
 	})
