@@ -36,5 +36,5 @@ type Activation struct {
 	At       time.Time `json:"-"`
 	By       string    `json:"-"` // the requester's name
 	Reason   string    `json:"-"`
-	Override bool      `json:"-"` // in a request, see ReleaseRequest
+	Override bool      `json:"-"` // in a request, see draft.ReleaseRequest
 }

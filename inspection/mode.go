@@ -143,14 +143,3 @@ func SetupJudgement(primary Judgement, taken Taken) Judgement {
 	}
 	return j
 }
-
-// StationInfo describes a station to an engineer.
-type StationInfo struct {
-	StationStatus // apart from its mode
-	Mode          ModeChange
-	Order         JobOrder
-	Cameras       []CameraConn
-	Armed         bool
-	Stopped       bool   // by a check with master parts
-	Warning       string // a node may not know of the setup mode
-}

@@ -82,7 +82,7 @@ type RecipeChange struct {
 	// without that the recipe must be new.
 	Base       int
 	By, Reason string
-	Override   bool // see ReleaseRequest
+	Override   bool // see draft.ReleaseRequest
 }
 
 // RecipeRequest asks for a rollback or a retirement.
@@ -90,7 +90,7 @@ type RecipeRequest struct {
 	Name       string
 	Base       int // the revision that the author saw as active
 	By, Reason string
-	Override   bool // see ReleaseRequest
+	Override   bool // see draft.ReleaseRequest
 }
 
 // ModelSelector is "model" (its active version) or "model@version".

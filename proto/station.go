@@ -1,49 +1,9 @@
 package proto
 
 import (
-	"slices"
-
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
-
-// FromStationInfo converts a station, without its handshake.
-func FromStationInfo(s inspection.StationInfo) *assayv1.Station {
-	m := &assayv1.Station{
-		Line:    s.Line,
-		Station: s.Station,
-		Mode:    assayv1.StationMode_STATION_MODE_PRODUCTION,
-		Cause:   string(s.Cause),
-		Reason:  s.Reason,
-		Problem: FromProblem(s.Problem),
-		Armed:   s.Armed,
-		Stopped: s.Stopped,
-		Warning: s.Warning,
-	}
-	if s.Mode.Mode == inspection.ModeSetup {
-		m.Mode = assayv1.StationMode_STATION_MODE_SETUP
-	}
-	if s.Mode.Since != 0 && s.Mode.Mode != inspection.ModeRemoved {
-		m.ModeChange = &assayv1.ModeChange{Time: FromTime(s.Mode.At), By: s.Mode.By, Reason: s.Mode.Reason}
-	}
-	if s.Order.Count > 0 {
-		m.Job = FromJobOrder(s.Order)
-	}
-	for _, c := range s.Cameras {
-		views := c.Views
-		if len(views) == 0 {
-			views = []string{c.View}
-		}
-		m.Cameras = append(m.Cameras, &assayv1.StationCamera{
-			Name:   c.Key.Camera,
-			Host:   c.Host,
-			Views:  slices.DeleteFunc(slices.Clone(views), func(view string) bool { return view == "" }),
-			Recipe: c.Recipe,
-			Fault:  c.Fault,
-		})
-	}
-	return m
-}
 
 // ToMode converts a station's mode. An unknown one is empty.
 func ToMode(m assayv1.StationMode) inspection.Mode {
@@ -51,12 +11,4 @@ func ToMode(m assayv1.StationMode) inspection.Mode {
 		assayv1.StationMode_STATION_MODE_PRODUCTION: inspection.ModeProduction,
 		assayv1.StationMode_STATION_MODE_SETUP:      inspection.ModeSetup,
 	}[m]
-}
-
-// FromProblem returns nil for the zero value.
-func FromProblem(p inspection.Problem) *assayv1.Problem {
-	if p.Code == "" {
-		return nil
-	}
-	return &assayv1.Problem{Code: p.Code, Subject: p.Subject}
 }

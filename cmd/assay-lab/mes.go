@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/sim/linesim"
 	"github.com/assay-vision/assay/internal/synthetic"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -276,7 +277,7 @@ func (l *mesLine) runBoard(ctx context.Context, b mesBoard) (cells [3]string, er
 	}
 	var bits uint16
 	if b.alarm {
-		bits = inspection.AlarmConsecutiveDefects.Bit()
+		bits = alarm.ConsecutiveDefects.Bit()
 	}
 	cells[2] = fmt.Sprintf("0x%04x", bits)
 	return cells, l.plc.AwaitAlarms(ctx, bits)

@@ -26,8 +26,8 @@ const (
 
 // SessionStore shares sessions among the nodes of a cluster. store.Store implements it, and documents the methods.
 type SessionStore interface {
-	AddSession(ctx context.Context, session inspection.LoginSession) error
-	Sessions(ctx context.Context, digests ...string) ([]inspection.LoginSession, error)
+	AddSession(ctx context.Context, session LoginSession) error
+	Sessions(ctx context.Context, digests ...string) ([]LoginSession, error)
 	UpdateSessions(ctx context.Context, idle map[string]time.Duration, loggedOut []string) error
 }
 
@@ -47,7 +47,7 @@ func (users *userTable) startSession(ctx context.Context, a Account) (string, Pr
 	var bits [tokenBytes]byte
 	_, _ = rand.Read(bits[:]) // never fails
 	token := base64.RawURLEncoding.EncodeToString(bits[:])
-	login := inspection.LoginSession{
+	login := LoginSession{
 		Digest:    hashSecret(token),
 		Account:   a.Name,
 		AccountAt: a.At,
@@ -66,7 +66,7 @@ func (users *userTable) startSession(ctx context.Context, a Account) (string, Pr
 }
 
 // openSession makes a login valid at this node, unless its account has changed or it was logged out here.
-func (users *userTable) openSession(login inspection.LoginSession) bool {
+func (users *userTable) openSession(login LoginSession) bool {
 	users.mu.Lock()
 	defer users.mu.Unlock()
 	a, ok := users.accounts[login.Account]

@@ -14,13 +14,13 @@ import (
 
 // memorySessions is a shared database's table of sessions, for one goroutine.
 type memorySessions struct {
-	logins        map[string]inspection.LoginSession
+	logins        map[string]access.LoginSession
 	used          map[string]time.Time
 	reads, writes int
 	err           error // of every call
 }
 
-func (m *memorySessions) AddSession(_ context.Context, s inspection.LoginSession) error {
+func (m *memorySessions) AddSession(_ context.Context, s access.LoginSession) error {
 	if m.writes++; m.err == nil {
 		m.logins[s.Digest] = s
 		m.used[s.Digest] = time.Now()
@@ -28,7 +28,7 @@ func (m *memorySessions) AddSession(_ context.Context, s inspection.LoginSession
 	return m.err
 }
 
-func (m *memorySessions) Sessions(_ context.Context, digests ...string) (found []inspection.LoginSession, _ error) {
+func (m *memorySessions) Sessions(_ context.Context, digests ...string) (found []access.LoginSession, _ error) {
 	m.reads++
 	for _, digest := range digests {
 		if s, ok := m.logins[digest]; ok && m.err == nil {
@@ -73,7 +73,7 @@ type twoNodes struct {
 func withTwoNodes(t *testing.T, test func(c twoNodes)) {
 	synctest.Test(t, func(t *testing.T) {
 		records := &memoryStore{}
-		db := &memorySessions{logins: map[string]inspection.LoginSession{}, used: map[string]time.Time{}}
+		db := &memorySessions{logins: map[string]access.LoginSession{}, used: map[string]time.Time{}}
 		c := twoNodes{T: t, a: openNode(t, records, db), b: openNode(t, records, db), db: db}
 		c.must(c.a.AddAccount(t.Context(), "root", anna, password))
 		var err error

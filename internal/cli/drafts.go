@@ -15,6 +15,7 @@ import (
 	_ "github.com/assay-vision/assay/inference/tools"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -77,7 +78,7 @@ func (a *App) ResolveDraft(ctx context.Context, conn grpc.ClientConnInterface, a
 	var recipes []*assayv1.ApplyRecipeRequest
 	info, err := os.Stat(arg)
 	switch ext := filepath.Ext(arg); {
-	case inspection.IsDraftID(arg):
+	case draft.IsID(arg):
 		return arg, nil
 	case err == nil && info.Mode().IsRegular(), ext == ".yaml", ext == ".yml":
 		r, text, err := recipe.Load(arg)

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
@@ -56,7 +55,7 @@ func (c Config) CertificateHosts() []string {
 func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
 	for i, r := range c.Rules {
 		rule := alarm.Rule{
-			Kind:     inspection.AlarmKind(r.Kind),
+			Kind:     alarm.Kind(r.Kind),
 			Line:     r.Line,
 			Station:  r.Station,
 			Disabled: r.Disabled,

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -19,7 +20,7 @@ func (o clusterView) OtherNodes(ctx context.Context) ([]inspection.NodeAddresses
 }
 
 // Admission implements server.Cluster.
-func (o clusterView) Admission(ctx context.Context) (a inspection.JoinSecrets, err error) {
+func (o clusterView) Admission(ctx context.Context) (a api.JoinSecrets, err error) {
 	n := o.n
 	if n.members == nil || n.localCerts != nil || n.cfg.Cluster.KeyFile == "" {
 		return a, fmt.Errorf("%w: this node is in no cluster on a network: start one with 'assayd init'",

@@ -8,7 +8,9 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
@@ -20,28 +22,28 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cfg := alarm.Config{
+	cfg := monitor.Config{
 		Node:       n.cfg.Name(),
 		Shared:     n.journal != nil,
 		Rules:      rules.Effective(),
 		ClearAfter: c.ClearAfter,
 	}
-	n.alarms, err = alarm.New(ctx, cfg, alarm.SQLStore{Store: n.store}, alarm.Sources{
+	n.alarms, err = monitor.New(ctx, cfg, monitor.SQLStore{Store: n.store}, monitor.Sources{
 		Orders:  n.productionOrders,
 		Failing: n.failingConsumers,
 		Disk:    n.diskForecaster(),
 		Cameras: n.liveCameras,
 		Version: func() string { return n.store.Version(store.TopicAlarms) },
 		Recording: func() bool {
-			return n.recordingStatus() == inspection.RecordingStatus{}
+			return n.recordingStatus() == readiness.RecordingStatus{}
 		},
 	}, n.log, n.reg)
 	return err
 }
 
-func (n *Node) liveCameras() alarm.Cameras {
+func (n *Node) liveCameras() monitor.Cameras {
 	connected, ended := n.cameras.Live()
-	return alarm.Cameras{Connected: connected, Ended: ended, InSetup: n.store.InSetup}
+	return monitor.Cameras{Connected: connected, Ended: ended, InSetup: n.store.InSetup}
 }
 
 // failingConsumers returns the plant's consumers that fail at any node. One that was removed fails no longer.
@@ -83,7 +85,7 @@ func (n *Node) diskForecaster() func(context.Context) (images.DiskForecast, erro
 	}
 }
 
-// alarmRules implements alarm.RuleStore.
+// alarmRules implements monitor.RuleStore.
 type alarmRules struct{ n *Node }
 
 func (v alarmRules) Rules() (alarm.Settings, error) {

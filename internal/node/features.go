@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/archive"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/quality/containment"
-	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/release"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/study"
@@ -78,7 +78,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		replays.Feature(),
 		learner.Feature(),
 		trials.Feature(),
-		draft.Feature(n.store, n.catalog, n.versions),
+		draftservice.Feature(n.store, n.catalog, n.versions),
 		thresholds.New(thresholds.Deps{
 			Parts:    n.store,
 			Catalog:  n.catalog,

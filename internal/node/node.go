@@ -34,7 +34,7 @@ import (
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/report/export"
 	"github.com/assay-vision/assay/internal/server"
@@ -70,7 +70,7 @@ type Node struct {
 	versions     *catalog.Versions
 	catalog      *catalog.Catalog
 	served       *catalog.ServedModels
-	alarms       *alarm.Monitor
+	alarms       *monitor.Monitor
 	server       *server.Server
 	members      *cluster.Membership // nil: standalone
 	router       *routing.Router     // nil: standalone

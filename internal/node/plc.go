@@ -7,6 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/settings"
 	"github.com/assay-vision/assay/internal/server/api"
@@ -58,7 +59,7 @@ type plcPlant struct {
 	n *Node
 }
 
-func (p plcPlant) Status(line, name string) inspection.StationStatus {
+func (p plcPlant) Status(line, name string) readiness.StationStatus {
 	return p.n.stationStatus(station{line, name}, p.n.cameras.ListByStation(line, name))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/cached"
 	"github.com/assay-vision/assay/internal/store"
 )
@@ -55,7 +56,7 @@ func newStationDirectory(n *Node) stationDirectory {
 	return stationDirectory{n.store, n, cached.New[[]store.StationName](recentStationsAge)}
 }
 
-func (d stationDirectory) Stations(ctx context.Context) (all []inspection.StationInfo, _ error) {
+func (d stationDirectory) Stations(ctx context.Context) (all []readiness.StationInfo, _ error) {
 	// While the database is away, the stations that the node knows by itself are still of use.
 	recent, _ := d.recent.Get(ctx, func(ctx context.Context) ([]store.StationName, error) {
 		return d.RecentStations(ctx, d.WallClock().Add(-listedFor))
@@ -70,7 +71,7 @@ func (d stationDirectory) Stations(ctx context.Context) (all []inspection.Statio
 	return all, ctx.Err()
 }
 
-func (d stationDirectory) Station(ctx context.Context, line, name string) (info inspection.StationInfo, _ error) {
+func (d stationDirectory) Station(ctx context.Context, line, name string) (info readiness.StationInfo, _ error) {
 	at := station{line, name}
 	if !slices.Contains(d.node.knownStations(), at) {
 		produced, err := d.HasProduced(ctx, line, name)
@@ -94,9 +95,9 @@ func (d stationDirectory) Station(ctx context.Context, line, name string) (info 
 }
 
 // describe gives the same answer at every node, unlike the ready flag.
-func (d stationDirectory) describe(at station) inspection.StationInfo {
+func (d stationDirectory) describe(at station) readiness.StationInfo {
 	cameras := d.node.cameras.ListByStation(at.line, at.name).All()
-	s := d.node.stationInputs(at, inspection.StationCameras{Local: cameras})
+	s := d.node.stationInputs(at, readiness.StationCameras{Local: cameras})
 	s.Setup = false
 	s.Holder = nil
 	checks := d.KnownChallenges(trace.ChallengeQuery{Line: at.line, Station: at.name})
@@ -104,7 +105,7 @@ func (d stationDirectory) describe(at station) inspection.StationInfo {
 	if len(cameras) == 0 {
 		status.Reason = "no camera is connected: add one, or start its client and check its network"
 	}
-	return inspection.StationInfo{
+	return readiness.StationInfo{
 		StationStatus: status,
 		Mode:          d.Mode(at.line, at.name),
 		Order:         s.Order,

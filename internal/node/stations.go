@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 )
 
 // knownStations returns the stations that are armed, or have a mode, a job order or a camera, by line and name.
@@ -41,16 +42,16 @@ func sortStations(all []station) []station {
 }
 
 // stationStatus returns a station's ready flag. It reads only memory.
-func (n *Node) stationStatus(at station, cameras inspection.StationCameras) inspection.StationStatus {
+func (n *Node) stationStatus(at station, cameras readiness.StationCameras) readiness.StationStatus {
 	return n.stationInputs(at, cameras).Status()
 }
 
-func (n *Node) stationInputs(at station, cameras inspection.StationCameras) inspection.Station {
+func (n *Node) stationInputs(at station, cameras readiness.StationCameras) readiness.Station {
 	var holder *inspection.StationHolder
 	if h, shared := n.stations.Holder(at.line, at.name); shared {
 		holder = &h
 	}
-	return inspection.Station{
+	return readiness.Station{
 		Holder:    holder,
 		Line:      at.line,
 		Name:      at.name,
@@ -65,7 +66,7 @@ func (n *Node) stationInputs(at station, cameras inspection.StationCameras) insp
 
 // stationsInUse returns the ready flags to show to users. It omits stations that only have an old job order, or that
 // run at another node: they would always appear as not ready.
-func (n *Node) stationsInUse() (all []inspection.StationStatus) {
+func (n *Node) stationsInUse() (all []readiness.StationStatus) {
 	for _, at := range n.knownStations() {
 		if status := n.stationStatus(at, n.cameras.ListByStation(at.line, at.name)); !status.Unused {
 			all = append(all, status)

@@ -14,12 +14,14 @@ import (
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // Status implements api.Status.
-func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
-	s := inspection.NodeStatus{
+func (n *Node) Status(ctx context.Context) api.NodeStatus {
+	s := api.NodeStatus{
 		Version:   n.version,
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 		Devices:   n.engine.Devices(),
@@ -110,8 +112,8 @@ func deviceWarnings(devices []inspection.DeviceStatus) (warnings []string) {
 // diskRetry is how long cameras avoid a node whose write failed despite free space. Only a commit can clear it.
 const diskRetry = time.Minute
 
-func (n *Node) recordingStatus() inspection.RecordingStatus {
-	r := inspection.RecordingStatus{CutOff: n.cutOff.missed() >= sendOnAfter}
+func (n *Node) recordingStatus() readiness.RecordingStatus {
+	r := readiness.RecordingStatus{CutOff: n.cutOff.missed() >= sendOnAfter}
 	r.DatabaseAway = r.CutOff || n.databaseUnreachable()
 	if at, refused := n.pipeline.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
@@ -121,14 +123,14 @@ func (n *Node) recordingStatus() inspection.RecordingStatus {
 }
 
 // storageStatus describes the data directory. notKept is the remedy if images are not being kept.
-func (n *Node) storageStatus(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
+func (n *Node) storageStatus(ctx context.Context) (_ api.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
-		empty := inspection.StorageStatus{Directory: n.cfg.Node.DataDir, Shared: n.journal != nil}
+		empty := api.StorageStatus{Directory: n.cfg.Node.DataDir, Shared: n.journal != nil}
 		return empty, "", fmt.Errorf("read the data directory: %w", err)
 	}
 	kept := st.Images[inspection.ImageKept]
-	s := inspection.StorageStatus{
+	s := api.StorageStatus{
 		Directory:   n.cfg.Node.DataDir,
 		Shared:      n.journal != nil,
 		Free:        uint64(max(st.FreeBytes, 0)),

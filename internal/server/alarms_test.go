@@ -12,18 +12,19 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // unrecordedDisk shows the alarm "disk" as one that the database has not taken yet.
-type unrecordedDisk struct{ alarm.SQLStore }
+type unrecordedDisk struct{ monitor.SQLStore }
 
 func (s unrecordedDisk) AlarmState(
 	ctx context.Context,
 	scope, known string,
-) (alarm.Checkpoint, []inspection.Alarm, error) {
+) (monitor.Checkpoint, []alarm.Alarm, error) {
 	c, active, err := s.SQLStore.AlarmState(ctx, scope, known)
 	for i, a := range active {
 		if a.ID == "disk" {
@@ -33,19 +34,19 @@ func (s unrecordedDisk) AlarmState(
 	return c, active, err
 }
 
-func raiseAlarm(t *testing.T, st *store.Store, id string, key inspection.AlarmKey) {
+func raiseAlarm(t *testing.T, st *store.Store, id string, key alarm.Key) {
 	t.Helper()
-	raised := inspection.Alarm{ID: id, AlarmKey: key, RaisedAt: time.Now()}
-	noError(t, alarm.SQLStore{Store: st}.RecordAlarms(t.Context(), raised))
+	raised := alarm.Alarm{ID: id, Key: key, RaisedAt: time.Now()}
+	noError(t, monitor.SQLStore{Store: st}.RecordAlarms(t.Context(), raised))
 }
 
 // alarmFeature has three active alarms. Its monitor has no rule, so it clears none.
 func alarmFeature(t *testing.T, st *store.Store) api.Feature {
-	raiseAlarm(t, st, "three", inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L3", Station: "aoi"})
-	raiseAlarm(t, st, "nine", inspection.AlarmKey{Kind: inspection.AlarmNoFrames, Line: "L9", Station: "aoi"})
-	raiseAlarm(t, st, "disk", inspection.AlarmKey{Kind: inspection.AlarmDiskSpace, Node: "node-1"})
-	sources := alarm.Sources{Version: func() string { return "" }}
-	monitor, err := alarm.New(t.Context(), alarm.Config{Node: "node-1"}, unrecordedDisk{alarm.SQLStore{Store: st}},
+	raiseAlarm(t, st, "three", alarm.Key{Kind: alarm.NoFrames, Line: "L3", Station: "aoi"})
+	raiseAlarm(t, st, "nine", alarm.Key{Kind: alarm.NoFrames, Line: "L9", Station: "aoi"})
+	raiseAlarm(t, st, "disk", alarm.Key{Kind: alarm.DiskSpace, Node: "node-1"})
+	sources := monitor.Sources{Version: func() string { return "" }}
+	monitor, err := monitor.New(t.Context(), monitor.Config{Node: "node-1"}, unrecordedDisk{monitor.SQLStore{Store: st}},
 		sources, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	noError(t, err)
 	return monitor.Feature(st, fakeRules{}, cameras.NewRegistry(nil, time.Now))
@@ -55,9 +56,9 @@ type fakeRules struct{}
 
 func (fakeRules) Rules() (alarm.Settings, error) {
 	return alarm.Settings{Rules: []alarm.Rule{
-		{Kind: inspection.AlarmNoFrames, Line: "L3"},
-		{Kind: inspection.AlarmNoFrames, Line: "L9"},
-		{Kind: inspection.AlarmDiskSpace},
+		{Kind: alarm.NoFrames, Line: "L3"},
+		{Kind: alarm.NoFrames, Line: "L9"},
+		{Kind: alarm.DiskSpace},
 	}}, nil
 }
 

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -145,9 +145,9 @@ func TestAnonymousCallsAreBounded(t *testing.T) {
 
 type countingStatus struct{ calls atomic.Int64 }
 
-func (s *countingStatus) Status(context.Context) inspection.NodeStatus {
+func (s *countingStatus) Status(context.Context) api.NodeStatus {
 	s.calls.Add(1)
-	return inspection.NodeStatus{Ready: true}
+	return api.NodeStatus{Ready: true}
 }
 
 func TestProbesShareOneStatus(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/ingest"
@@ -112,11 +113,11 @@ type Deps struct {
 
 	// Health.
 	Status     api.Status
-	Started    func() bool                       // for /startedz; must not wait; nil: always
-	Recording  func() inspection.RecordingStatus // must not wait; nil: the node always records
-	ReadyFlags func() []inspection.StationStatus // of the stations in use; must not wait; nil: there are none
-	Cluster    Cluster                           // a standalone node is a cluster of one
-	Leases     api.Leases                        // may be nil
+	Started    func() bool                      // for /startedz; must not wait; nil: always
+	Recording  func() readiness.RecordingStatus // must not wait; nil: the node always records
+	ReadyFlags func() []readiness.StationStatus // of the stations in use; must not wait; nil: there are none
+	Cluster    Cluster                          // a standalone node is a cluster of one
+	Leases     api.Leases                       // may be nil
 
 	// Security.
 	Access       Access
@@ -162,8 +163,8 @@ func (d *Deps) applyDefaults() {
 		d.Cameras = cameras.NewRegistry(nil, time.Now)
 	}
 	if d.Recording == nil {
-		d.Recording = func() inspection.RecordingStatus {
-			return inspection.RecordingStatus{}
+		d.Recording = func() readiness.RecordingStatus {
+			return readiness.RecordingStatus{}
 		}
 	}
 	if d.Started == nil {
@@ -173,7 +174,7 @@ func (d *Deps) applyDefaults() {
 		d.Calendar = func() stats.Calendar { return stats.Calendar{} }
 	}
 	if d.ReadyFlags == nil {
-		d.ReadyFlags = func() []inspection.StationStatus { return nil }
+		d.ReadyFlags = func() []readiness.StationStatus { return nil }
 	}
 	if d.Log == nil {
 		d.Log = slog.New(slog.DiscardHandler)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/server/api"
 )
 
 // fakePipeline answers from memory. hook, if set, answers each job. Otherwise a frame is PASS, or UNDETERMINED without
@@ -404,9 +405,9 @@ func (p fakeImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeek
 }
 
 // fakeStatus returns a fixed status.
-type fakeStatus struct{ inspection.NodeStatus }
+type fakeStatus struct{ api.NodeStatus }
 
-func (s *fakeStatus) Status(context.Context) inspection.NodeStatus { return s.NodeStatus }
+func (s *fakeStatus) Status(context.Context) api.NodeStatus { return s.NodeStatus }
 
 // fakeCluster are the nodes of a cluster, of which the first is the server's.
 type fakeCluster struct {
@@ -428,8 +429,8 @@ func (m *fakeCluster) Changed() <-chan struct{} {
 }
 
 func (m *fakeCluster) Warnings() []string { return []string{"nobody answers"} }
-func (m *fakeCluster) Admission(context.Context) (inspection.JoinSecrets, error) {
-	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Gossip: "127.0.0.1:7072"}, nil
+func (m *fakeCluster) Admission(context.Context) (api.JoinSecrets, error) {
+	return api.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Gossip: "127.0.0.1:7072"}, nil
 }
 
 func (m *fakeCluster) OtherNodes(context.Context) ([]inspection.NodeAddresses, error) {

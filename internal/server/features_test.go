@@ -12,13 +12,14 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/backup"
 	"github.com/assay-vision/assay/internal/plant/archive"
 	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/quality/containment"
-	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -51,7 +52,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		replays.Feature(),
 		learn.New(learn.Deps{Models: noModels}).Feature(),
 		trial.New(trial.Deps{}).Feature(),
-		draft.Feature(st, nil, nil),
+		draftservice.Feature(st, nil, nil),
 		thresholds.New(thresholds.Deps{Parts: echoService{}, Catalog: echo}).Feature(),
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
@@ -68,7 +69,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 
 type noStations struct{ api.StationDirectory }
 
-func (noStations) Station(context.Context, string, string) (none inspection.StationInfo, _ error) {
+func (noStations) Station(context.Context, string, string) (none readiness.StationInfo, _ error) {
 	return none, inspection.ErrNotFound
 }
 

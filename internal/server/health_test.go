@@ -9,14 +9,14 @@ import (
 	healthgrpc "google.golang.org/grpc/health/grpc_health_v1"
 	reflectiongrpc "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/api"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestNodeStatus(t *testing.T) {
 	ts := startServer(t, nil)
 	days := 12.5
-	ts.status.NodeStatus = inspection.NodeStatus{
+	ts.status.NodeStatus = api.NodeStatus{
 		Version:        "v1",
 		Ready:          false,
 		Reasons:        []string{"recipe cold"},
@@ -24,7 +24,7 @@ func TestNodeStatus(t *testing.T) {
 		DeadlineMisses: 4,
 		Frames:         map[string]uint64{"pass": 3},
 		Libraries:      map[string]string{"sqlite": "3"},
-		Storage: inspection.StorageStatus{
+		Storage: api.StorageStatus{
 			Directory:   "data",
 			Free:        1,
 			Used:        2,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -61,7 +62,7 @@ func TestProbes(t *testing.T) {
 	if resp.StatusCode != 200 || body != want {
 		t.Errorf("readyz: got %d %s, want 200 %s", resp.StatusCode, body, want)
 	}
-	ts.status.NodeStatus = inspection.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
+	ts.status.NodeStatus = api.NodeStatus{Reasons: []string{"recipe cold: model is loading"}}
 	resp, body = ts.get(t, "/readyz")
 	want = `{"ready":false,"reasons":["recipe cold: model is loading"],"warnings":[]}` + "\n"
 	if resp.StatusCode != 503 || body != want {

@@ -10,13 +10,14 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestAlarmEventsArePaged(t *testing.T) {
 	st := openTestStore(t)
-	raiseAlarm(t, st, "first", inspection.AlarmKey{Subject: "1"})
-	raiseAlarm(t, st, "second", inspection.AlarmKey{Subject: "2"})
+	raiseAlarm(t, st, "first", alarm.Key{Subject: "1"})
+	raiseAlarm(t, st, "second", alarm.Key{Subject: "2"})
 	ts := startServerWith(t, nil, nil, alarmFeature(t, st))
 	var got []string
 	var page assayv1.ListAlarmEventsResponse

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/testutil/pythontest"
 )
@@ -14,8 +15,8 @@ import (
 func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
 	var filled atomic.Bool
 	full := startServerWith(t, nil, func(deps *server.Deps) {
-		deps.Recording = func() inspection.RecordingStatus {
-			return inspection.RecordingStatus{DiskFailing: filled.Load()}
+		deps.Recording = func() readiness.RecordingStatus {
+			return readiness.RecordingStatus{DiskFailing: filled.Load()}
 		}
 		deps.Pipeline = &fakePipeline{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
 			filled.Store(true)
@@ -25,7 +26,7 @@ func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
 		}}
 	})
 	away := startServerWith(t, nil, func(deps *server.Deps) {
-		deps.Recording = func() inspection.RecordingStatus { return inspection.RecordingStatus{DatabaseAway: true} }
+		deps.Recording = func() readiness.RecordingStatus { return readiness.RecordingStatus{DatabaseAway: true} }
 	})
 	healthy := startServer(t, nil)
 	const script = `

@@ -9,20 +9,21 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // lineStations has the station aoi on each of the lines L1 and L2.
 type lineStations struct{}
 
-func (s lineStations) Stations(ctx context.Context) ([]inspection.StationInfo, error) {
+func (s lineStations) Stations(ctx context.Context) ([]readiness.StationInfo, error) {
 	first, _ := s.Station(ctx, "L1", "aoi")
 	second, _ := s.Station(ctx, "L2", "aoi")
-	return []inspection.StationInfo{first, second}, nil
+	return []readiness.StationInfo{first, second}, nil
 }
 
-func (lineStations) Station(_ context.Context, line, name string) (inspection.StationInfo, error) {
-	return inspection.StationInfo{StationStatus: inspection.StationStatus{Line: line, Station: name}}, nil
+func (lineStations) Station(_ context.Context, line, name string) (readiness.StationInfo, error) {
+	return readiness.StationInfo{StationStatus: readiness.StationStatus{Line: line, Station: name}}, nil
 }
 
 func (lineStations) ChangeMode(context.Context, inspection.ModeChange) error { return nil }

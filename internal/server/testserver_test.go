@@ -117,7 +117,7 @@ func startServerWith(
 		images:   fakeImages{},
 		reg:      prometheus.NewRegistry(),
 		log:      &logBuffer{},
-		status:   &fakeStatus{inspection.NodeStatus{Version: "test", Ready: true}},
+		status:   &fakeStatus{api.NodeStatus{Version: "test", Ready: true}},
 		members:  &fakeCluster{all: []inspection.MemberStatus{{Name: "node-1"}}, changed: make(chan struct{})},
 		orders:   &fakeJobOrders{changed: make(chan struct{})},
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
@@ -19,10 +20,10 @@ func TestIntegrationRefusalsComeBackWithTheirNode(t *testing.T) {
 	restore := backUp(t, server)
 	a.start()
 	for _, id := range []string{"refused", "discarded", "open"} {
-		_, err := drafts(a.store).SaveDraft(ctx, inspection.Draft{ID: id, Author: "eva"})
+		_, err := drafts(a.store).SaveDraft(ctx, draft.Draft{ID: id, Author: "eva"})
 		noError(t, err)
 	}
-	noError(t, drafts(a.store).RefuseDraft(ctx, &inspection.GateError{Draft: "refused"}))
+	noError(t, drafts(a.store).RefuseDraft(ctx, &draft.GateError{Draft: "refused"}))
 	_, err := drafts(a.store).DiscardDraft(ctx, "discarded", "eva", "")
 	noError(t, err)
 	a.stop()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 func selectMarks(where string, args ...any) Query[trace.CheckMark] {
@@ -66,8 +67,8 @@ func (t *Tx) saveCheck(c *checkState) error {
 	const wrong, moved = inspection.ChallengeWrong, inspection.ChallengeMoved
 	err = cmp.Or(
 		t.Upsert("challenge_states", key, []Column{{"state", string(state)}}),
-		t.saveChallengeAlarm(c, inspection.AlarmChallengeFailed, was.StoppedAt(wrong), c.StoppedAt(wrong)),
-		t.saveChallengeAlarm(c, inspection.AlarmChallengeOverdue,
+		t.saveChallengeAlarm(c, alarm.ChallengeFailed, was.StoppedAt(wrong), c.StoppedAt(wrong)),
+		t.saveChallengeAlarm(c, alarm.ChallengeOverdue,
 			cmp.Or(was.Overdue, was.StoppedAt(moved)), cmp.Or(c.Overdue, c.StoppedAt(moved))),
 	)
 	if err == nil && c.Overdue != 0 && was.Overdue == 0 {
@@ -139,10 +140,10 @@ func (t *Tx) auditStop(c *checkState, m trace.CheckMark, at inspection.Instant, 
 // reportStop audits a new stop. One that is over when it arrives gets its alarm here, because it changes no state.
 func (t *Tx) reportStop(c *checkState, m trace.CheckMark) error {
 	what := "is overdue"
-	kind := inspection.AlarmChallengeOverdue
+	kind := alarm.ChallengeOverdue
 	if m.Kind == inspection.ChallengeWrong {
 		what = "has failed"
-		kind = inspection.AlarmChallengeFailed
+		kind = alarm.ChallengeFailed
 	}
 	if m.Detail != "" {
 		what += ": " + m.Detail
@@ -151,7 +152,7 @@ func (t *Tx) reportStop(c *checkState, m trace.CheckMark) error {
 		return err
 	}
 	raised := t.challengeAlarm(c, kind, m.Stop.From)
-	return t.RecordAlarms([]inspection.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
+	return t.RecordAlarms([]alarm.Alarm{raised, {ID: raised.ID, ClearedAt: raised.RaisedAt}})
 }
 
 // reportResume audits the end of a mark's stop, unless a later mark prolongs it. A waiver has its own entry.
@@ -170,7 +171,7 @@ func (t *Tx) reportResume(c *checkState, m trace.CheckMark) error {
 }
 
 // saveChallengeAlarm raises or clears an alarm. was and is say since when its condition holds, or are 0.
-func (t *Tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, is inspection.Instant) (err error) {
+func (t *Tx) saveChallengeAlarm(c *checkState, kind alarm.Kind, was, is inspection.Instant) (err error) {
 	if (is == 0) == (was == 0) {
 		return nil
 	}
@@ -183,17 +184,17 @@ func (t *Tx) saveChallengeAlarm(c *checkState, kind inspection.AlarmKind, was, i
 		}
 		a.ClearedAt = a.RaisedAt
 	}
-	return t.RecordAlarms([]inspection.Alarm{a})
+	return t.RecordAlarms([]alarm.Alarm{a})
 }
 
-func (t *Tx) challengeAlarm(c *checkState, kind inspection.AlarmKind, since inspection.Instant) inspection.Alarm {
-	a := inspection.Alarm{
+func (t *Tx) challengeAlarm(c *checkState, kind alarm.Kind, since inspection.Instant) alarm.Alarm {
+	a := alarm.Alarm{
 		ID:       c.idOf(string(kind), since),
-		AlarmKey: inspection.AlarmKey{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},
+		Key:      alarm.Key{Kind: kind, Line: c.Line, Station: c.Station, Subject: c.Recipe},
 		RaisedAt: t.w.wall(),
 	}
 	switch {
-	case kind == inspection.AlarmChallengeFailed:
+	case kind == alarm.ChallengeFailed:
 		a.Message = "a master part got a wrong verdict, so the station is stopped: check lens, light and recipe, " +
 			"run all masters again, and see 'assay challenges' for the suspect parts"
 	case c.StoppedAt(inspection.ChallengeMoved) != 0:
@@ -228,7 +229,7 @@ func (t *Tx) addChallengeEvent(e trace.ChallengeEvent) error {
 
 // RecordAlarms records events in order. It is idempotent: it raises no alarm whose ID is known or whose key has an active
 // one, and clears only an active one. It is here because the commit of a failed check raises its alarm.
-func (t *Tx) RecordAlarms(events []inspection.Alarm) error {
+func (t *Tx) RecordAlarms(events []alarm.Alarm) error {
 	for _, a := range events {
 		event, err := t.nextRevision()
 		if err != nil {

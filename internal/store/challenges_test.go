@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -115,11 +116,11 @@ func (c *checkedStation) wantRefusal(serial string, want interlock.Refusal) {
 	}
 }
 
-func (c *checkedStation) wantAlarms(want ...inspection.AlarmKind) {
+func (c *checkedStation) wantAlarms(want ...alarm.Kind) {
 	c.t.Helper()
-	_, active, err := alarm.SQLStore{Store: c.interlock}.AlarmState(c.t.Context(), "lines", "")
+	_, active, err := monitor.SQLStore{Store: c.interlock}.AlarmState(c.t.Context(), "lines", "")
 	noError(c.t, err)
-	var got []inspection.AlarmKind
+	var got []alarm.Kind
 	for _, a := range active {
 		got = append(got, a.Kind)
 	}
@@ -160,7 +161,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	if before.Received.Before(suspect.From) || !before.Received.Before(suspect.To) {
 		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
 	}
-	c.wantAlarms(inspection.AlarmChallengeFailed)
+	c.wantAlarms(alarm.ChallengeFailed)
 	c.wantRefusal("before", interlock.RefusalStopped)
 	during := c.inspect("during", inspection.Pass)
 	if during.Effective.Reason != inspection.ReasonStationStopped {
@@ -292,7 +293,7 @@ func TestOverdueCheck(t *testing.T) {
 	}
 	c.inspect("alarmed", inspection.Pass)
 	c.want(trace.PhaseOverdue, false)
-	c.wantAlarms(inspection.AlarmChallengeOverdue)
+	c.wantAlarms(alarm.ChallengeOverdue)
 	c.wantRefusal("alarmed", "")
 	c.goodCheck()
 	c.wantAlarms()

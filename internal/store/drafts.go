@@ -5,11 +5,12 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // SelectDrafts is a query for drafts. terms is all that follows the name of the table.
-func SelectDrafts(terms string, args ...any) Query[inspection.Draft] {
-	return SelectRows(func(d *inspection.Draft) []Column {
+func SelectDrafts(terms string, args ...any) Query[draft.Draft] {
+	return SelectRows(func(d *draft.Draft) []Column {
 		return []Column{
 			{"id", &d.ID},
 			{"seq", unsignedColumn{&d.Seq}},
@@ -28,14 +29,14 @@ func SelectDrafts(terms string, args ...any) Query[inspection.Draft] {
 }
 
 // CloseDraft ends an open draft, and audits that as e.
-func (t *Tx) CloseDraft(d inspection.Draft, state inspection.DraftState, by string, e inspection.AuditEntry) error {
+func (t *Tx) CloseDraft(d draft.Draft, state draft.State, by string, e inspection.AuditEntry) error {
 	set := []Column{{"state", string(state)}, {"held", ""}, {"closed_by", by}, {"closed_at", Micros(t.w.wall())}}
 	if err := t.Update("drafts", set, Column{"id", d.ID}); err != nil {
 		return err
 	}
 	e.Subject = d.ID
 	e.Actor.Name = by
-	if state == inspection.DraftDiscarded {
+	if state == draft.Discarded {
 		return t.AuditInJournal(e)
 	}
 	return t.Audit(e)
@@ -56,10 +57,10 @@ func (t *Tx) beginRelease(changes []inspection.ConfigChange) error {
 		return fmt.Errorf("%w: somebody changed the configuration at the same time: try again", inspection.ErrStale)
 	}
 	d, err := SelectDrafts("WHERE id = $1", c.Draft).First(t.ctx, t)
-	if err != nil || d.State != inspection.DraftOpen {
+	if err != nil || d.State != draft.Open {
 		return err
 	}
-	return t.CloseDraft(d, inspection.DraftReleased, c.Author, inspection.AuditEntry{
+	return t.CloseDraft(d, draft.Released, c.Author, inspection.AuditEntry{
 		Action:   "draft.release",
 		Detail:   strings.TrimSuffix(fmt.Sprintf("%s; author %s; %s", d.Label(), d.Author, c.Detail), "; "),
 		Reason:   c.Reason,

@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/revisions"
-	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -39,8 +40,8 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 			Rollback: true,
 		}
 	}
-	save := func(name string) inspection.Draft {
-		d := inspection.NewDraft([]inspection.DraftRecipe{{Name: name, Digest: name}}, nil)
+	save := func(name string) draft.Draft {
+		d := draft.New([]draft.Recipe{{Name: name, Digest: name}}, nil)
 		d.Author = "ann"
 		d.Authenticated = true
 		d, err := drafts(s).SaveDraft(ctx, d)
@@ -51,7 +52,7 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	noError(t, err)
 	d := save("r")
 	_, err = drafts(s).DiscardDraft(ctx, save("other").ID, "ann", "")
-	refused := &inspection.GateError{Draft: d.ID, Summaries: []string{"no report"}, Remedy: "replay"}
+	refused := &draft.GateError{Draft: d.ID, Summaries: []string{"no report"}, Remedy: "replay"}
 	noError(t, errors.Join(err, drafts(s).RefuseDraft(ctx, refused)))
 
 	_, err = plant.SubmitIf(ctx, func() error {
@@ -76,12 +77,12 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	}
 	wantSubjects(t, s, inspection.AuditQuery{Actor: "ann", Action: "draft.save", Subject: d.ID}, d.ID)
 	wantSubjects(t, s, inspection.AuditQuery{Actor: "bob", Action: "draft.release"}, d.ID)
-	if late := save("r"); late.State != inspection.DraftReleased || late.ClosedBy != "bob" {
+	if late := save("r"); late.State != draft.Released || late.ClosedBy != "bob" {
 		t.Errorf("a released draft, saved by a slower node: got %+v, want it released by bob", late)
 	}
-	if again := save("other"); again.State != inspection.DraftOpen || !again.Authenticated || !again.ClosedAt.IsZero() {
+	if again := save("other"); again.State != draft.Open || !again.Authenticated || !again.ClosedAt.IsZero() {
 		t.Errorf("a discarded draft, saved again: got %+v, want it open", again)
 	}
 }
 
-func drafts(s *store.Store) draft.SQLStore { return draft.SQLStore{Store: s} }
+func drafts(s *store.Store) draftservice.SQLStore { return draftservice.SQLStore{Store: s} }

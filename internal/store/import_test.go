@@ -16,10 +16,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir"
@@ -89,7 +91,7 @@ func fillEveryTable(t *testing.T) string {
 	testSets := testset.SQLStore{Store: s, Keeper: &testset.Keeper{}}
 	noError(t, replays.CreateReplay(ctx, replay.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
 	noError(t, replays.AddReplayImages(ctx, "r", 0, []replay.ReplayImage{{State: replay.ImageOpen}}, ""))
-	draft := inspection.NewDraft([]inspection.DraftRecipe{{Name: "board", Digest: "digest"}}, nil)
+	draft := draft.New([]draft.Recipe{{Name: "board", Digest: "digest"}}, nil)
 	draft.Author = "ann"
 	succeeds(drafts(s).SaveDraft(ctx, draft))
 	succeeds(consumers.Consumer(ctx, "mes"))
@@ -99,8 +101,8 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO setup_failures VALUES ('A', 'L1', 'S1', 1 << 60)"))
 	succeeds(consumers.ReserveFile(ctx, "mes", "lot", "digest", 1))
-	raised := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
-	succeeds(alarm.SQLStore{Store: s}.SaveAlarmState(ctx, alarm.Checkpoint{Scope: "lines"}, []inspection.Alarm{raised}))
+	raised := alarm.Alarm{ID: "alarm", RaisedAt: time.Now()}
+	succeeds(monitor.SQLStore{Store: s}.SaveAlarmState(ctx, monitor.Checkpoint{Scope: "lines"}, []alarm.Alarm{raised}))
 	_, _, err = s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
 	noError(t, err)
 	noError(t, consumers.AddDeadLetter(ctx, delivery.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
@@ -48,7 +49,7 @@ func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
 		{"it is forgotten", topicCluster, func() error { return writer.Forget(ctx, "a", "Li") }},
 		{"a camera moves", topicCluster, sql("UPDATE registrations SET moved = 1")},
 		{"an alarm", TopicAlarms, func() error {
-			return writer.DB().Transact(ctx, func(t *Tx) error { return t.RecordAlarms([]inspection.Alarm{{ID: "x"}}) })
+			return writer.DB().Transact(ctx, func(t *Tx) error { return t.RecordAlarms([]alarm.Alarm{{ID: "x"}}) })
 		}},
 		{"an empty checkpoint", "", sql("INSERT INTO alarm_checkpoints VALUES ('lines', '', '', '', '')")},
 		{"a checkpoint", TopicAlarms, sql("UPDATE alarm_checkpoints SET token = 'x'")},

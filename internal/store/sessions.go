@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 )
 
 // Login sessions are stored only in a shared database. A session counts only in the generation in which it began: a
@@ -17,7 +18,7 @@ const sessionCounts = "generation = (SELECT generation FROM server WHERE one = 1
 const sessionKeep = 2 * time.Hour
 
 // AddSession stores a new session, and deletes those that have long ended.
-func (s *Store) AddSession(ctx context.Context, session inspection.LoginSession) error {
+func (s *Store) AddSession(ctx context.Context, session access.LoginSession) error {
 	err := s.w.transact(ctx, func(t *Tx) error {
 		now := s.Now()
 		const prune = "DELETE FROM sessions WHERE used < $1"
@@ -38,9 +39,9 @@ func (s *Store) AddSession(ctx context.Context, session inspection.LoginSession)
 }
 
 // Sessions returns those of the sessions with these digests that still count, with one query.
-func (s *Store) Sessions(ctx context.Context, digests ...string) ([]inspection.LoginSession, error) {
+func (s *Store) Sessions(ctx context.Context, digests ...string) ([]access.LoginSession, error) {
 	type row struct {
-		inspection.LoginSession
+		access.LoginSession
 		used inspection.Instant
 	}
 	q := SelectRows(func(r *row) []Column {
@@ -55,7 +56,7 @@ func (s *Store) Sessions(ctx context.Context, digests ...string) ([]inspection.L
 	if err != nil {
 		return nil, fmt.Errorf("store: read sessions: %w", err)
 	}
-	sessions := make([]inspection.LoginSession, len(rows))
+	sessions := make([]access.LoginSession, len(rows))
 	for i, r := range rows {
 		sessions[i] = r.LoginSession
 		sessions[i].Idle = s.Now().Sub(r.used)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -17,7 +17,7 @@ func TestIntegrationSessionsEndWithTheGeneration(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := func(when string, count int) []inspection.LoginSession {
+	want := func(when string, count int) []access.LoginSession {
 		t.Helper()
 		found, err := s.Sessions(ctx, "a", "b", "unknown")
 		if err != nil || len(found) != count {
@@ -27,7 +27,7 @@ func TestIntegrationSessionsEndWithTheGeneration(t *testing.T) {
 	}
 	at := time.UnixMicro(1234567)
 	for _, digest := range []string{"a", "b"} {
-		must(s.AddSession(ctx, inspection.LoginSession{Digest: digest, Account: "anna", AccountAt: at}))
+		must(s.AddSession(ctx, access.LoginSession{Digest: digest, Account: "anna", AccountAt: at}))
 	}
 	want("after two logins", 2)
 

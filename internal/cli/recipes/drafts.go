@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -96,9 +97,9 @@ func stateOf(d *assayv1.Draft) string {
 }
 
 func labelOf(m *assayv1.Draft) string {
-	var d inspection.Draft
+	var d draft.Draft
 	for _, r := range m.GetRecipes() {
-		d.Recipes = append(d.Recipes, inspection.DraftRecipe{Name: r.GetName()})
+		d.Recipes = append(d.Recipes, draft.Recipe{Name: r.GetName()})
 	}
 	for _, ref := range m.GetModels() {
 		d.Models = append(d.Models, proto.ToModelRef(ref))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/line/readiness"
 )
 
 const (
@@ -34,7 +35,7 @@ type Leases interface {
 // Cluster is what a node needs to share its stations with others. All fields are required. Only AskPeers may block.
 type Cluster struct {
 	Leases  Leases
-	Cameras func(line, station string) inspection.StationCameras
+	Cameras func(line, station string) readiness.StationCameras
 	// Address returns host:port of a node's gRPC port, or "".
 	Address func(node string) string
 	// AskPeers returns line, station, node and start of the terms that the other nodes know.

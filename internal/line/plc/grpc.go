@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -82,7 +83,7 @@ func (u *unit) state() *assayv1.HandshakeState {
 		LastRequest:  uint32(numberOf(table.last)),
 		Selection:    u.describe(u.selections.latest),
 	}
-	for _, kind := range inspection.AlarmKinds() {
+	for _, kind := range alarm.Kinds() {
 		if v.alarms&kind.Bit() != 0 {
 			m.Alarms = append(m.Alarms, string(kind))
 		}

@@ -14,11 +14,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/line/readiness"
 )
 
 // Plant is what the handshake needs to know of its node. Only the methods with a context may wait.
 type Plant interface {
-	Status(line, station string) inspection.StationStatus
+	Status(line, station string) readiness.StationStatus
 	// Alarms returns the bits of the active alarms that concern a station.
 	Alarms(line, station string) uint16
 	// Recipe returns the active revision, or the zero value. Ready means that frames at this node are judged by it.

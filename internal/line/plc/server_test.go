@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
@@ -54,7 +55,7 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	f := &fixture{Line: line, t: t, fired: make(chan chan error)}
 	f.plant = &armingtest.Plant{
 		Store:  line.Store,
-		Active: []inspection.AlarmKind{inspection.AlarmConsecutiveDefects, inspection.AlarmLateAnswers},
+		Active: []alarm.Kind{alarm.ConsecutiveDefects, alarm.LateAnswers},
 	}
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)

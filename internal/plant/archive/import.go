@@ -15,7 +15,8 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/models"
@@ -219,7 +220,7 @@ func (s handlers) chooseNames(
 	p *product,
 	name string,
 ) (to recipe.Renaming, notes []string, _ error) {
-	drafts, errDrafts := draft.SQLStore{Store: s.store}.Drafts(ctx, false, 0, math.MaxInt32)
+	drafts, errDrafts := draftservice.SQLStore{Store: s.store}.Drafts(ctx, false, 0, math.MaxInt32)
 	sets, errSets := testset.SQLStore{Store: s.store}.TestSetNames(ctx)
 	if err := cmp.Or(errDrafts, errSets, s.catalog.Sync(ctx)); err != nil {
 		return to, nil, err
@@ -277,14 +278,14 @@ func (s handlers) commit(
 	p *product,
 	to recipe.Renaming,
 	r *assayv1.ImportProductRequest,
-) (d inspection.Draft, err error) {
+) (d draft.Draft, err error) {
 	var undo []func(context.Context) error
 	defer func() {
 		for i := 0; err != nil && i < len(undo); i++ {
 			err = errors.Join(err, undo[i](context.WithoutCancel(ctx)))
 		}
 	}()
-	request := inspection.DraftRequest{Recipes: []inspection.RecipeChange{p.change}, By: r.By, Reason: r.Reason}
+	request := draft.Request{Recipes: []inspection.RecipeChange{p.change}, By: r.By, Reason: r.Reason}
 	for _, selector := range p.recipe.Models() {
 		v := p.versionOf(selector)
 		as := inspection.Activation{Model: to.Models[v.Name], To: v.Version, By: r.By, Reason: r.Reason}

@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/revisions"
-	"github.com/assay-vision/assay/internal/quality/draft"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/models"
 )
@@ -56,7 +56,7 @@ type Catalog struct {
 	cfg         Config
 	engine      Engine
 	models      *models.Repository
-	store       draft.SQLStore
+	store       draftservice.SQLStore
 	plant       *revisions.Log
 	folder      *recipe.Folder // nil: no directory of recipes is configured
 	retireDelay time.Duration
@@ -129,7 +129,7 @@ func New(
 		cfg:         cfg,
 		engine:      engine,
 		models:      repo,
-		store:       draft.SQLStore{Store: st},
+		store:       draftservice.SQLStore{Store: st},
 		plant:       plant,
 		retireDelay: retireDelay,
 		recentUse:   recentUse,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // inUseFor is how long after its last frame a recipe counts as in use.
@@ -19,11 +20,11 @@ func (c *Catalog) ApplyRecipe(
 	ctx context.Context,
 	req inspection.RecipeChange,
 ) (active inspection.Revision, changed bool, err error) {
-	d, err := c.newDraft(ctx, inspection.DraftRequest{Recipes: []inspection.RecipeChange{req}})
+	d, err := c.newDraft(ctx, draft.Request{Recipes: []inspection.RecipeChange{req}})
 	if err != nil {
 		return active, false, err
 	}
-	request := inspection.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
+	request := draft.ReleaseRequest{By: req.By, Reason: req.Reason, Override: req.Override}
 	return c.releaseRecipe(ctx, d.Recipes[0].Name, release{draft: d, ReleaseRequest: request})
 }
 
@@ -65,9 +66,9 @@ func (c *Catalog) RollBackRecipe(
 		return active, false, err
 	}
 	r := release{
-		draft:    inspection.NewDraft([]inspection.DraftRecipe{draftRecipe(target, req.Base)}, nil),
+		draft:    draft.New([]draft.Recipe{draftRecipe(target, req.Base)}, nil),
 		rollback: true,
-		ReleaseRequest: inspection.ReleaseRequest{
+		ReleaseRequest: draft.ReleaseRequest{
 			By:       req.By,
 			Reason:   fmt.Sprintf("rollback to revision %d: %s", to, req.Reason),
 			Override: req.Override,

@@ -10,11 +10,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // SaveDraft stores a change without making it live. The same change gives the same draft. Its base may be stale: it can
 // then be replayed, but not released. Errors wrap inspection.ErrInvalid or ErrUnknownModel.
-func (c *Catalog) SaveDraft(ctx context.Context, req inspection.DraftRequest) (inspection.Draft, error) {
+func (c *Catalog) SaveDraft(ctx context.Context, req draft.Request) (draft.Draft, error) {
 	d, err := c.newDraft(ctx, req)
 	if err == nil {
 		d, err = c.withThresholds(ctx, d)
@@ -25,7 +26,7 @@ func (c *Catalog) SaveDraft(ctx context.Context, req inspection.DraftRequest) (i
 	return c.save(ctx, d, req.By, req.Reason)
 }
 
-func (c *Catalog) save(ctx context.Context, d inspection.Draft, by, reason string) (inspection.Draft, error) {
+func (c *Catalog) save(ctx context.Context, d draft.Draft, by, reason string) (draft.Draft, error) {
 	d.Author, d.Authenticated = access.Caller(ctx).Identity()
 	d.Author = cmp.Or(d.Author, by)
 	d.Reason = reason
@@ -33,19 +34,19 @@ func (c *Catalog) save(ctx context.Context, d inspection.Draft, by, reason strin
 }
 
 // Draft returns a stored draft, or inspection.ErrNotFound.
-func (c *Catalog) Draft(ctx context.Context, id string) (inspection.Draft, error) {
+func (c *Catalog) Draft(ctx context.Context, id string) (draft.Draft, error) {
 	return c.store.Draft(ctx, id)
 }
 
 // DiscardDraft is draft.SQLStore.DiscardDraft.
-func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
+func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (draft.Draft, error) {
 	return c.store.DiscardDraft(ctx, id, by, reason)
 }
 
 // CheckDraft says what the gate would answer if the caller released a stored draft now. It changes nothing. The error
 // wraps inspection.ErrRefused unless the draft is open, ErrStale as for Release, or is that of Effects.
-func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none inspection.GateResult, _ error) {
-	if d.State != inspection.DraftOpen {
+func (c *Catalog) CheckDraft(ctx context.Context, d draft.Draft) (none draft.GateResult, _ error) {
+	if d.State != draft.Open {
 		return none, fmt.Errorf("%w: draft %s is %s", inspection.ErrRefused, d.ID, d.State)
 	}
 	effects, err := c.Effects(ctx, d)
@@ -65,11 +66,11 @@ func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none insp
 }
 
 // newDraft parses a request. The draft has the data of its templates.
-func (c *Catalog) newDraft(ctx context.Context, req inspection.DraftRequest) (none inspection.Draft, _ error) {
+func (c *Catalog) newDraft(ctx context.Context, req draft.Request) (none draft.Draft, _ error) {
 	if err := c.Sync(ctx); err != nil {
 		return none, err
 	}
-	var recipes []inspection.DraftRecipe
+	var recipes []draft.Recipe
 	var models []inspection.ModelRef
 	named := map[string]bool{}
 	for _, change := range req.Recipes {
@@ -92,13 +93,13 @@ func (c *Catalog) newDraft(ctx context.Context, req inspection.DraftRequest) (no
 		return none, fmt.Errorf("%w: a draft needs a recipe or a model version, and can have each name only once",
 			inspection.ErrInvalid)
 	}
-	return inspection.NewDraft(recipes, models), nil
+	return draft.New(recipes, models), nil
 }
 
 func (c *Catalog) parseChange(
 	ctx context.Context,
 	req inspection.RecipeChange,
-) (none inspection.DraftRecipe, err error) {
+) (none draft.Recipe, err error) {
 	templates := slices.Clone(req.Templates)
 	total := 0
 	for i, t := range templates {
@@ -129,16 +130,16 @@ func (c *Catalog) parseChange(
 	return draftOfChange(change, base), nil
 }
 
-func draftOfChange(c inspection.ConfigChange, base int) inspection.DraftRecipe {
-	return inspection.DraftRecipe{Name: c.Name, Base: base, Digest: c.Digest, Body: c.Body, Attachments: c.Attachments}
+func draftOfChange(c inspection.ConfigChange, base int) draft.Recipe {
+	return draft.Recipe{Name: c.Name, Base: base, Digest: c.Digest, Body: c.Body, Attachments: c.Attachments}
 }
 
-func draftRecipe(r inspection.Revision, base int) inspection.DraftRecipe {
-	return inspection.DraftRecipe{Name: r.Name, Base: base, Digest: r.Digest, Body: r.Body, Attachments: r.Attachments}
+func draftRecipe(r inspection.Revision, base int) draft.Recipe {
+	return draft.Recipe{Name: r.Name, Base: base, Digest: r.Digest, Body: r.Body, Attachments: r.Attachments}
 }
 
 // withData returns a draft with the data of its templates.
-func (c *Catalog) withData(ctx context.Context, d inspection.Draft) (inspection.Draft, error) {
+func (c *Catalog) withData(ctx context.Context, d draft.Draft) (draft.Draft, error) {
 	d.Recipes = slices.Clone(d.Recipes)
 	for i, r := range d.Recipes {
 		if !slices.ContainsFunc(r.Attachments, func(a inspection.Attachment) bool { return a.Data == nil }) {

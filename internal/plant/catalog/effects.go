@@ -9,12 +9,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // Effects returns each recipe that a draft concerns, with and without it, by name: the draft's own, and those that
 // follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
 // or ErrRefused for a recipe's number that is taken.
-func (c *Catalog) Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error) {
+func (c *Catalog) Effects(ctx context.Context, d draft.Draft) ([]draft.Effect, error) {
 	if err := c.Sync(ctx); err != nil {
 		return nil, err
 	}
@@ -31,7 +32,7 @@ func (c *Catalog) Effects(ctx context.Context, d inspection.Draft) ([]inspection
 }
 
 // checkModels says which model a resolved recipe lacks.
-func (c *Catalog) checkModels(d inspection.Draft, s inspection.ResolvedRecipe) error {
+func (c *Catalog) checkModels(d draft.Draft, s draft.ResolvedRecipe) error {
 	for _, selector := range s.Recipe.Models() {
 		if c.resolveWith(d)(selector).Name == "" {
 			_, err := c.version(selector)
@@ -43,7 +44,7 @@ func (c *Catalog) checkModels(d inspection.Draft, s inspection.ResolvedRecipe) e
 
 // ResolveActive returns what judges for a recipe in the plant. Errors wrap inspection.ErrUnknownRecipe or
 // ErrUnknownModel.
-func (c *Catalog) ResolveActive(ctx context.Context, name string) (s inspection.ResolvedRecipe, _ error) {
+func (c *Catalog) ResolveActive(ctx context.Context, name string) (s draft.ResolvedRecipe, _ error) {
 	if err := c.Sync(ctx); err != nil {
 		return s, err
 	}
@@ -55,11 +56,11 @@ func (c *Catalog) ResolveActive(ctx context.Context, name string) (s inspection.
 		return s, err
 	}
 	s.Model = s.Recipe.ResolveModels(c.resolve)
-	return s, c.checkModels(inspection.Draft{}, s)
+	return s, c.checkModels(draft.Draft{}, s)
 }
 
 // plan is Effects by what this node knows now. It does no I/O. A resolved recipe that lacks a model has the zero Model.
-func (c *Catalog) plan(d inspection.Draft) (effects []inspection.DraftEffect, _ error) {
+func (c *Catalog) plan(d draft.Draft) (effects []draft.Effect, _ error) {
 	recipes := map[string]*inspection.Recipe{}
 	if len(d.Models) > 0 {
 		for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
@@ -85,7 +86,7 @@ func (c *Catalog) plan(d inspection.Draft) (effects []inspection.DraftEffect, _ 
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		r := recipes[name]
 		model := r.ResolveModels(c.resolveWith(d))
-		e := inspection.DraftEffect{Draft: inspection.ResolvedRecipe{Recipe: r, Model: model}}
+		e := draft.Effect{Draft: draft.ResolvedRecipe{Recipe: r, Model: model}}
 		if err := c.inherit(&e); err != nil {
 			return nil, err
 		}
@@ -96,17 +97,17 @@ func (c *Catalog) plan(d inspection.Draft) (effects []inspection.DraftEffect, _ 
 }
 
 // judging returns the active revision of a recipe with its models, or the zero value.
-func (c *Catalog) judging(name string) inspection.ResolvedRecipe {
+func (c *Catalog) judging(name string) draft.ResolvedRecipe {
 	if r, err := recipe.FromRevision(c.plant.Active(inspection.RevisionRecipe, name)); err == nil {
 		if model := r.ResolveModels(c.resolve); model != (inspection.ModelRef{}) {
-			return inspection.ResolvedRecipe{Recipe: r, Model: model}
+			return draft.ResolvedRecipe{Recipe: r, Model: model}
 		}
 	}
-	return inspection.ResolvedRecipe{}
+	return draft.ResolvedRecipe{}
 }
 
 // resolveWith returns what resolve would be after a draft's release.
-func (c *Catalog) resolveWith(d inspection.Draft) func(inspection.ModelSelector) inspection.ModelRef {
+func (c *Catalog) resolveWith(d draft.Draft) func(inspection.ModelSelector) inspection.ModelRef {
 	return func(s inspection.ModelSelector) inspection.ModelRef {
 		for _, m := range d.Models {
 			if s == (inspection.ModelSelector{Name: m.Name}) {
@@ -125,7 +126,7 @@ func (c *Catalog) Load(
 	draftID string,
 	r inspection.RecipeRef,
 	model inspection.ModelRef,
-) (s inspection.ResolvedRecipe, unload func(), _ error) {
+) (s draft.ResolvedRecipe, unload func(), _ error) {
 	if err := c.Sync(ctx); err != nil {
 		return s, nil, err
 	}
@@ -149,13 +150,13 @@ func (c *Catalog) Load(
 	if err != nil {
 		return s, nil, err
 	}
-	s = inspection.ResolvedRecipe{Recipe: n.recipe, Model: model}
+	s = draft.ResolvedRecipe{Recipe: n.recipe, Model: model}
 	unload, err = c.LoadResolved(ctx, s)
 	return s, unload, err
 }
 
 // LoadResolved is Load for a resolved recipe that has the data of its templates.
-func (c *Catalog) LoadResolved(ctx context.Context, s inspection.ResolvedRecipe) (unload func(), _ error) {
+func (c *Catalog) LoadResolved(ctx context.Context, s draft.ResolvedRecipe) (unload func(), _ error) {
 	if err := c.obtain(ctx, s.Model); err != nil {
 		return nil, err
 	}
@@ -176,8 +177,8 @@ func (c *Catalog) LoadResolved(ctx context.Context, s inspection.ResolvedRecipe)
 // recipe.Errors.
 func (c *Catalog) Unsaved(
 	ctx context.Context,
-	req inspection.DraftRequest,
-) (s inspection.ResolvedRecipe, missing []string, _ error) {
+	req draft.Request,
+) (s draft.ResolvedRecipe, missing []string, _ error) {
 	d, err := c.newDraft(ctx, req)
 	if err != nil {
 		return s, nil, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 )
 
@@ -205,13 +206,13 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 // releaseFile begins the release of a file that replaces the active revision. It returns when that has failed, is
 // committed, or waits for a replay.
 func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revisions.FileStatus) *fileAttempt {
-	d := inspection.NewDraft([]inspection.DraftRecipe{draftOfChange(f.change, status.Active.Number)}, nil)
+	d := draft.New([]draft.Recipe{draftOfChange(f.change, status.Active.Number)}, nil)
 	ctx, cancel := context.WithCancel(ctx)
 	a := &fileAttempt{draft: d.ID, cancel: cancel, done: make(chan struct{})}
 	waits := make(chan struct{})
 	r := release{
 		draft:          d,
-		ReleaseRequest: inspection.ReleaseRequest{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
+		ReleaseRequest: draft.ReleaseRequest{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
 		waits:          sync.OnceFunc(func() { close(waits) }),
 	}
 	c.wg.Go(func() {
@@ -226,7 +227,7 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revision
 		} else if a.err == nil {
 			_, a.err = c.release(ctx, r)
 		}
-		if refused, ok := errors.AsType[*inspection.GateError](a.err); ok {
+		if refused, ok := errors.AsType[*draft.GateError](a.err); ok {
 			c.plant.RefuseFile(f.change)
 			a.err = fileRefused(d.ID, refused.Why())
 		}
@@ -246,7 +247,7 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 	switch d, err := c.Draft(ctx, id); {
 	case err != nil && !errors.Is(err, inspection.ErrNotFound):
 		return err
-	case d.State == inspection.DraftDiscarded:
+	case d.State == draft.Discarded:
 		c.plant.RefuseFile(f.change)
 		return fmt.Errorf("%s has discarded its draft %s: edit the file, or run 'assay recipes export %s --dir %s'",
 			d.ClosedBy, id, d.Recipes[0].Name, c.cfg.Dir)
@@ -257,7 +258,7 @@ func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) e
 	return c.Sync(ctx)
 }
 
-// refuseAgain stores the draft of a file whose refusal the database lacks, and returns its *inspection.GateError. The
+// refuseAgain stores the draft of a file whose refusal the database lacks, and returns its *draft.GateError. The
 // gate is not asked: the defects for which it has objected may be lost too.
 func (c *Catalog) refuseAgain(ctx context.Context, r release) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
@@ -265,7 +266,7 @@ func (c *Catalog) refuseAgain(ctx context.Context, r release) error {
 	if _, err := c.keep(ctx, &r); err != nil {
 		return err
 	}
-	refused := &inspection.GateError{
+	refused := &draft.GateError{
 		Draft:     r.draft.ID,
 		Summaries: []string{"it was refused earlier, or a restore may have lost its refusal"},
 		Remedy:    fmt.Sprintf("check the edit, and run 'assay recipes release %s --reason TEXT'", r.draft.ID),

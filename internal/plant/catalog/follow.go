@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 const (
@@ -150,7 +151,7 @@ func (v *Versions) discard(ref inspection.ModelRef) {
 
 // preloadPeers has the other nodes load the versions that a working recipe is about to change to, so that their frames
 // need not wait for them.
-func (c *Catalog) preloadPeers(ctx context.Context, next inspection.ResolvedRecipe) {
+func (c *Catalog) preloadPeers(ctx context.Context, next draft.ResolvedRecipe) {
 	_, before, notReady := c.Resolve(next.Recipe.Name)
 	if c.versions == nil || notReady != nil {
 		return

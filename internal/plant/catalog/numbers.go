@@ -7,11 +7,12 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // checkNumbers returns ErrRefused if a recipe of a draft would share its number with another one. proposed are the
 // draft's recipes by name. It is part of plan, so a commit repeats it under the configuration's stamp.
-func (c *Catalog) checkNumbers(d inspection.Draft, proposed map[string]*inspection.Recipe) error {
+func (c *Catalog) checkNumbers(d draft.Draft, proposed map[string]*inspection.Recipe) error {
 	owners := map[uint16]string{}
 	for _, p := range d.Recipes {
 		number := cmp.Or(proposed[p.Name], &inspection.Recipe{}).Number
@@ -26,7 +27,7 @@ func (c *Catalog) checkNumbers(d inspection.Draft, proposed map[string]*inspecti
 		return nil
 	}
 	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
-		if slices.ContainsFunc(d.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == rev.Name }) {
+		if slices.ContainsFunc(d.Recipes, func(p draft.Recipe) bool { return p.Name == rev.Name }) {
 			continue
 		}
 		if r, err := recipe.FromRevision(rev); err == nil && owners[r.Number] != "" {

@@ -9,18 +9,19 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // Gate decides whether a change may be released. release.Gate implements it, and documents the methods.
 type Gate interface {
-	Applies(ctx context.Context, effects []inspection.DraftEffect) (bool, error)
+	Applies(ctx context.Context, effects []draft.Effect) (bool, error)
 	Check(
 		ctx context.Context,
-		d inspection.Draft,
-		effects []inspection.DraftEffect,
-		req inspection.ReleaseRequest,
-	) (inspection.GateResult, error)
-	DryRun(ctx context.Context, d inspection.Draft, effects []inspection.DraftEffect) (inspection.GateResult, error)
+		d draft.Draft,
+		effects []draft.Effect,
+		req draft.ReleaseRequest,
+	) (draft.GateResult, error)
+	DryRun(ctx context.Context, d draft.Draft, effects []draft.Effect) (draft.GateResult, error)
 }
 
 // SetGate makes every change pass g, which itself needs the catalog. Call it before Run.
@@ -31,8 +32,8 @@ const commitAttempts = 5
 
 // release is a draft on its way to all nodes.
 type release struct {
-	draft inspection.Draft
-	inspection.ReleaseRequest
+	draft draft.Draft
+	draft.ReleaseRequest
 	peer     string // the requester's network address
 	rollback bool   // to any earlier state
 	// undoes is when the change began that a rollback undoes; nil: it is no rollback to the previous state.
@@ -69,12 +70,12 @@ func (r *release) beginWaiting() {
 // Release makes a draft active on all nodes, all of it or nothing, and waits until it judges on this one. It returns the
 // revisions of recipes and activations that it has added: none, if all was active already.
 //
-// The error is an *inspection.GateError if the gate objects. Others wrap ErrStale if a recipe has changed since the
+// The error is an *draft.GateError if the gate objects. Others wrap ErrStale if a recipe has changed since the
 // draft was made, ErrForbidden for an override that needs an admin, or ErrRefused if it cannot judge.
 func (c *Catalog) Release(
 	ctx context.Context,
-	d inspection.Draft,
-	req inspection.ReleaseRequest,
+	d draft.Draft,
+	req draft.ReleaseRequest,
 ) ([]inspection.Revision, error) {
 	if err := checkNotDiscarded(d); err != nil {
 		return nil, err
@@ -115,7 +116,7 @@ func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Revisi
 		return nil, err
 	}
 	for _, b := range prepared {
-		c.preloadPeers(ctx, inspection.ResolvedRecipe{Recipe: b.recipe, Model: b.model})
+		c.preloadPeers(ctx, draft.ResolvedRecipe{Recipe: b.recipe, Model: b.model})
 	}
 	added, err := c.switchTo(ctx, &r)
 	if err != nil {
@@ -215,7 +216,7 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 func (c *Catalog) prepareDraft(
 	ctx context.Context,
 	r *release,
-	effects []inspection.DraftEffect,
+	effects []draft.Effect,
 ) (all []*binding, _ error) {
 	if len(r.draft.Recipes) == 0 {
 		return nil, nil
@@ -223,7 +224,7 @@ func (c *Catalog) prepareDraft(
 	for _, e := range effects {
 		name := e.Draft.Recipe.Name
 		rev := c.plant.Active(inspection.RevisionRecipe, name)
-		i := slices.IndexFunc(r.draft.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == name })
+		i := slices.IndexFunc(r.draft.Recipes, func(p draft.Recipe) bool { return p.Name == name })
 		if i >= 0 {
 			rev = r.draft.Recipes[i].Revision()
 		} else if _, _, err := c.Resolve(name); err != nil && !errors.Is(err, errUnloaded) {
@@ -254,7 +255,7 @@ func (c *Catalog) prepareDraft(
 
 // toCheck returns the effects that change something and are no mere return to the previous state. Undoing a rollback
 // needs no report either, but it must not pass a confirmed defect.
-func (c *Catalog) toCheck(r *release, effects []inspection.DraftEffect) (checked []inspection.DraftEffect) {
+func (c *Catalog) toCheck(r *release, effects []draft.Effect) (checked []draft.Effect) {
 	for _, e := range effects {
 		returns := r.undoes != nil && c.restores(e, *r.undoes)
 		if returns {
@@ -272,8 +273,8 @@ func (c *Catalog) toCheck(r *release, effects []inspection.DraftEffect) (checked
 func (c *Catalog) consult(
 	ctx context.Context,
 	r *release,
-	effects []inspection.DraftEffect,
-) (none inspection.GateResult, _ error) {
+	effects []draft.Effect,
+) (none draft.GateResult, _ error) {
 	if c.gate == nil {
 		return none, nil
 	}
@@ -288,7 +289,7 @@ func (c *Catalog) consult(
 		return none, err
 	}
 	result, err := c.gate.Check(ctx, stored, effects, r.ReleaseRequest)
-	if refused, ok := errors.AsType[*inspection.GateError](err); ok {
+	if refused, ok := errors.AsType[*draft.GateError](err); ok {
 		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", refused.Why())
 		err = cmp.Or(c.store.RefuseDraft(ctx, refused), err)
 	}
@@ -296,7 +297,7 @@ func (c *Catalog) consult(
 }
 
 // keep stores the draft of a release, once. It fails if the draft was discarded since.
-func (c *Catalog) keep(ctx context.Context, r *release) (inspection.Draft, error) {
+func (c *Catalog) keep(ctx context.Context, r *release) (draft.Draft, error) {
 	if !r.stored {
 		r.stored = true
 		return c.save(ctx, r.draft, r.By, r.Reason)
@@ -305,8 +306,8 @@ func (c *Catalog) keep(ctx context.Context, r *release) (inspection.Draft, error
 	return d, cmp.Or(err, checkNotDiscarded(d))
 }
 
-func checkNotDiscarded(d inspection.Draft) error {
-	if d.State != inspection.DraftDiscarded {
+func checkNotDiscarded(d draft.Draft) error {
+	if d.State != draft.Discarded {
 		return nil
 	}
 	return fmt.Errorf("%w: %s has discarded draft %s: save it again", inspection.ErrRefused, d.ClosedBy, d.ID)
@@ -394,9 +395,9 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 }
 
 // checkUnchanged returns inspection.ErrStale unless a draft still has these effects.
-func (c *Catalog) checkUnchanged(d inspection.Draft, checked []inspection.DraftEffect) error {
+func (c *Catalog) checkUnchanged(d draft.Draft, checked []draft.Effect) error {
 	now, err := c.plan(d)
-	sameEffect := func(a, b inspection.DraftEffect) bool {
+	sameEffect := func(a, b draft.Effect) bool {
 		return a.Draft.Same(b.Draft) && a.Active.Same(b.Active) && a.Active.Recipe.Ref() == b.Active.Recipe.Ref()
 	}
 	if err == nil && !slices.EqualFunc(now, checked, sameEffect) {

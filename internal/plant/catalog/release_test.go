@@ -9,17 +9,18 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // fakeGate holds each change of a recipe that has a rule in force, unless it is overridden.
 type fakeGate struct {
 	mu      sync.Mutex
-	checked []inspection.DraftEffect
+	checked []draft.Effect
 	defects bool                             // the recipe has confirmed defects, so it holds a change without a rule too
 	during  func(ctx context.Context, n int) // n counts the checks from 1; may be nil
 }
 
-func (g *fakeGate) Applies(_ context.Context, effects []inspection.DraftEffect) (bool, error) {
+func (g *fakeGate) Applies(_ context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil || g.defects {
 			return true, nil
@@ -30,10 +31,10 @@ func (g *fakeGate) Applies(_ context.Context, effects []inspection.DraftEffect) 
 
 func (g *fakeGate) Check(
 	ctx context.Context,
-	d inspection.Draft,
-	effects []inspection.DraftEffect,
-	a inspection.ReleaseRequest,
-) (inspection.GateResult, error) {
+	d draft.Draft,
+	effects []draft.Effect,
+	a draft.ReleaseRequest,
+) (draft.GateResult, error) {
 	g.mu.Lock()
 	g.checked = append(g.checked, effects[0])
 	n := len(g.checked)
@@ -42,18 +43,18 @@ func (g *fakeGate) Check(
 		g.during(ctx, n)
 	}
 	if !a.Override {
-		return inspection.GateResult{}, &inspection.GateError{
+		return draft.GateResult{}, &draft.GateError{
 			Draft:      d.ID,
 			Objections: []string{"no"},
 			Summaries:  []string{"no"},
 			Remedy:     "ask",
 		}
 	}
-	return inspection.GateResult{Objections: []inspection.Objection{{Text: "no"}}}, ctx.Err()
+	return draft.GateResult{Objections: []draft.Objection{{Text: "no"}}}, ctx.Err()
 }
 
-func (g *fakeGate) DryRun(context.Context, inspection.Draft, []inspection.DraftEffect) (inspection.GateResult, error) {
-	return inspection.GateResult{}, nil
+func (g *fakeGate) DryRun(context.Context, draft.Draft, []draft.Effect) (draft.GateResult, error) {
+	return draft.GateResult{}, nil
 }
 
 func (g *fakeGate) checks() int {
@@ -124,7 +125,7 @@ func TestDryRunRefusesAStaleDraft(t *testing.T) {
 	s := newGated(t)
 	s.start()
 	change := s.change(recipeText("x", "3s"+withRule))
-	d, err := s.SaveDraft(t.Context(), inspection.DraftRequest{Recipes: []inspection.RecipeChange{change}, By: "ann"})
+	d, err := s.SaveDraft(t.Context(), draft.Request{Recipes: []inspection.RecipeChange{change}, By: "ann"})
 	s.must(err)
 	_, err = s.CheckDraft(t.Context(), d)
 	s.must(err)
@@ -164,7 +165,7 @@ func TestNoWayLeadsRoundTheGate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newGated(t)
 			s.start()
-			refused, ok := errors.AsType[*inspection.GateError](try(s))
+			refused, ok := errors.AsType[*draft.GateError](try(s))
 			if !ok {
 				t.Fatal("the change was not refused")
 			}
@@ -187,12 +188,12 @@ func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
 			t.Fatalf("got %v on %v, %v; want %s on version %s", r.Budget, m, err, budget, version)
 		}
 	}
-	req := inspection.DraftRequest{
+	req := draft.Request{
 		Recipes: []inspection.RecipeChange{s.change(recipeText("x", "5s"+withRule))},
 		Models:  []inspection.ModelSelector{{Name: "m", Version: "2"}},
 		By:      "somebody",
 	}
-	var d inspection.Draft
+	var d draft.Draft
 	for _, who := range []access.Principal{{}, {Name: "ann", Role: access.Engineer}, {Name: "bob", Role: access.Admin}} {
 		var err error
 		d, err = s.SaveDraft(access.WithCaller(t.Context(), who), req)
@@ -201,10 +202,10 @@ func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
 	if d.Author != "ann" || !d.Authenticated || d.Seq != 1 {
 		t.Errorf("got %+v, want one draft by the first caller with a credential", d)
 	}
-	_, err := s.Release(t.Context(), d, inspection.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
+	_, err := s.Release(t.Context(), d, draft.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
 	s.must(err)
 	want("5s", "2")
-	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != inspection.DraftReleased || d.ClosedBy != "bob" {
+	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != draft.Released || d.ClosedBy != "bob" {
 		t.Errorf("got %+v, %v; want it released by bob", d, err)
 	}
 	_, _, err = s.Rollback(t.Context(), toTwo)
@@ -255,7 +256,7 @@ func TestUndoingARollbackIsCheckedOnConfirmedDefects(t *testing.T) {
 	s.start()
 	s.gate.defects = true
 	s.must(s.rollBack(0))
-	if _, refused := errors.AsType[*inspection.GateError](s.rollBack(2)); !refused {
+	if _, refused := errors.AsType[*draft.GateError](s.rollBack(2)); !refused {
 		t.Fatal("what was withdrawn came back unchecked")
 	}
 	if rule := s.gate.checked[s.gate.checks()-1].Rule; rule != nil {
@@ -307,7 +308,7 @@ func TestFileEditBecomesADraftOnce(t *testing.T) {
 		t.Fatalf("got %+v, %v after %d checks; want one draft, checked once", all, err, s.gate.checks())
 	}
 
-	_, err = s.Release(t.Context(), all[0], inspection.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
+	_, err = s.Release(t.Context(), all[0], draft.ReleaseRequest{By: "bob", Reason: "a test", Override: true})
 	s.must(err)
 	s.waitFor("the file is the active revision", func() bool { return s.revision() == 2 && len(s.warnings()) == 0 })
 }

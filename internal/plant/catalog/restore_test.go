@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
@@ -65,7 +66,7 @@ func TestRefusedFileStaysADraftThroughARestore(t *testing.T) {
 				staysADraft()
 				drafts, err := s.store.Drafts(t.Context(), false, 0, 10)
 				s.must(err)
-				_, err = s.Release(t.Context(), drafts[0], inspection.ReleaseRequest{By: "bob", Reason: "a test"})
+				_, err = s.Release(t.Context(), drafts[0], draft.ReleaseRequest{By: "bob", Reason: "a test"})
 				s.must(err)
 				s.waitFor("it is released", func() bool { return s.history() == 2 && len(s.warnings()) == 0 })
 				s.write("3s")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // undo makes r the rollback of a revision. It adds what was released with that one and is still active, because
@@ -39,13 +40,13 @@ func (c *Catalog) undo(r *release, undone inspection.Revision) error {
 		}
 		models = append(models, ref)
 	}
-	r.draft = inspection.NewDraft(recipes, models)
+	r.draft = draft.New(recipes, models)
 	return nil
 }
 
 // restores reports whether an effect gives its recipe only what judges for it now, or did just before an instant. That
 // is not so if, say, a version was activated while the recipe was retired or named another one.
-func (c *Catalog) restores(e inspection.DraftEffect, before inspection.Instant) bool {
+func (c *Catalog) restores(e draft.Effect, before inspection.Instant) bool {
 	then := func(kind inspection.RevisionKind, name string) inspection.Revision {
 		for _, rev := range slices.Backward(c.plant.History(kind, name)) {
 			if rev.Since < before {
@@ -55,7 +56,7 @@ func (c *Catalog) restores(e inspection.DraftEffect, before inspection.Instant) 
 		return inspection.Revision{}
 	}
 	if e.Active.Recipe.Ref().Name != e.Draft.Recipe.Name { // that of a predecessor
-		e.Active = inspection.ResolvedRecipe{}
+		e.Active = draft.ResolvedRecipe{}
 	}
 	digests := []string{e.Active.Recipe.Ref().Digest}
 	for _, m := range e.Active.Model.Members() {

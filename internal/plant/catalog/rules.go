@@ -6,6 +6,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // releaseTerms is what one revision of a recipe says about later changes.
@@ -65,7 +66,7 @@ func (c *Catalog) Protects(name string) bool {
 }
 
 // inherit gives an effect its rule and its predecessors. The error wraps inspection.ErrRefused.
-func (c *Catalog) inherit(e *inspection.DraftEffect) error {
+func (c *Catalog) inherit(e *draft.Effect) error {
 	r := e.Draft.Recipe
 	names, rule := c.lineage(r.Name, r.Replaces)
 	e.Rule = rule

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // Learner knows the thresholds of learned versions. learn.Service implements it, and documents the method.
@@ -20,7 +21,7 @@ func (c *Catalog) SetLearner(l Learner) { c.learner = l }
 
 // withThresholds gives the recipes that follow a draft's learned versions the proposed thresholds, in place of those
 // that were tuned for the active version. A threshold that the draft itself changes is its author's choice.
-func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspection.Draft, error) {
+func (c *Catalog) withThresholds(ctx context.Context, d draft.Draft) (draft.Draft, error) {
 	if c.learner == nil || len(d.Models) == 0 {
 		return d, nil
 	}
@@ -31,7 +32,7 @@ func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspe
 	recipes := slices.Clone(d.Recipes)
 	for _, e := range effects {
 		r := e.Draft.Recipe
-		isThis := func(p inspection.DraftRecipe) bool { return p.Name == r.Name }
+		isThis := func(p draft.Recipe) bool { return p.Name == r.Name }
 		from := draftRecipe(c.plant.Active(inspection.RevisionRecipe, r.Name), r.Revision)
 		if i := slices.IndexFunc(recipes, isThis); i >= 0 {
 			from = recipes[i]
@@ -52,14 +53,14 @@ func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspe
 		}
 		recipes = append(slices.DeleteFunc(recipes, isThis), edited)
 	}
-	return inspection.NewDraft(recipes, d.Models), nil
+	return draft.New(recipes, d.Models), nil
 }
 
 // setProposed edits the text of an effect's recipe for one version.
 func (c *Catalog) setProposed(
 	ctx context.Context,
 	text []byte,
-	e inspection.DraftEffect,
+	e draft.Effect,
 	m inspection.ModelRef,
 ) ([]byte, error) {
 	if e.Active.Recipe == nil || c.resolve(inspection.ModelSelector{Name: m.Name}) == m {
@@ -95,7 +96,7 @@ func (c *Catalog) setProposed(
 }
 
 // checkThresholds returns inspection.ErrStale if a recipe was tuned since a draft with a learned version was saved.
-func (c *Catalog) checkThresholds(ctx context.Context, d inspection.Draft) error {
+func (c *Catalog) checkThresholds(ctx context.Context, d draft.Draft) error {
 	complete, err := c.withThresholds(ctx, d)
 	if err == nil && complete.ID != d.ID {
 		err = fmt.Errorf("%w: thresholds have changed since draft %s was saved, and its learned version needs its "+

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 // lockSwitch acquires the lock that serializes activations of revisions and versions. It returns ctx's error, or
@@ -202,8 +203,8 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		return nil, err
 	}
 	r := release{
-		draft:          inspection.NewDraft(nil, []inspection.ModelRef{ref}),
-		ReleaseRequest: inspection.ReleaseRequest{By: by.By, Reason: by.Reason, Override: by.Override},
+		draft:          draft.New(nil, []inspection.ModelRef{ref}),
+		ReleaseRequest: draft.ReleaseRequest{By: by.By, Reason: by.Reason, Override: by.Override},
 		peer:           by.Peer,
 		turn:           turn,
 		rollback:       rollback,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
@@ -23,14 +24,14 @@ const maxSlowdown = 1.2
 // check collects what speaks against one release.
 type check struct {
 	*Gate
-	draft   inspection.Draft
-	release inspection.ReleaseRequest
+	draft   draft.Draft
+	release draft.ReleaseRequest
 	dryRun  bool // nothing is replayed
 
 	objections []objection
 	reports    []string // the ids of those that were used
-	unchecked  []string // see inspection.GateResult
-	pending    []string // see inspection.GateResult
+	unchecked  []string // see draft.GateResult
+	pending    []string // see draft.GateResult
 	lost       int
 
 	// Of the effect that is being checked:
@@ -47,9 +48,9 @@ type evidence struct {
 }
 
 // object adds an objection, and returns it.
-func (c *check) object(k kind, cause inspection.ObjectionCause, e evidence, format string, args ...any) *objection {
+func (c *check) object(k kind, cause draft.ObjectionCause, e evidence, format string, args ...any) *objection {
 	o := objection{kind: k, summary: c.about(format, args...)}
-	o.Objection = inspection.Objection{
+	o.Objection = draft.Objection{
 		Recipe:  c.request.Recipe(),
 		Cause:   cause,
 		Text:    o.summary,
@@ -66,7 +67,7 @@ func (c *check) about(format string, args ...any) string {
 	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
 }
 
-func (c *check) run(ctx context.Context, effects []inspection.DraftEffect) error {
+func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 	for _, e := range effects {
 		if err := c.effect(ctx, e); err != nil {
 			return fmt.Errorf("check recipe %s: %w", e.Draft.Recipe.Name, err)
@@ -75,7 +76,7 @@ func (c *check) run(ctx context.Context, effects []inspection.DraftEffect) error
 	return nil
 }
 
-func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error) {
+func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 	c.request = replay.RequestFor(c.draft.ID, e)
 	c.request.Purpose = replay.ForRelease
 	c.request.By = c.release.By
@@ -86,11 +87,11 @@ func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error
 		if e.Rule != nil {
 			k = failsRule
 		}
-		c.object(k, inspection.ObjectionDropsTestSets, evidence{},
+		c.object(k, draft.ObjectionDropsTestSets, evidence{},
 			"would no longer replace %s, and so lose the inherited test sets", strings.Join(e.Drops, ", "))
 	}
 	if e.Rule != nil && c.release.Unattended {
-		c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+		c.object(needsReport, draft.ObjectionNoReport, evidence{},
 			"has a release rule, so a person must release the change")
 		return nil
 	}
@@ -116,7 +117,7 @@ func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error
 			return err
 		}
 		if len(sets) == 0 {
-			c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+			c.object(needsReport, draft.ObjectionNoReport, evidence{},
 				"has the rule %s, and the change has no report on a test set", e.Rule)
 			if !c.release.Override { // an override must say what it passes
 				return nil
@@ -132,10 +133,10 @@ func (c *check) effect(ctx context.Context, e inspection.DraftEffect) (err error
 func (c *check) approver(ctx context.Context) {
 	switch name, ok := access.Caller(ctx).Identity(); {
 	case !ok:
-		c.object(needsApprover, inspection.ObjectionNoIdentity, evidence{},
+		c.object(needsApprover, draft.ObjectionNoIdentity, evidence{},
 			"needs two persons with a key or an account, and you have used none")
 	case !c.draft.Authenticated || strings.EqualFold(name, c.draft.Author):
-		c.object(needsApprover, inspection.ObjectionNoSecondPerson, evidence{},
+		c.object(needsApprover, draft.ObjectionNoSecondPerson, evidence{},
 			"needs another approver than the draft's author, %s", c.draft.Author)
 	}
 }
@@ -211,19 +212,19 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 			if unproven > 0 {
 				note = fmt.Sprintf(" (%d of them have no image that it can judge)", unproven)
 			}
-			c.object(failsRule, inspection.ObjectionEscapes, evidence{r, missed},
+			c.object(failsRule, draft.ObjectionEscapes, evidence{r, missed},
 				"allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
 				rule.MaxEscapes, r.ID, missed, set.Defective(), set.Name, note)
 		}
 		// A model passes the images that it has learned from, whatever it does on the line.
 		calls := r.Report.Unseen.Draft.FalseCalls
 		if calls.Of > 0 && float64(calls.Count)/float64(calls.Of) > rule.MaxFalseCalls+1e-12 {
-			c.object(failsRule, inspection.ObjectionFalseCalls, evidence{r, calls.Count},
+			c.object(failsRule, draft.ObjectionFalseCalls, evidence{r, calls.Count},
 				"allows %.4g%% false calls, and report %s has %d among the %d good images of test set %s",
 				100*rule.MaxFalseCalls, r.ID, calls.Count, calls.Of, set.Name)
 		}
 		if r.Report.Unjudged > 0 {
-			c.object(failsRule, inspection.ObjectionNotJudged, evidence{r, r.Report.Unjudged},
+			c.object(failsRule, draft.ObjectionNotJudged, evidence{r, r.Report.Unjudged},
 				"needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
 		}
 		defective += all.Defective - all.Draft.Refused
@@ -238,11 +239,11 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []t
 // requireImages objects if the replayed sets lack the images on which a rule's limits could be broken.
 func (c *check) requireImages(rule *inspection.ReleaseRule, defective, good int) {
 	if defective == 0 {
-		c.object(failsRule, inspection.ObjectionNoDefects, evidence{},
+		c.object(failsRule, draft.ObjectionNoDefects, evidence{},
 			"needs a report with defects, and no replayed test set has one")
 	}
 	if good == 0 && rule.MaxFalseCalls < 1 {
-		c.object(failsRule, inspection.ObjectionNoGoodImages, evidence{},
+		c.object(failsRule, draft.ObjectionNoGoodImages, evidence{},
 			"limits false calls, and no replayed test set has a good image that is new to the model")
 	}
 }
@@ -298,7 +299,7 @@ func (c *check) report(
 		req.Only = only
 		r, err = c.replays.Run(ctx, req)
 		if errors.Is(err, inspection.ErrRefused) {
-			c.object(k, inspection.ObjectionNotJudged, evidence{report: r},
+			c.object(k, draft.ObjectionNotJudged, evidence{report: r},
 				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
 			return replay.Replay{}, nil
 		}
@@ -316,12 +317,12 @@ func (c *check) report(
 
 // requireSpeed objects if most frames would get the fallback. A busy node slows both sides alike, and is no objection.
 func (c *check) requireSpeed(r replay.Replay) {
-	draft := r.Report.DraftLatency.P50
+	proposed := r.Report.DraftLatency.P50
 	active := r.Report.BaselineLatency.P50
-	busy := active > c.budget && float64(draft) <= maxSlowdown*float64(active)
-	if draft > c.budget && !busy {
-		c.object(tooSlow, inspection.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images},
+	busy := active > c.budget && float64(proposed) <= maxSlowdown*float64(active)
+	if proposed > c.budget && !busy {
+		c.object(tooSlow, draft.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images},
 			"has a budget of %v, and its median time in report %s is %v",
-			c.budget, r.ID, draft.Round(100*time.Microsecond))
+			c.budget, r.ID, proposed.Round(100*time.Microsecond))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
@@ -98,7 +99,7 @@ func (c *check) confirmedDefects(
 		}
 	}
 	c.lost += len(l.passed) + len(l.dropped)
-	object := func(k kind, cause inspection.ObjectionCause, verb string, names []string, note string) {
+	object := func(k kind, cause draft.ObjectionCause, verb string, names []string, note string) {
 		const format = "%s %s%s, see 'assay replay show %s'"
 		if len(names) > 0 {
 			o := c.object(k, cause, evidence{r, len(names)}, format, verb, countDefects(len(names)), note, r.ID)
@@ -107,15 +108,15 @@ func (c *check) confirmedDefects(
 	}
 	if rule != nil && len(l.passed) > rule.MaxEscapes {
 		verb := fmt.Sprintf("allows %d escapes, and would pass", rule.MaxEscapes)
-		object(failsRule, inspection.ObjectionPassesDefects, verb, l.passed, "")
+		object(failsRule, draft.ObjectionPassesDefects, verb, l.passed, "")
 	} else {
-		object(passesDefects, inspection.ObjectionPassesDefects, "would pass", l.passed, "")
+		object(passesDefects, draft.ObjectionPassesDefects, "would pass", l.passed, "")
 	}
-	object(passesDefects, inspection.ObjectionCallsElsewhere, "would pass", l.dropped,
+	object(passesDefects, draft.ObjectionCallsElsewhere, "would pass", l.dropped,
 		" on a part without the image's other defects")
-	object(passesDefects, inspection.ObjectionRefusesImages, "would no longer find", l.refused,
+	object(passesDefects, draft.ObjectionRefusesImages, "would no longer find", l.refused,
 		", because it refuses the image")
-	object(passesDefects, inspection.ObjectionNotJudged, "could not judge", l.unjudged, "")
+	object(passesDefects, draft.ObjectionNotJudged, "could not judge", l.unjudged, "")
 	if len(l.missing) > 0 {
 		c.unchecked = append(c.unchecked, c.about("has no image of %s", nameDefects(l.missing)))
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
@@ -40,7 +41,7 @@ type Gate struct {
 func New(sets TestSets, replays Replays) *Gate { return &Gate{sets: sets, replays: replays} }
 
 // Applies reports whether Check has anything to do: a rule is in force, or a recipe has a confirmed defect.
-func (g *Gate) Applies(ctx context.Context, effects []inspection.DraftEffect) (bool, error) {
+func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil {
 			return true, nil
@@ -56,14 +57,14 @@ func (g *Gate) Applies(ctx context.Context, effects []inspection.DraftEffect) (b
 // Check decides on the release of a stored draft by the caller in ctx. It replays what has no current report, and
 // waits for that.
 //
-// The error is an *inspection.GateError if there is an objection and no override. It wraps ErrForbidden if the
+// The error is an *draft.GateError if there is an objection and no override. It wraps ErrForbidden if the
 // override needs an admin.
 func (g *Gate) Check(
 	ctx context.Context,
-	d inspection.Draft,
-	effects []inspection.DraftEffect,
-	req inspection.ReleaseRequest,
-) (none inspection.GateResult, _ error) {
+	d draft.Draft,
+	effects []draft.Effect,
+	req draft.ReleaseRequest,
+) (none draft.GateResult, _ error) {
 	c := check{Gate: g, draft: d, release: req}
 	if err := c.run(ctx, effects); err != nil {
 		return none, err
@@ -76,7 +77,7 @@ func (g *Gate) Check(
 	}
 	switch {
 	case len(c.objections) > 0 && !req.Override:
-		return none, &inspection.GateError{
+		return none, &draft.GateError{
 			Draft:      d.ID,
 			Objections: texts,
 			Summaries:  summaries,
@@ -99,18 +100,18 @@ func (g *Gate) Check(
 // DryRun is Check without an override. It only names the test sets that Check would replay, and keeps no report.
 func (g *Gate) DryRun(
 	ctx context.Context,
-	d inspection.Draft,
-	effects []inspection.DraftEffect,
-) (inspection.GateResult, error) {
+	d draft.Draft,
+	effects []draft.Effect,
+) (draft.GateResult, error) {
 	c := check{Gate: g, draft: d, dryRun: true}
 	if err := c.run(ctx, effects); err != nil {
-		return inspection.GateResult{}, err
+		return draft.GateResult{}, err
 	}
 	return c.result(), nil
 }
 
-func (c *check) result() inspection.GateResult {
-	r := inspection.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
+func (c *check) result() draft.GateResult {
+	r := draft.GateResult{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
 	for _, o := range c.objections {
 		r.Objections = append(r.Objections, o.Objection)
 	}
@@ -132,7 +133,7 @@ const (
 )
 
 type objection struct {
-	inspection.Objection
+	draft.Objection
 	kind    kind
 	summary string // Text without serials
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 )
@@ -128,10 +129,10 @@ func (p *plant) Keep(_ context.Context, id string) error {
 	return nil
 }
 
-func effectWith(rule *inspection.ReleaseRule) inspection.DraftEffect {
-	return inspection.DraftEffect{
-		Draft:  inspection.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
-		Active: inspection.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
+func effectWith(rule *inspection.ReleaseRule) draft.Effect {
+	return draft.Effect{
+		Draft:  draft.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
+		Active: draft.ResolvedRecipe{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
 		Rule:   rule,
 	}
 }
@@ -149,10 +150,10 @@ func (p *plant) check(
 	t *testing.T,
 	rule *inspection.ReleaseRule,
 	who access.Principal,
-	a inspection.ReleaseRequest,
-) (inspection.GateResult, error) {
-	d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
-	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []inspection.DraftEffect{effectWith(rule)}, a)
+	a draft.ReleaseRequest,
+) (draft.GateResult, error) {
+	d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
+	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []draft.Effect{effectWith(rule)}, a)
 }
 
 var (
@@ -200,8 +201,8 @@ func TestGateObjects(t *testing.T) {
 	} {
 		p := &plant{sets: c.sets}
 		p.replay(t, strings.Fields(c.replayed)...)
-		result, err := p.check(t, c.rule, bob, inspection.ReleaseRequest{})
-		refusal, refused := errors.AsType[*inspection.GateError](err)
+		result, err := p.check(t, c.rule, bob, draft.ReleaseRequest{})
+		refusal, refused := errors.AsType[*draft.GateError](err)
 		switch {
 		case refused && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
 			t.Errorf("%s: got %q, want a reason without serials, which other lines may read", name, refusal.Why())
@@ -217,7 +218,7 @@ func TestEscapeAfterTheReportCounts(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean}}
 	p.replay(t, "cups")
 	p.sets["cups"] = outcome{defects: 4, escapes: 1, good: 20}
-	if _, err := p.check(t, strict, bob, inspection.ReleaseRequest{}); err == nil || len(p.replays) != 2 {
+	if _, err := p.check(t, strict, bob, draft.ReleaseRequest{}); err == nil || len(p.replays) != 2 {
 		t.Errorf("got %v after %d replays, want a refusal by a new report", err, len(p.replays))
 	}
 }
@@ -226,7 +227,7 @@ func TestChangedCommentShakesOffNoSet(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean, "cups:hard": {defects: 3, escapes: 1}}}
 	p.replay(t, "cups:hard", "cups")
 	p.replays[0].Draft.Recipe.Digest = "with another comment"
-	_, err := p.check(t, strict, bob, inspection.ReleaseRequest{})
+	_, err := p.check(t, strict, bob, draft.ReleaseRequest{})
 	if err == nil || !strings.Contains(err.Error(), "report r2 has 1 among the 3 defects of test set cups:hard") {
 		t.Errorf("got %v, want a refusal by a new report on the hard set", err)
 	}
@@ -234,7 +235,7 @@ func TestChangedCommentShakesOffNoSet(t *testing.T) {
 
 func TestResultNamesDefectsWithoutImage(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {defects: 3, missing: 1}}}
-	result, err := p.check(t, nil, bob, inspection.ReleaseRequest{})
+	result, err := p.check(t, nil, bob, draft.ReleaseRequest{})
 	if err != nil || !strings.Contains(result.AuditDetail(), "has no image of 1 confirmed defect (S-0)") {
 		t.Errorf("got %+v, %v; want a result that names the gap", result, err)
 	}
@@ -243,7 +244,7 @@ func TestResultNamesDefectsWithoutImage(t *testing.T) {
 func TestOverrideDoesNotWaitForAnAbsentImageAgain(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": {defects: 3, unjudged: 1}}}
 	p.replay(t, "cups")
-	result, err := p.check(t, nil, bob, inspection.ReleaseRequest{Override: true})
+	result, err := p.check(t, nil, bob, draft.ReleaseRequest{Override: true})
 	if err != nil || len(result.Objections) != 1 || len(p.replays) != 1 {
 		t.Errorf("got %+v, %v after %d replays; want the first report, overridden", result, err, len(p.replays))
 	}
@@ -251,7 +252,7 @@ func TestOverrideDoesNotWaitForAnAbsentImageAgain(t *testing.T) {
 
 func TestFailedReplayDoesNotPass(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean}, fails: true}
-	if _, err := p.check(t, nil, bob, inspection.ReleaseRequest{}); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := p.check(t, nil, bob, draft.ReleaseRequest{}); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }
@@ -259,9 +260,9 @@ func TestFailedReplayDoesNotPass(t *testing.T) {
 func TestWhoMayRelease(t *testing.T) {
 	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
 	losing := outcome{defects: 3, escapes: 1, lost: 1}
-	override := inspection.ReleaseRequest{Override: true}
-	asBob := inspection.ReleaseRequest{By: "bob"}
-	unattended := inspection.ReleaseRequest{Unattended: true}
+	override := draft.ReleaseRequest{Override: true}
+	asBob := draft.ReleaseRequest{By: "bob"}
+	unattended := draft.ReleaseRequest{Unattended: true}
 	local := access.Principal{Role: access.Local}
 	ann := access.Principal{Name: "Ann", Role: access.Engineer}
 	admin := access.Principal{Name: "ann", Role: access.Admin}
@@ -269,11 +270,11 @@ func TestWhoMayRelease(t *testing.T) {
 		rule       *inspection.ReleaseRule
 		set        outcome
 		who        access.Principal
-		release    inspection.ReleaseRequest
+		release    draft.ReleaseRequest
 		want       error
 		overridden int
 	}{
-		"another engineer":      {other, clean, bob, inspection.ReleaseRequest{}, nil, 0},
+		"another engineer":      {other, clean, bob, draft.ReleaseRequest{}, nil, 0},
 		"the author, as bob":    {other, clean, ann, asBob, inspection.ErrRefused, 0},
 		"a local caller":        {other, clean, local, asBob, inspection.ErrRefused, 0},
 		"a file":                {strict, clean, local, unattended, inspection.ErrRefused, 0},
@@ -318,8 +319,8 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		p.replay(t, strings.Fields(c.replayed)...)
 		replays := len(p.replays)
 		ann := access.Principal{Name: "ann", Role: access.Engineer}
-		d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
-		a, err := New(p, p).DryRun(access.WithCaller(t.Context(), ann), d, []inspection.DraftEffect{effectWith(c.rule)})
+		d := draft.Draft{ID: "d", Author: "ann", Authenticated: true}
+		a, err := New(p, p).DryRun(access.WithCaller(t.Context(), ann), d, []draft.Effect{effectWith(c.rule)})
 		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
 			t.Errorf("%s: got %v, %d new replays and %d kept; want none",
 				name, err, len(p.replays)-replays, len(p.kept))
@@ -331,7 +332,7 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		if got := fmt.Sprint(causes, a.Pending); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
-		_, err = p.check(t, c.rule, ann, inspection.ReleaseRequest{})
+		_, err = p.check(t, c.rule, ann, draft.ReleaseRequest{})
 		if (err != nil) != (len(a.Objections) > 0) {
 			t.Errorf("%s: the gate answers %v, and its dry run %+v", name, err, a)
 		}
@@ -347,7 +348,7 @@ func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
 				sets: map[string]outcome{"cups": {defects: 3, good: 9, draftMs: c.draftMs, activeMs: c.activeMs}},
 			}
 			p.replay(t, "cups")
-			override := inspection.ReleaseRequest{Override: true}
+			override := draft.ReleaseRequest{Override: true}
 			_, err := p.check(t, rule, bob, override)
 			if errors.Is(err, inspection.ErrForbidden) != (c.objections > 0) {
 				t.Errorf("%+v: an engineer's override: got %v", c, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -107,15 +108,15 @@ func (n node) Load(
 	_ string,
 	r inspection.RecipeRef,
 	m inspection.ModelRef,
-) (inspection.ResolvedRecipe, func(), error) {
+) (draft.ResolvedRecipe, func(), error) {
 	if n.load != nil {
 		if err := n.load(n.name, r.Digest); err != nil {
-			return inspection.ResolvedRecipe{}, nil, err
+			return draft.ResolvedRecipe{}, nil, err
 		}
 	}
 	n.loaded.Add(1)
 	recipe := &inspection.Recipe{Name: r.Name, Digest: r.Digest, Budget: 10 * time.Millisecond}
-	return inspection.ResolvedRecipe{Recipe: recipe, Model: m}, func() { n.loaded.Add(-1) }, nil
+	return draft.ResolvedRecipe{Recipe: recipe, Model: m}, func() { n.loaded.Add(-1) }, nil
 }
 
 func (n node) Image(_ context.Context, info inspection.ImageInfo) (inspection.Image, error) {

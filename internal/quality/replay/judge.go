@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 )
 
 const (
@@ -39,7 +40,7 @@ var errOutdated = errors.New("the active revision cannot judge it either")
 
 // sides are the two sides of a replay, loaded on this node.
 type sides struct {
-	draft, baseline inspection.ResolvedRecipe // baseline is zero if there is none, or with baselineErr
+	draft, baseline draft.ResolvedRecipe // baseline is zero if there is none, or with baselineErr
 	baselineErr     error
 	ofFilter        bool
 	learned         LearnedImages
@@ -281,7 +282,7 @@ func (s *Service) read(
 // means that another attempt may succeed.
 func (s *Service) inspect(
 	ctx context.Context,
-	with inspection.ResolvedRecipe,
+	with draft.ResolvedRecipe,
 	im *ReplayImage,
 	image inspection.Image,
 ) (j inspection.Judgement, err error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/models"
@@ -22,15 +23,15 @@ import (
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	WithoutGoldenDefect() []inspection.ModelRef
-	Draft(ctx context.Context, id string) (inspection.Draft, error)
-	Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error)
-	ResolveActive(ctx context.Context, recipe string) (inspection.ResolvedRecipe, error)
+	Draft(ctx context.Context, id string) (draft.Draft, error)
+	Effects(ctx context.Context, d draft.Draft) ([]draft.Effect, error)
+	ResolveActive(ctx context.Context, recipe string) (draft.ResolvedRecipe, error)
 	Load(
 		ctx context.Context,
 		draftID string,
 		r inspection.RecipeRef,
 		m inspection.ModelRef,
-	) (_ inspection.ResolvedRecipe, unload func(), _ error)
+	) (_ draft.ResolvedRecipe, unload func(), _ error)
 }
 
 // TestSets has the test sets and their copies of images. testset.Service implements it.
@@ -100,7 +101,7 @@ func New(deps Deps) *Service {
 }
 
 // RequestFor returns the request that compares the two sides of a trial. The caller adds the source and the author.
-func RequestFor(draftID string, t inspection.DraftEffect) Request {
+func RequestFor(draftID string, t draft.Effect) Request {
 	return Request{
 		DraftID:  draftID,
 		Draft:    Side{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
@@ -117,7 +118,7 @@ func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]Reque
 		if err != nil {
 			return nil, err
 		}
-		return []Request{RequestFor("", inspection.DraftEffect{Draft: active, Active: active})}, nil
+		return []Request{RequestFor("", draft.Effect{Draft: active, Active: active})}, nil
 	}
 	d, err := s.deps.Catalog.Draft(ctx, draftID)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/quality/draft"
+	"github.com/assay-vision/assay/internal/plant/draft"
+	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -38,12 +39,12 @@ type handlers struct {
 }
 
 // editedDraft returns the draft that would save an edited recipe.
-func editedDraft(f api.FormFiles, m *assayv1.EditedRecipe) (inspection.DraftRequest, error) {
+func editedDraft(f api.FormFiles, m *assayv1.EditedRecipe) (draft.Request, error) {
 	if m.GetYaml() == "" {
-		return inspection.DraftRequest{}, fmt.Errorf("%w: edited.yaml is empty: give the recipe's text",
+		return draft.Request{}, fmt.Errorf("%w: edited.yaml is empty: give the recipe's text",
 			inspection.ErrInvalid)
 	}
-	return draft.FromForm(&assayv1.SaveDraftRequest{
+	return draftservice.FromForm(&assayv1.SaveDraftRequest{
 		Recipes: []*assayv1.ApplyRecipeRequest{{Yaml: m.GetYaml(), Templates: m.GetTemplates()}},
 		Models:  m.GetModels(),
 	}, f)
@@ -87,7 +88,7 @@ func (s handlers) try(
 		Serial:    m.GetSerial(),
 		Lot:       m.GetLot(),
 	}
-	var edited inspection.DraftRequest
+	var edited draft.Request
 	switch {
 	case (m.GetRecipe() == "") == (m.GetEdited() == nil):
 		err = fmt.Errorf("%w: give either recipe or edited", inspection.ErrInvalid)

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/catalog"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -85,7 +86,7 @@ func (s *Service) enter(ctx context.Context) (leave func(), _ error) {
 
 // Check returns why the one recipe of a request cannot judge: its faults, and the models that have no active version.
 // It loads the recipe as a release would. An error means that the answer is not known.
-func (s *Service) Check(ctx context.Context, edited inspection.DraftRequest) (recipe.Errors, []string, error) {
+func (s *Service) Check(ctx context.Context, edited draft.Request) (recipe.Errors, []string, error) {
 	leave, err := s.enter(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -115,7 +116,7 @@ func (s *Service) Check(ctx context.Context, edited inspection.DraftRequest) (re
 // taken now. An image that is at fault gets UNDETERMINED.
 func (s *Service) Try(
 	ctx context.Context,
-	edited inspection.DraftRequest,
+	edited draft.Request,
 	f *inspection.Frame,
 	result inspection.ResultID,
 ) (j inspection.Judgement, _ *inspection.Recipe, _ error) {
@@ -164,8 +165,8 @@ func (s *Service) Try(
 func (s *Service) load(
 	ctx context.Context,
 	name string,
-	edited inspection.DraftRequest,
-) (inspection.ResolvedRecipe, func(), error) {
+	edited draft.Request,
+) (draft.ResolvedRecipe, func(), error) {
 	if name != "" {
 		active, err := s.deps.Catalog.ResolveActive(ctx, name)
 		if err != nil {
@@ -188,7 +189,7 @@ func (s *Service) load(
 // Teach adds a version of the model of an edited recipe's tool. req.Name is not read. See learn.Service.TeachTool.
 func (s *Service) Teach(
 	ctx context.Context,
-	edited inspection.DraftRequest,
+	edited draft.Request,
 	tool string,
 	req learn.NewProduct,
 	files inspection.Frame,

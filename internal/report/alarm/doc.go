@@ -1,4 +1,3 @@
-// Package alarm detects trouble at stations, cameras, disks and consumers, and records each alarm when it is raised and
-// when it is cleared. It reads recorded results, so it adds nothing to the path of a frame. It changes no verdict,
-// and does not know who is notified. See docs/how-to/alarms.md and ADR 0050.
+// Package alarm defines alarms and the rules that turn them on. It does no I/O, so the settings, the store and the
+// consumers can all import it. Package monitor raises and clears the alarms.
 package alarm

@@ -11,12 +11,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxWindow bounds Rule.Count and Rule.Of, and with them the size of a checkpoint.
-const maxWindow = 200
+// MaxWindow bounds Rule.Count and Rule.Of, and with them the size of a checkpoint.
+const MaxWindow = 200
 
 // Rule turns one kind of alarm on or off. A zero limit takes the kind's default.
 type Rule struct {
-	Kind          inspection.AlarmKind
+	Kind          Kind
 	Line, Station string // empty: all; the most specific rule of a kind applies
 	Disabled      bool   // exempts a line or station from a wider rule, or the plant from a default
 
@@ -35,33 +35,34 @@ type Settings struct {
 }
 
 // defaults has the limits that each kind uses.
-var defaults = map[inspection.AlarmKind]Rule{
-	inspection.AlarmConsecutiveDefects: {Count: 3},
-	inspection.AlarmRepeatedLocation:   {Count: 3, Of: 10, Radius: 20},
-	inspection.AlarmLateAnswers:        {Count: 5, Of: 100},
-	inspection.AlarmNoFrames:           {For: 5 * time.Minute},
-	inspection.AlarmFrozenCamera:       {Count: 3},
-	inspection.AlarmDiskSpace:          {Days: 7},
-	inspection.AlarmConsumerFailing:    {For: 5 * time.Minute},
-	inspection.AlarmCameraAway:         {For: 30 * time.Second},
-	inspection.AlarmValueDrift:         {Count: 15, Of: 50},
+var defaults = map[Kind]Rule{
+	ConsecutiveDefects: {Count: 3},
+	RepeatedLocation:   {Count: 3, Of: 10, Radius: 20},
+	LateAnswers:        {Count: 5, Of: 100},
+	NoFrames:           {For: 5 * time.Minute},
+	FrozenCamera:       {Count: 3},
+	DiskSpace:          {Days: 7},
+	ConsumerFailing:    {For: 5 * time.Minute},
+	CameraAway:         {For: 30 * time.Second},
+	ValueDrift:         {Count: 15, Of: 50},
 }
 
 // onByDefault are the kinds whose limits suit every plant. None of them reads results.
-var onByDefault = []inspection.AlarmKind{
-	inspection.AlarmCameraAway, inspection.AlarmDiskSpace, inspection.AlarmConsumerFailing,
+var onByDefault = []Kind{
+	CameraAway, DiskSpace, ConsumerFailing,
 }
 
 // Defaults returns, for each kind that takes rules, what applies where no rule does.
 func Defaults() (all []Rule) {
-	for _, kind := range slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge) {
+	for _, kind := range slices.DeleteFunc(Kinds(), Kind.OfChallenge) {
 		r := Rule{Kind: kind, Disabled: !slices.Contains(onByDefault, kind)}
-		all = append(all, r.withDefaults())
+		all = append(all, r.WithDefaults())
 	}
 	return all
 }
 
-func (r Rule) withDefaults() Rule {
+// WithDefaults returns the rule with the kind's default for each limit that is zero.
+func (r Rule) WithDefaults() Rule {
 	d := defaults[r.Kind]
 	r.Line = inspection.CleanName(r.Line)
 	r.Station = inspection.CleanName(r.Station)
@@ -75,12 +76,12 @@ func (r Rule) withDefaults() Rule {
 
 // isPerStation reports whether the rule watches stations.
 func (r Rule) isPerStation() bool {
-	return r.Kind != inspection.AlarmDiskSpace && r.Kind != inspection.AlarmConsumerFailing
+	return r.Kind != DiskSpace && r.Kind != ConsumerFailing
 }
 
-// readsResults reports whether the rule follows the recorded results.
-func (r Rule) readsResults() bool {
-	return r.isPerStation() && r.Kind != inspection.AlarmCameraAway && !r.Disabled
+// ReadsResults reports whether the rule follows the recorded results.
+func (r Rule) ReadsResults() bool {
+	return r.isPerStation() && r.Kind != CameraAway && !r.Disabled
 }
 
 func (r Rule) validate() error {
@@ -90,7 +91,7 @@ func (r Rule) validate() error {
 	}
 	if !known {
 		return fmt.Errorf("the kind is unknown: give one of %v",
-			slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge))
+			slices.DeleteFunc(Kinds(), Kind.OfChallenge))
 	}
 	for _, limit := range [...]struct {
 		name                string
@@ -110,8 +111,8 @@ func (r Rule) validate() error {
 		}
 	}
 	switch {
-	case max(r.Count, r.Of) > maxWindow:
-		return fmt.Errorf("it counts %d: give at most %d", max(r.Count, r.Of), maxWindow)
+	case max(r.Count, r.Of) > MaxWindow:
+		return fmt.Errorf("it counts %d: give at most %d", max(r.Count, r.Of), MaxWindow)
 	case r.Of != 0 && r.Count > r.Of:
 		return fmt.Errorf("%d of %d can never be reached: lower count, or raise of", r.Count, r.Of)
 	case !r.isPerStation() && r.Line+r.Station != "":
@@ -127,9 +128,9 @@ type Rules []Rule
 
 // Validate names the first rule that cannot work, with the remedy.
 func (rs Rules) Validate() error {
-	seen := map[inspection.AlarmKey]bool{}
-	for i, r := range rs.withDefaults() {
-		key := inspection.AlarmKey{
+	seen := map[Key]bool{}
+	for i, r := range rs.WithDefaults() {
+		key := Key{
 			Kind:    r.Kind,
 			Line:    r.Line,
 			Station: r.Station,
@@ -150,22 +151,23 @@ func (rs Rules) Validate() error {
 func (rs Rules) Effective() Rules {
 	all := slices.Clone(rs)
 	for _, kind := range onByDefault {
-		if !slices.ContainsFunc(rs.withDefaults(), func(r Rule) bool { return r.Kind == kind && r.Line == "" }) {
+		if !slices.ContainsFunc(rs.WithDefaults(), func(r Rule) bool { return r.Kind == kind && r.Line == "" }) {
 			all = append(all, Rule{Kind: kind})
 		}
 	}
 	return all
 }
 
-func (rs Rules) withDefaults() (complete Rules) {
+// WithDefaults applies Rule.WithDefaults to each rule.
+func (rs Rules) WithDefaults() (complete Rules) {
 	for _, r := range rs {
-		complete = append(complete, r.withDefaults())
+		complete = append(complete, r.WithDefaults())
 	}
 	return complete
 }
 
-// find returns the rule for a condition, or false if it is not watched.
-func (rs Rules) find(k inspection.AlarmKey) (Rule, bool) {
+// Find returns the rule for a condition, or false if it is not watched.
+func (rs Rules) Find(k Key) (Rule, bool) {
 	for _, at := range [...][2]string{{k.Line, k.Station}, {k.Line, ""}, {}} {
 		for _, r := range rs {
 			if r.Kind == k.Kind && r.Line == at[0] && r.Station == at[1] {
@@ -176,8 +178,8 @@ func (rs Rules) find(k inspection.AlarmKey) (Rule, bool) {
 	return Rule{}, false
 }
 
-// digest identifies the rules. It is empty if there are none.
-func (rs Rules) digest() string {
+// Digest identifies the rules. It is empty if there are none.
+func (rs Rules) Digest() string {
 	if len(rs) == 0 {
 		return ""
 	}

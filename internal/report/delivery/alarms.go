@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // alarmsSuffix names a destination's second cursor. Alarms must not wait behind a backlog of parts or an open lot.
@@ -23,7 +23,7 @@ func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
 		ctx,
 		f.consumer,
 		cursor,
-		func(ctx context.Context) ([]inspection.Alarm, uint64, error) {
+		func(ctx context.Context) ([]alarm.Alarm, uint64, error) {
 			return f.store.AlarmEvents(ctx, cursor, wait, pageSize)
 		},
 	)
@@ -68,7 +68,7 @@ func (c *consumer) cursorAt(ctx context.Context, from time.Time) (cursor uint64,
 	}
 	for {
 		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
-		inRange := func(a inspection.Alarm) bool { return !a.At().Before(from) }
+		inRange := func(a alarm.Alarm) bool { return !a.At().Before(from) }
 		if i := slices.IndexFunc(alarms, inRange); i >= 0 {
 			return alarms[i].Event - 1, nil
 		}

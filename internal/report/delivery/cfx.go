@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/delivery/cfx"
 )
 
@@ -156,7 +157,7 @@ func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision
 	return nil
 }
 
-func (s *cfxSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+func (s *cfxSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
 	return s.transfer(ctx, cfx.Fault(s.source(a.Line, a.Station), a))
 }
 

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
@@ -87,7 +87,7 @@ type receiver struct {
 // they must contain no secret and no serial.
 type sink interface {
 	newFeed(*consumer) feed
-	sendAlarm(context.Context, inspection.Alarm) error
+	sendAlarm(context.Context, alarm.Alarm) error
 	// run owns the connection until ctx ends, also on a node without the lease. It reports faults that it finds
 	// between deliveries, and nil when they are gone.
 	run(ctx context.Context, report func(error))

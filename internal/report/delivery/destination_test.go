@@ -20,6 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
@@ -102,22 +103,22 @@ func appendLateFail(t *testing.T, s delivery.SQLStore, key inspection.FrameKey) 
 	must(t, s.Append(t.Context(), key, late))
 }
 
-func raiseAndClear(t *testing.T, s delivery.SQLStore, station string) inspection.Alarm {
+func raiseAndClear(t *testing.T, s delivery.SQLStore, station string) alarm.Alarm {
 	t.Helper()
-	a := inspection.Alarm{
+	a := alarm.Alarm{
 		ID:       uuid.NewString(),
 		Message:  "5 parts in a row",
 		RaisedAt: time.Now(),
-		AlarmKey: inspection.AlarmKey{
-			Kind:    inspection.AlarmConsecutiveDefects,
+		Key: alarm.Key{
+			Kind:    alarm.ConsecutiveDefects,
 			Line:    "l",
 			Station: station,
 			Subject: "short",
 		},
 	}
-	must(t, alarm.SQLStore(s).RecordAlarms(t.Context(), a))
+	must(t, monitor.SQLStore(s).RecordAlarms(t.Context(), a))
 	a.ClearedAt = a.RaisedAt.Add(time.Second)
-	must(t, alarm.SQLStore(s).RecordAlarms(t.Context(), a))
+	must(t, monitor.SQLStore(s).RecordAlarms(t.Context(), a))
 	return a
 }
 

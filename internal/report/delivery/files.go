@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -101,7 +102,7 @@ func (s *fileSink) run(ctx context.Context, report func(error)) {
 }
 
 // sendAlarm writes one file for each event, at once. They have a folder of their own, because their columns differ.
-func (s *fileSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
+func (s *fileSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
 	return s.dir.withWatchdog(ctx, func(context.Context) error {
 		if err := os.Mkdir(filepath.Join(s.dir.path, "alarms"), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -76,7 +77,7 @@ func (m MQTT) open(node Node, st Store) (receiver, error) {
 	at, err := m.endpoint("mqtt", "1883", "8883")
 	err = cmp.Or(err,
 		partFields(trace.Run{}).check("topic", m.Topic),
-		alarmFields(inspection.Alarm{}).check("alarm_topic", m.AlarmTopic),
+		alarmFields(alarm.Alarm{}).check("alarm_topic", m.AlarmTopic),
 		fields{"{node}": ""}.check("status_topic", m.StatusTopic),
 	)
 	if err != nil {
@@ -120,8 +121,8 @@ func (s *mqttSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error
 	return s.client.publish(ctx, partFields(p).expand(s.Topic, topicReserved), body, false)
 }
 
-func (s *mqttSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
-	body, err := alarm.JSON(a)
+func (s *mqttSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
+	body, err := monitor.JSON(a)
 	if err != nil {
 		return fmt.Errorf("write alarm %s: %w", a.ID, err)
 	}

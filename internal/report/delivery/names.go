@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // maxStem bounds a file's name before its number, in bytes. Windows limits whole paths to 260 characters.
@@ -39,7 +40,7 @@ func partFields(p trace.Run) fields {
 	}
 }
 
-func alarmFields(a inspection.Alarm) fields {
+func alarmFields(a alarm.Alarm) fields {
 	return fields{
 		"{line}":    a.Line,
 		"{station}": a.Station,

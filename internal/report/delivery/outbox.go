@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -47,7 +48,7 @@ type Store interface {
 	CursorAt(ctx context.Context, from time.Time) (uint64, error)
 	ChangeCursor(ctx context.Context, revision uint64) (string, error)
 	ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (int, error)
-	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error)
+	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]alarm.Alarm, uint64, error)
 }
 
 // Outbox delivers parts and alarms to each destination. It is safe for concurrent use.

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -131,9 +132,9 @@ func listCell[E, F any](list []E, field func(E) F) string {
 	return strings.Join(values, "|")
 }
 
-func writeAlarm(w io.Writer, format string, a inspection.Alarm) error {
+func writeAlarm(w io.Writer, format string, a alarm.Alarm) error {
 	if format == formatNDJSON {
-		return writeJSONLine(w, alarm.JSON, a)
+		return writeJSONLine(w, monitor.JSON, a)
 	}
 	return writeCSV(w, true, []cell{
 		{"id", a.ID},

@@ -8,22 +8,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // SQLStore adds the consumers' cursors, leases and dead letters to the node's store.
 type SQLStore struct{ *store.Store }
 
-// AlarmEvents is that of alarm.SQLStore.
+// AlarmEvents is that of monitor.SQLStore.
 func (s SQLStore) AlarmEvents(
 	ctx context.Context,
 	cursor uint64,
 	wait time.Duration,
 	limit int,
-) ([]inspection.Alarm, uint64, error) {
-	return alarm.SQLStore(s).AlarmEvents(ctx, cursor, wait, limit)
+) ([]alarm.Alarm, uint64, error) {
+	return monitor.SQLStore(s).AlarmEvents(ctx, cursor, wait, limit)
 }
 
 // Consumer is a receiver of part events, such as a webhook. Only its cursor is stored; there is no queue.

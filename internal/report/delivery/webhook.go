@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
@@ -107,8 +108,8 @@ func (s *webhookSink) sendPart(ctx context.Context, p trace.Run, _ chainLink) er
 	return s.post(ctx, "part", fmt.Sprintf("%s.%d", p.ID, p.Revision), body)
 }
 
-func (s *webhookSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
-	body, err := alarm.JSON(a)
+func (s *webhookSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
+	body, err := monitor.JSON(a)
 	if err != nil {
 		return fmt.Errorf("write alarm %s: %w", a.ID, err)
 	}

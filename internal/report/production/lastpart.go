@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -100,12 +101,12 @@ func fault(code interlock.Refusal, detail string) *assayv1.LastPart {
 
 // stationFault returns what is wrong with the station itself, or nil. An old OK must not stay on the screen while parts
 // pass a camera that has failed. h may be nil.
-func stationFault(station inspection.StationInfo, h *assayv1.Handshake) *assayv1.LastPart {
+func stationFault(station readiness.StationInfo, h *assayv1.Handshake) *assayv1.LastPart {
 	switch request := lastRequest(h); {
 	case station.Stopped:
 		return fault(interlock.RefusalStopped, "a check with master parts has stopped the station")
 	case !station.Ready():
-		return &assayv1.LastPart{Problem: proto.FromProblem(station.Problem), Detail: station.Reason, Fault: true}
+		return &assayv1.LastPart{Problem: api.FromProblem(station.Problem), Detail: station.Reason, Fault: true}
 	case h.GetProblem() != "", request.GetFault():
 		return fault(codeHandshake, cmp.Or(h.GetProblem(), request.GetDetail()))
 	case h.GetModbus().GetHeartbeatStopped(), h.GetModbus() != nil && !h.GetModbus().GetReady():
@@ -116,7 +117,7 @@ func stationFault(station inspection.StationInfo, h *assayv1.Handshake) *assayv1
 
 // answer takes its OK from the interlock's decision. The station, the newest frame and the handshake can only withhold
 // that OK. h may be nil.
-func answer(station inspection.StationInfo, last lastPart, h *assayv1.Handshake) *assayv1.LastPart {
+func answer(station readiness.StationInfo, last lastPart, h *assayv1.Handshake) *assayv1.LastPart {
 	if m := stationFault(station, h); m != nil {
 		return m
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -19,13 +20,13 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	told := func(latestFirst ...*request) *assayv1.Handshake { return &assayv1.Handshake{Requests: latestFirst} }
 	good := &trace.Run{Complete: true, Verdict: inspection.Pass}
 	ok := &request{Decided: true, Ok: true}
-	noCamera := inspection.StationInfo{StationStatus: inspection.Station{}.Status()}
-	wentLive := inspection.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
+	noCamera := readiness.StationInfo{StationStatus: readiness.Station{}.Status()}
+	wentLive := readiness.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
 	late := &inspection.Effect{Verdict: inspection.Review, Source: inspection.SourceFallback}
 	notReady := told(ok)
 	notReady.Modbus = &assayv1.ModbusLink{}
 	for name, c := range map[string]struct {
-		station inspection.StationInfo
+		station readiness.StationInfo
 		part    *trace.Run
 		plc     *assayv1.Handshake
 		newest  *inspection.Effect // nil: PASS
@@ -41,7 +42,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},
 		"bad":                       {part: &trace.Run{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
 		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA", fault: true},
-		"stopped":                   {station: inspection.StationInfo{Stopped: true}, part: good, want: "STOPPED", fault: true},
+		"stopped":                   {station: readiness.StationInfo{Stopped: true}, part: good, want: "STOPPED", fault: true},
 		"the next one has arrived":  {part: good, plc: told(&request{ImageAfter: durationpb.New(1)}, ok), want: "INCOMPLETE"},
 		"the PLC was told NG":       {part: good, plc: told(&request{Decided: true}, ok), want: "HANDSHAKE", fault: true},
 		"the holder has restarted":  {part: good, plc: told(), want: "NOT_INSPECTED"},

@@ -47,7 +47,7 @@ type Directory interface {
 	// OtherNodes returns the other nodes that were not forgotten, whether they run or not.
 	OtherNodes(ctx context.Context) ([]inspection.NodeAddresses, error)
 	// Admission returns what a new node needs to join. ErrRefused on a standalone node.
-	Admission(ctx context.Context) (inspection.JoinSecrets, error)
+	Admission(ctx context.Context) (JoinSecrets, error)
 }
 
 // Endpoints says how clients reach this node.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -34,7 +35,7 @@ type RecipeResolver interface {
 
 // StationCameras lists the connected cameras of a station.
 type StationCameras interface {
-	ListByStation(line, station string) inspection.StationCameras
+	ListByStation(line, station string) readiness.StationCameras
 }
 
 // JobService reads and sets the job orders of stations.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/cached"
 	"github.com/assay-vision/assay/internal/server/transport"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -15,7 +15,7 @@ import (
 
 // Status reports the node's health.
 type Status interface {
-	Status(ctx context.Context) inspection.NodeStatus
+	Status(ctx context.Context) NodeStatus
 }
 
 // Readiness combines the node's status with what the server knows, and hides what a caller may not see. Probes, the
@@ -25,18 +25,18 @@ type Readiness struct {
 	Fresh func() bool
 
 	node     Status
-	stations func() []inspection.StationStatus
+	stations func() []readiness.StationStatus
 	waiting  *WaitingBoards
 	drain    *transport.Drain
 
-	nodeStatus *cached.Value[inspection.NodeStatus] // it reads the database and all metrics
+	nodeStatus *cached.Value[NodeStatus] // it reads the database and all metrics
 	flags      flagsCache
 }
 
 // NewReadiness returns a Readiness whose probes share one status for maxAge. stations must not wait.
 func NewReadiness(
 	node Status,
-	stations func() []inspection.StationStatus,
+	stations func() []readiness.StationStatus,
 	waiting *WaitingBoards,
 	drain *transport.Drain,
 	maxAge time.Duration,
@@ -46,17 +46,17 @@ func NewReadiness(
 		stations:   stations,
 		waiting:    waiting,
 		drain:      drain,
-		nodeStatus: cached.New[inspection.NodeStatus](maxAge),
+		nodeStatus: cached.New[NodeStatus](maxAge),
 	}
 }
 
 // Status returns the node's status, which is not ready while the server drains.
-func (r *Readiness) Status(ctx context.Context) inspection.NodeStatus {
+func (r *Readiness) Status(ctx context.Context) NodeStatus {
 	return r.adjustForCaller(ctx, r.node.Status(ctx))
 }
 
 // adjustForCaller adds what the server knows to the node's status, and hides what the caller may not see.
-func (r *Readiness) adjustForCaller(ctx context.Context, st inspection.NodeStatus) inspection.NodeStatus {
+func (r *Readiness) adjustForCaller(ctx context.Context, st NodeStatus) NodeStatus {
 	if r.drain.Draining() {
 		st.Ready = false
 		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
@@ -74,8 +74,8 @@ func visibleWarnings(ctx context.Context, all []string) []string {
 }
 
 // cachedStatus is Status for probes and watches. It is computed once per maxAge for all of them.
-func (r *Readiness) cachedStatus(ctx context.Context) inspection.NodeStatus {
-	st, _ := r.nodeStatus.Get(ctx, func(ctx context.Context) (inspection.NodeStatus, error) {
+func (r *Readiness) cachedStatus(ctx context.Context) NodeStatus {
+	st, _ := r.nodeStatus.Get(ctx, func(ctx context.Context) (NodeStatus, error) {
 		return r.node.Status(ctx), nil
 	}) // the zero status of a cancelled call is not ready
 	return r.adjustForCaller(ctx, st)
@@ -102,16 +102,16 @@ func (r *Readiness) readyzReport(ctx context.Context) readyzBody {
 		return r.newReadyzBody(ctx, r.Status(ctx))
 	}
 	st := r.cachedStatus(ctx)
-	body := r.newReadyzBody(ctx, inspection.NodeStatus{Ready: st.Ready})
+	body := r.newReadyzBody(ctx, NodeStatus{Ready: st.Ready})
 	body.Fresh = r.isFresh(st) // or the first login would have a red banner behind it
 	return body
 }
 
-func (r *Readiness) isFresh(st inspection.NodeStatus) bool {
+func (r *Readiness) isFresh(st NodeStatus) bool {
 	return len(st.Reasons) == 1 && r.Fresh != nil && r.Fresh()
 }
 
-func (r *Readiness) newReadyzBody(ctx context.Context, st inspection.NodeStatus) readyzBody {
+func (r *Readiness) newReadyzBody(ctx context.Context, st NodeStatus) readyzBody {
 	return readyzBody{
 		Ready:    st.Ready,
 		Reasons:  orEmpty(st.Reasons),

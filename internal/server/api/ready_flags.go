@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/proto"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -19,7 +18,7 @@ const flagsMaxAge = 250 * time.Millisecond
 type flagsCache struct {
 	mu      sync.Mutex
 	readAt  time.Time
-	flags   []inspection.StationStatus
+	flags   []readiness.StationStatus
 	version uint64
 }
 
@@ -29,7 +28,7 @@ func (r *Readiness) readyFlagsVersion() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.readAt) >= flagsMaxAge {
-		flags := slices.DeleteFunc(r.stations(), inspection.StationStatus.Ready)
+		flags := slices.DeleteFunc(r.stations(), readiness.StationStatus.Ready)
 		if !slices.Equal(flags, c.flags) {
 			c.version++
 		}
@@ -53,7 +52,7 @@ func (r *Readiness) readyFlags(ctx context.Context) (stations []*assayv1.Station
 				Ready:   st.Ready(),
 				Cause:   string(st.Cause),
 				Reason:  st.Reason,
-				Problem: proto.FromProblem(st.Problem),
+				Problem: FromProblem(st.Problem),
 			})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -20,9 +21,9 @@ import (
 // StationDirectory knows the plant's stations, and keeps their modes.
 type StationDirectory interface {
 	// Stations returns them by line and name.
-	Stations(ctx context.Context) ([]inspection.StationInfo, error)
+	Stations(ctx context.Context) ([]readiness.StationInfo, error)
 	// Station returns one in full, or ErrNotFound.
-	Station(ctx context.Context, line, name string) (inspection.StationInfo, error)
+	Station(ctx context.Context, line, name string) (readiness.StationInfo, error)
 	// ChangeMode returns when the change is in effect.
 	ChangeMode(ctx context.Context, c inspection.ModeChange) error
 	// SetupFrames returns the last ones whose images are kept, the latest first.
@@ -75,7 +76,7 @@ func (s *SetupService) ListStations(
 	all, err := s.Stations.Stations(ctx)
 	for _, info := range all {
 		if access.Caller(ctx).CanAccessLine(info.Line) && (line == "" || line == info.Line) {
-			resp.Stations = append(resp.Stations, proto.FromStationInfo(info))
+			resp.Stations = append(resp.Stations, FromStationInfo(info))
 		}
 	}
 	return resp, err
@@ -90,7 +91,7 @@ func (s *SetupService) describe(ctx context.Context, r stationRequest) (*assayv1
 	if err != nil {
 		return nil, err
 	}
-	m := proto.FromStationInfo(info)
+	m := FromStationInfo(info)
 	if info.Armed {
 		m.Handshake = s.Router.Handshake(ctx, line, station)
 	}
@@ -102,7 +103,7 @@ func (s *SetupService) prepare(
 	ctx context.Context,
 	r stationRequest,
 	c *inspection.ModeChange,
-) (info inspection.StationInfo, err error) {
+) (info readiness.StationInfo, err error) {
 	if c.Line, c.Station, err = NamedStation(ctx, r); err != nil {
 		return info, err
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
@@ -139,7 +140,7 @@ func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) { resp.wr
 // write is WriteHTTP that also describes a refusal by the gate, if cause is one. A page then offers the next step.
 func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) {
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
-	if refused, ok := errors.AsType[*inspection.GateError](cause); ok {
+	if refused, ok := errors.AsType[*draft.GateError](cause); ok {
 		body["held"] = map[string]any{"draft": refused.Draft, "byRule": refused.ByRule, "lost": refused.Lost}
 	}
 	if strings.HasPrefix(r.URL.Path, "/v2") {

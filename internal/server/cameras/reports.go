@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 )
 
 const (
@@ -64,7 +65,7 @@ func (c *Conn) currentReport() inspection.CameraReport {
 
 // ListByStation returns the connected cameras of a station, without simulated ones. Those of another node are known as
 // soon as that node has registered them.
-func (r *Registry) ListByStation(line, station string) (cameras inspection.StationCameras) {
+func (r *Registry) ListByStation(line, station string) (cameras readiness.StationCameras) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, camera := range r.cameras {

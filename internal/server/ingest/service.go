@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/frozen"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -90,9 +91,9 @@ type Deps struct {
 	JobOrders    JobOrders
 	Modes        Modes // nil: no station is in setup mode
 	Cluster      Cluster
-	Statistics   Statistics                        // may be nil
-	Recording    func() inspection.RecordingStatus // must not wait
-	Stamp        func(*inspection.Frame)           // sets Calibration and LocalTime; must not wait; may be nil
+	Statistics   Statistics                       // may be nil
+	Recording    func() readiness.RecordingStatus // must not wait
+	Stamp        func(*inspection.Frame)          // sets Calibration and LocalTime; must not wait; may be nil
 	Cameras      *cameras.Registry
 	Stations     *arming.Stations // nil: no station is armed
 	SharedMemory *shm.Server      // nil: images come by gRPC only

@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/quota"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -140,7 +141,7 @@ func (st *stream) write(m outgoing) error {
 type sentState struct {
 	peersChanged  <-chan struct{}
 	peers         []string
-	recording     inspection.RecordingStatus
+	recording     readiness.RecordingStatus
 	recipes       []inspection.RecipeStatus
 	holderChanged <-chan struct{}
 	holder        inspection.StationHolder // the zero value: the camera may use any node

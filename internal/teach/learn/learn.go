@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -171,7 +172,7 @@ func (s *Service) compare(
 	if err != nil {
 		return report, err
 	}
-	var d inspection.Draft
+	var d draft.Draft
 	defer func() {
 		if err != nil {
 			s.withdraw(ctx, ref, d.ID, r.by, "its comparison has failed")

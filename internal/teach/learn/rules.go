@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
@@ -83,8 +84,8 @@ func (s *Service) draftOf(
 	version string,
 	changes []inspection.RuleChange,
 	by string,
-) (none inspection.Draft, _ error) {
-	req := inspection.DraftRequest{
+) (none draft.Draft, _ error) {
+	req := draft.Request{
 		Models: []inspection.ModelSelector{{Name: p.model.Ref.Name, Version: version}},
 		By:     by,
 		Reason: "learned from decisions",

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -49,9 +50,9 @@ type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
-	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
-	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
-	Release(ctx context.Context, d inspection.Draft, req inspection.ReleaseRequest) ([]inspection.Revision, error)
+	SaveDraft(ctx context.Context, r draft.Request) (draft.Draft, error)
+	DiscardDraft(ctx context.Context, id, by, reason string) (draft.Draft, error)
+	Release(ctx context.Context, d draft.Draft, req draft.ReleaseRequest) ([]inspection.Revision, error)
 }
 
 // Versions changes the plant's model versions. catalog.Versions implements it, and documents the methods.

@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/testset"
@@ -283,7 +284,7 @@ type fakeCatalog struct {
 	status   inspection.RecipeStatus
 	text     string
 	versions fakeVersions
-	draft    inspection.DraftRequest
+	draft    draft.Request
 }
 
 const recipeHead = "name: part\nmodel: part\nbudget: 1s\nclasses: "
@@ -320,17 +321,17 @@ func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange)
 	return c.status.Revision, true, nil
 }
 
-func (c *fakeCatalog) SaveDraft(_ context.Context, r inspection.DraftRequest) (inspection.Draft, error) {
+func (c *fakeCatalog) SaveDraft(_ context.Context, r draft.Request) (draft.Draft, error) {
 	c.draft = r
-	return inspection.Draft{ID: r.Models[0].Version}, nil
+	return draft.Draft{ID: r.Models[0].Version}, nil
 }
 
-func (*fakeCatalog) DiscardDraft(context.Context, string, string, string) (inspection.Draft, error) {
-	return inspection.Draft{}, nil
+func (*fakeCatalog) DiscardDraft(context.Context, string, string, string) (draft.Draft, error) {
+	return draft.Draft{}, nil
 }
 
 func (c *fakeCatalog) Release(
-	ctx context.Context, _ inspection.Draft, a inspection.ReleaseRequest,
+	ctx context.Context, _ draft.Draft, a draft.ReleaseRequest,
 ) ([]inspection.Revision, error) {
 	m := c.draft.Models[0]
 	_, _, err := c.versions.Activate(ctx, inspection.Activation{Model: m.Name, To: m.Version, By: a.By})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
@@ -123,7 +124,7 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	} else if a.Override {
 		return a, fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
 	}
-	request := inspection.ReleaseRequest{By: a.By, Reason: reason, Override: a.Override}
+	request := draft.ReleaseRequest{By: a.By, Reason: reason, Override: a.Override}
 	if _, err := s.deps.Catalog.Release(ctx, d, request); err != nil {
 		return a, err
 	}

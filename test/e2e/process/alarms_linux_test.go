@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -45,12 +46,12 @@ func (a *alarmReceiver) has(events []alarmEvent) bool {
 }
 
 // waitAlarms waits until the status has exactly these kinds.
-func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
+func waitAlarms(n *testutil.Node, kinds ...alarm.Kind) {
 	n.T.Helper()
 	testutil.Eventually(n.T, fmt.Sprint("the alarms are ", kinds), func() error {
-		var got []inspection.AlarmKind
+		var got []alarm.Kind
 		for _, a := range n.Status().GetAlarms() {
-			got = append(got, inspection.AlarmKind(a.GetKind()))
+			got = append(got, alarm.Kind(a.GetKind()))
 		}
 		slices.Sort(got)
 		if !slices.Equal(slices.Compact(got), slices.Sorted(slices.Values(kinds))) {
@@ -61,9 +62,9 @@ func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
 }
 
 // ruleKinds returns the kinds that alarm rules turn on, except those of live cameras and of values.
-func ruleKinds() []inspection.AlarmKind {
-	return slices.DeleteFunc(inspection.AlarmKinds(), func(k inspection.AlarmKind) bool {
-		return k.OfChallenge() || k == inspection.AlarmCameraAway || k == inspection.AlarmValueDrift
+func ruleKinds() []alarm.Kind {
+	return slices.DeleteFunc(alarm.Kinds(), func(k alarm.Kind) bool {
+		return k.OfChallenge() || k == alarm.CameraAway || k == alarm.ValueDrift
 	})
 }
 
@@ -125,7 +126,7 @@ func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
 	judge(n.BadBoard(inspection.FormatJPEG), "BAD-2", time.Microsecond) // the same image, and late
 	setLot("LOT-7")
 	waitAlarms(n,
-		slices.DeleteFunc(ruleKinds(), func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace })...)
+		slices.DeleteFunc(ruleKinds(), func(k alarm.Kind) bool { return k == alarm.DiskSpace })...)
 	n.Kill()
 	testutil.NoError(t, disk.Fill())
 	n.Start().WaitReady()

@@ -7,6 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/readiness"
 )
 
 // self is the name of the node under test.
@@ -17,7 +18,7 @@ type ClusterState struct {
 	Term    inspection.StationTerm // in the database; Line and Station are ignored
 	Peers   inspection.StationTerm // as the other nodes know it
 	NoLease bool
-	Cameras inspection.StationCameras
+	Cameras readiness.StationCameras
 	Address string // of any other node
 }
 
@@ -51,7 +52,7 @@ func (c *Cluster) Deps() *arming.Cluster {
 	}
 	return &arming.Cluster{
 		Leases: c,
-		Cameras: func(_, _ string) inspection.StationCameras {
+		Cameras: func(_, _ string) readiness.StationCameras {
 			return c.State().Cameras
 		},
 		Address: func(node string) string {

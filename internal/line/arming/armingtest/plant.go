@@ -6,13 +6,15 @@ import (
 	"sync/atomic"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // Plant implements plc.Plant with the job orders of a real store. Its recipes are "one" and "two", numbered so.
 type Plant struct {
 	Store           *store.Store
-	Active          []inspection.AlarmKind
+	Active          []alarm.Kind
 	Loading, Broken atomic.Bool // the models of all recipes
 	Hold            sync.Mutex  // while it is locked, Submit waits
 }
@@ -20,7 +22,7 @@ type Plant struct {
 var recipeNumbers = map[string]uint16{"one": 1, "two": 2}
 
 // Status says that every station is ready.
-func (*Plant) Status(_, _ string) inspection.StationStatus { return inspection.StationStatus{} }
+func (*Plant) Status(_, _ string) readiness.StationStatus { return readiness.StationStatus{} }
 
 // Alarms returns the bits of Active.
 func (p *Plant) Alarms(_, _ string) (bits uint16) {

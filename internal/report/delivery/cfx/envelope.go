@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 const version = "1.7"
@@ -51,7 +51,7 @@ type fault struct {
 
 // Fault returns FaultOccurred for a raised alarm, and FaultCleared for a cleared one. The severity is Warning, because
 // an alarm does not stop the station.
-func Fault(source string, a inspection.Alarm) Envelope {
+func Fault(source string, a alarm.Alarm) Envelope {
 	if !a.Active() {
 		return envelope("CFX.ResourcePerformance.FaultCleared", source, a.EventID(),
 			map[string]string{"FaultOccurrenceId": a.ID})
@@ -64,7 +64,7 @@ func Fault(source string, a inspection.Alarm) Envelope {
 		Description: a.Message,
 		OccurredAt:  a.RaisedAt.UTC(),
 	}
-	if a.Kind == inspection.AlarmConsecutiveDefects || a.Kind == inspection.AlarmRepeatedLocation {
+	if a.Kind == alarm.ConsecutiveDefects || a.Kind == alarm.RepeatedLocation {
 		f.Cause = "QualityCheck"
 	}
 	return envelope("CFX.ResourcePerformance.FaultOccurred", source, a.EventID(), map[string]fault{"Fault": f})

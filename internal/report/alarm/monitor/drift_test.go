@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"math/rand/v2"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 func bore(mm float64) inspection.Value {
@@ -13,7 +14,7 @@ func bore(mm float64) inspection.Value {
 }
 
 func TestDriftIsRaisedAndCleared(t *testing.T) {
-	n := open(t, Rule{Kind: inspection.AlarmValueDrift, Count: 5, Of: 9})
+	n := open(t, alarm.Rule{Kind: alarm.ValueDrift, Count: 5, Of: 9})
 	n.run(1)
 	measure := func(parts int, mm float64) {
 		n.record(strings.Repeat(".", parts), func(e *inspection.Entry) {
@@ -40,7 +41,7 @@ func TestDriftIsRaisedAndCleared(t *testing.T) {
 // The process has a Cpk of 1.67. Tool wear then takes it to its limit within 500 parts.
 func TestDriftComesBeforeScrapAndNotWithoutCause(t *testing.T) {
 	const stable = 2000
-	rule := Rule{Kind: inspection.AlarmValueDrift}.withDefaults()
+	rule := alarm.Rule{Kind: alarm.ValueDrift}.WithDefaults()
 	late := 0
 	for seed := range uint64(50) {
 		noise := rand.New(rand.NewPCG(seed, 1))

@@ -1,11 +1,11 @@
-package alarm
+package monitor
 
 import (
 	"context"
 	"math"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
@@ -36,8 +36,8 @@ func daysLeft(o images.DiskForecast, margin int64) float64 {
 
 // checkDisk evaluates this node's data disk.
 func (m *Monitor) checkDisk(ctx context.Context, e *evaluator, _ time.Duration) error {
-	key := inspection.AlarmKey{Kind: inspection.AlarmDiskSpace, Node: m.cfg.Node}
-	r, ok := e.rules.find(key)
+	key := alarm.Key{Kind: alarm.DiskSpace, Node: m.cfg.Node}
+	r, ok := e.rules.Find(key)
 	if !ok {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // The shares of the way from a value's baseline to its limit.
@@ -25,7 +26,7 @@ type trend struct {
 
 // checkDrift compares the median of each number's latest values with its baseline. Medians ignore single bad parts.
 // Run rules are no choice: on a stable process they fire every few hundred parts, and so every minute.
-func (s *station) checkDrift(tr *tracker, rule Rule, r inspection.Result) {
+func (s *station) checkDrift(tr *tracker, rule alarm.Rule, r inspection.Result) {
 	if s.Trends == nil {
 		s.Trends = map[string]*trend{}
 	}
@@ -59,7 +60,7 @@ func (s *station) checkDrift(tr *tracker, rule Rule, r inspection.Result) {
 }
 
 // add returns the present level, and how much of the way to a limit it has gone.
-func (t *trend) add(rule Rule, v inspection.Value) (level, share float64) {
+func (t *trend) add(rule alarm.Rule, v inspection.Value) (level, share float64) {
 	t.Missed = 0
 	if t.Baseline == nil && v.Fault() != "" {
 		return 0, 0

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 const (
@@ -137,11 +138,11 @@ func (e *evaluator) sync(ctx context.Context) error {
 }
 
 // setActive takes the alarms that are active in the database.
-func (e *evaluator) setActive(active []inspection.Alarm) {
+func (e *evaluator) setActive(active []alarm.Alarm) {
 	e.m.recorded = active
 	e.resolved = e.state.Resolved
 	e.active = slices.DeleteFunc(applyEvents(active, e.pending),
-		func(a inspection.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() })
+		func(a alarm.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() })
 }
 
 func (e *evaluator) save(ctx context.Context) error {

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"fmt"
@@ -8,20 +8,21 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 var (
-	series = Rule{Kind: inspection.AlarmConsecutiveDefects}
-	place  = Rule{Kind: inspection.AlarmRepeatedLocation, Of: 5}
-	disk   = Rule{Kind: inspection.AlarmDiskSpace}
+	series = alarm.Rule{Kind: alarm.ConsecutiveDefects}
+	place  = alarm.Rule{Kind: alarm.RepeatedLocation, Of: 5}
+	disk   = alarm.Rule{Kind: alarm.DiskSpace}
 )
 
 func TestCountingAlarms(t *testing.T) {
 	for name, c := range map[string]struct {
-		rule           Rule
+		rule           alarm.Rule
 		subject        string
 		frames, events string
 	}{
@@ -41,13 +42,13 @@ func TestCountingAlarms(t *testing.T) {
 			"  +             -",
 		},
 		"late": {
-			Rule{Kind: inspection.AlarmLateAnswers, Count: 2, Of: 4},
+			alarm.Rule{Kind: alarm.LateAnswers, Count: 2, Of: 4},
 			"",
 			"l...l..ll...l....",
 			"       +        -",
 		},
 		"frozen": {
-			Rule{Kind: inspection.AlarmFrozenCamera},
+			alarm.Rule{Kind: alarm.FrozenCamera},
 			"C1",
 			"===.=====.==...",
 			"       +      -",
@@ -90,7 +91,7 @@ func testOnlyNewProductionPartsCount(t *testing.T, db postgres.Config) {
 	}
 	old := n.record("sss")
 	n.expect("", "without rules")
-	n.cfg.Rules = Rules{series, {Kind: series.Kind, Line: "L2", Disabled: true}}
+	n.cfg.Rules = alarm.Rules{series, {Kind: series.Kind, Line: "L2", Disabled: true}}
 	n.restart()
 	review(old)
 	n.expect("", "parts from before the rule")
@@ -125,7 +126,7 @@ func TestDefectLocationsUseReferenceCoordinates(t *testing.T) {
 }
 
 func TestCameraFallbackCountsAsLateAnswer(t *testing.T) {
-	n := open(t, Rule{Kind: inspection.AlarmLateAnswers, Count: 2})
+	n := open(t, alarm.Rule{Kind: alarm.LateAnswers, Count: 2})
 	for _, e := range n.record("..") {
 		n.expect("", "before the second report")
 		late := inspection.Announcement{
@@ -139,7 +140,7 @@ func TestCameraFallbackCountsAsLateAnswer(t *testing.T) {
 }
 
 func TestReplacedCameraLosesItsAlarm(t *testing.T) {
-	n := open(t, Rule{Kind: inspection.AlarmFrozenCamera})
+	n := open(t, alarm.Rule{Kind: alarm.FrozenCamera})
 	n.record("====")
 	other := func(e *inspection.Entry) { e.Key.Camera = "C2" }
 	n.record(strings.Repeat(".", maxMissedFrames-1), other)
@@ -158,7 +159,7 @@ func TestIntegrationNoFrames(t *testing.T) {
 }
 
 func testNoFrames(t *testing.T, db postgres.Config) {
-	n := openOn(t, db, "a", Rule{Kind: inspection.AlarmNoFrames, For: 20 * time.Second})
+	n := openOn(t, db, "a", alarm.Rule{Kind: alarm.NoFrames, For: 20 * time.Second})
 	n.record(".")
 	n.run(25)
 	n.expect("", "no job order")
@@ -192,7 +193,7 @@ func testNoFrames(t *testing.T, db postgres.Config) {
 }
 
 func TestConsumerFailing(t *testing.T) {
-	n := open(t, Rule{Kind: inspection.AlarmConsumerFailing, For: 10 * time.Second})
+	n := open(t, alarm.Rule{Kind: alarm.ConsumerFailing, For: 10 * time.Second})
 	n.m.cfg.ClearAfter = 5 * time.Second
 	fail := func(seconds int) {
 		n.failing = []string{"mes", "mes"}
@@ -243,7 +244,7 @@ func TestDiskSpace(t *testing.T) {
 }
 
 func TestInvalidRules(t *testing.T) {
-	for want, rules := range map[string]Rules{
+	for want, rules := range map[string]alarm.Rules{
 		"give one of":        {{Kind: "smoke"}},
 		"for does not apply": {{Kind: series.Kind, For: time.Second}},
 		"count is -1":        {{Kind: series.Kind, Count: -1}},

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -44,7 +45,7 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 	n.restart()
 	n.expect("- -short", "no rules")
 	n.record("sss")
-	n.cfg.Rules = Rules{series}
+	n.cfg.Rules = alarm.Rules{series}
 	n.restart()
 	n.expect("", "parts from the time without rules")
 }
@@ -52,11 +53,11 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 func TestRulesChangeWhileTheMonitorRuns(t *testing.T) {
 	n := open(t)
 	n.record("sss")
-	must(t, n.m.Configure(t.Context(), Rules{series}, 0))
+	must(t, n.m.Configure(t.Context(), alarm.Rules{series}, 0))
 	n.expect("", "parts from before the rule")
 	n.record("ss")
 	n.run(1)
-	must(t, n.m.Configure(t.Context(), Rules{series, disk}, time.Hour))
+	must(t, n.m.Configure(t.Context(), alarm.Rules{series, disk}, time.Hour))
 	n.record("s...")
 	n.expect("+short", "the count goes on beside a new rule")
 	n.run(5)
@@ -92,7 +93,7 @@ func testFullDiskDelaysOnlyAlarmRecording(t *testing.T, db postgres.Config) {
 	must(t, err)
 	rest, err := n.AlarmHistory(t.Context(), Query{Line: "L2", Before: page[0].Event})
 	must(t, err)
-	if got, want := append(page, rest...), []inspection.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
+	if got, want := append(page, rest...), []alarm.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
 		t.Errorf("history of another line: got %v, want %v", got, want)
 	}
 }
@@ -100,7 +101,7 @@ func testFullDiskDelaysOnlyAlarmRecording(t *testing.T, db postgres.Config) {
 func TestIntegrationMonitorSurvivesDatabaseOutage(t *testing.T) {
 	db := pgtest.Database(t)
 	link := pgtest.NewLink(t, db)
-	n := openOn(t, link.Database, "a", series, disk, Rule{Kind: inspection.AlarmNoFrames, For: 30 * time.Second})
+	n := openOn(t, link.Database, "a", series, disk, alarm.Rule{Kind: alarm.NoFrames, For: 30 * time.Second})
 	n.orders = []inspection.JobOrder{{Line: "L1", Station: "S1", Count: 1, Lot: "lot-1"}}
 	n.record("sss")
 	n.expect("+short", "before the outage")

@@ -1,10 +1,11 @@
-package alarm
+package monitor
 
 import (
 	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -75,8 +76,8 @@ func center(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bo
 }
 
 func (s *station) observePart(tr *tracker, recorded store.PartResults) {
-	series, watchSeries := tr.rules.find(s.key(inspection.AlarmConsecutiveDefects, ""))
-	place, watchPlace := tr.rules.find(s.key(inspection.AlarmRepeatedLocation, ""))
+	series, watchSeries := tr.rules.Find(s.key(alarm.ConsecutiveDefects, ""))
+	place, watchPlace := tr.rules.Find(s.key(alarm.RepeatedLocation, ""))
 	p, inspected := summarize(recorded)
 	if !inspected || !watchSeries && !watchPlace {
 		return
@@ -88,7 +89,7 @@ func (s *station) observePart(tr *tracker, recorded store.PartResults) {
 	switch i := slices.IndexFunc(s.Parts, sameNumber); {
 	case i >= 0:
 		s.Parts[i] = p
-	case s.SeenParts.add(p.Number, maxWindow):
+	case s.SeenParts.add(p.Number, alarm.MaxWindow):
 		// A part that is measured again is still one part.
 		s.Parts = slices.DeleteFunc(s.Parts, func(o part) bool {
 			return p.Serial != "" && o.Serial == p.Serial
@@ -105,7 +106,7 @@ func (s *station) observePart(tr *tracker, recorded store.PartResults) {
 	}
 }
 
-func (s *station) checkSeries(tr *tracker, r Rule, p part) {
+func (s *station) checkSeries(tr *tracker, r alarm.Rule, p part) {
 	countParts := func(class string) int {
 		return count(tail(s.Parts, r.Count), func(o part) bool {
 			return slices.Contains(o.Classes, class)
@@ -122,7 +123,7 @@ func (s *station) checkSeries(tr *tracker, r Rule, p part) {
 	})
 }
 
-func (s *station) checkLocations(tr *tracker, r Rule, p part) {
+func (s *station) checkLocations(tr *tracker, r alarm.Rule, p part) {
 	countParts := func(at defectLocation) int {
 		return count(tail(s.Parts, r.Of), func(o part) bool {
 			return o.hasDefectAt(at, r.Radius)

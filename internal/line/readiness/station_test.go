@@ -1,18 +1,22 @@
-package inspection
+package readiness
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 func TestStationStatus(t *testing.T) {
-	conn := func(name string, report CameraReport) CameraConn {
-		return CameraConn{Key: FrameKey{Camera: name}, CameraReport: report}
+	conn := func(name string, report inspection.CameraReport) inspection.CameraConn {
+		return inspection.CameraConn{Key: inspection.FrameKey{Camera: name}, CameraReport: report}
 	}
-	top := conn("c1", CameraReport{View: "top"})
-	bottom := conn("c2", CameraReport{View: "bottom"})
-	unplugged := conn("c2", CameraReport{View: "bottom", Fault: "away"})
-	naming := func(recipe string) []CameraConn { return []CameraConn{conn("c", CameraReport{Recipe: recipe})} }
+	top := conn("c1", inspection.CameraReport{View: "top"})
+	bottom := conn("c2", inspection.CameraReport{View: "bottom"})
+	unplugged := conn("c2", inspection.CameraReport{View: "bottom", Fault: "away"})
+	naming := func(recipe string) []inspection.CameraConn {
+		return []inspection.CameraConn{conn("c", inspection.CameraReport{Recipe: recipe})}
+	}
 	for name, c := range map[string]struct {
 		change func(*Station)
 		cause  StopCause
@@ -23,16 +27,16 @@ func TestStationStatus(t *testing.T) {
 		"one is unplugged": {func(s *Station) {
 			s.Cameras.Local[1] = unplugged
 		}, CauseCamera, "camera c2: away", false},
-		"one has connected anew": {change: func(s *Station) { s.Cameras.Remote = []CameraConn{unplugged} }},
+		"one has connected anew": {change: func(s *Station) { s.Cameras.Remote = []inspection.CameraConn{unplugged} }},
 		"one is gone": {func(s *Station) {
-			s.Cameras.Local = []CameraConn{top}
+			s.Cameras.Local = []inspection.CameraConn{top}
 		}, CauseCamera, `view "bottom"`, false},
 		"one may show any view": {change: func(s *Station) { s.Cameras.Local[1].View = "" }},
 		"one is at another node": {change: func(s *Station) {
-			s.Cameras = StationCameras{Local: []CameraConn{top}, Remote: []CameraConn{bottom}}
+			s.Cameras = StationCameras{Local: []inspection.CameraConn{top}, Remote: []inspection.CameraConn{bottom}}
 		}},
 		"one is unplugged at another node": {func(s *Station) {
-			s.Cameras = StationCameras{Remote: []CameraConn{top, unplugged}}
+			s.Cameras = StationCameras{Remote: []inspection.CameraConn{top, unplugged}}
 		}, CauseCamera, "camera c2", false},
 		"both are at another node": {func(s *Station) {
 			s.Cameras = StationCameras{Remote: s.Cameras.Local, Left: true}
@@ -44,7 +48,7 @@ func TestStationStatus(t *testing.T) {
 		"the disk fails":       {func(s *Station) { s.Recording.DiskFailing = true }, CauseNode, "disk", false},
 		"the database is away": {func(s *Station) { s.Recording.DatabaseAway = true }, CauseNode, "database", false},
 		"the recipe is cold":   {func(s *Station) { s.Recipes[0].Ready = false }, CauseRecipe, `"board"`, false},
-		"frames name recipes":  {change: func(s *Station) { s.Order = JobOrder{} }},
+		"frames name recipes":  {change: func(s *Station) { s.Order = inspection.JobOrder{} }},
 		"a camera contradicts": {func(s *Station) {
 			s.Cameras.Local = naming("other")
 		}, CauseRecipe, "job order", false},
@@ -54,15 +58,15 @@ func TestStationStatus(t *testing.T) {
 		}},
 		"a camera's recipe is unknown": {func(s *Station) {
 			s.Cameras.Local = naming("typo")
-			s.Order = JobOrder{}
+			s.Order = inspection.JobOrder{}
 		}, CauseRecipe, `"typo"`, false},
 	} {
 		s := Station{
-			Order:   JobOrder{Recipe: "board"},
-			Cameras: StationCameras{Local: []CameraConn{top, bottom}},
-			Recipes: []RecipeStatus{
-				{Recipe: &Recipe{Name: "board", Views: []string{"top", "bottom"}}, Ready: true},
-				{Recipe: &Recipe{Name: "other"}, Ready: true},
+			Order:   inspection.JobOrder{Recipe: "board"},
+			Cameras: StationCameras{Local: []inspection.CameraConn{top, bottom}},
+			Recipes: []inspection.RecipeStatus{
+				{Recipe: &inspection.Recipe{Name: "board", Views: []string{"top", "bottom"}}, Ready: true},
+				{Recipe: &inspection.Recipe{Name: "other"}, Ready: true},
 			},
 		}
 		c.change(&s)

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -20,8 +21,8 @@ type SQLStore struct{ *store.Store }
 const alarmReadPause = 100 * time.Millisecond
 
 // alarmColumns reads a row of alarms as of one moment, given the expressions that differ between moments.
-func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*inspection.Alarm) []store.Column {
-	return func(a *inspection.Alarm) []store.Column {
+func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*alarm.Alarm) []store.Column {
+	return func(a *alarm.Alarm) []store.Column {
 		return []store.Column{
 			{"id", &a.ID},
 			{"kind", &a.Kind},
@@ -55,7 +56,7 @@ func (s SQLStore) readAlarmEvents(
 	cursor uint64,
 	order string,
 	limit int,
-) ([]inspection.Alarm, error) {
+) ([]alarm.Alarm, error) {
 	raised := store.SelectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
 	isCleared := "cleared " + operator + " $1"
 	if operator == "<" {
@@ -73,7 +74,7 @@ func (s SQLStore) readAlarmEvents(
 
 // RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
 // key has an active one, and clears only an active one.
-func (s SQLStore) RecordAlarms(ctx context.Context, events ...inspection.Alarm) error {
+func (s SQLStore) RecordAlarms(ctx context.Context, events ...alarm.Alarm) error {
 	record := func(t *store.Tx) error { return t.RecordAlarms(events) }
 	if err := s.DB().Transact(ctx, record); err != nil {
 		return fmt.Errorf("store: record alarms: %w", err)
@@ -88,7 +89,7 @@ func (s SQLStore) AcknowledgeAlarms(
 	ctx context.Context,
 	ids []string,
 	by string,
-) (active []inspection.Alarm, err error) {
+) (active []alarm.Alarm, err error) {
 	err = s.DB().Transact(ctx, func(t *store.Tx) (err error) {
 		from := "alarms WHERE " + t.Dialect().InStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
 		if active, err = store.SelectRows(activeColumns, from, store.JSONList(ids)).All(t.Context(), t); err != nil {
@@ -128,7 +129,7 @@ func (s SQLStore) AcknowledgeAlarms(
 func (s SQLStore) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		const from = "alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
-		kind := string(inspection.AlarmCameraAway)
+		kind := string(alarm.CameraAway)
 		a, err := store.SelectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).
 			First(t.Context(), t)
 		if err != nil {
@@ -138,7 +139,7 @@ func (s SQLStore) ForgetCamera(ctx context.Context, name inspection.CameraName, 
 			return fmt.Errorf("%w: no alarm says that it is away: 'assay alarms' lists them", inspection.ErrNotFound)
 		}
 		a.ClearedAt = t.WallClock()
-		if err := t.RecordAlarms([]inspection.Alarm{a}); err != nil {
+		if err := t.RecordAlarms([]alarm.Alarm{a}); err != nil {
 			return err
 		}
 		return t.Audit(inspection.AuditEntry{
@@ -162,7 +163,7 @@ func (s SQLStore) AlarmEvents(
 	cursor uint64,
 	wait time.Duration,
 	limit int,
-) ([]inspection.Alarm, uint64, error) {
+) ([]alarm.Alarm, uint64, error) {
 	limit, err := store.PageSize(limit)
 	if err != nil {
 		return nil, cursor, err
@@ -195,7 +196,7 @@ func (s SQLStore) AlarmEvents(
 }
 
 // AlarmHistory returns one page of events, the latest first.
-func (s SQLStore) AlarmHistory(ctx context.Context, q Query) (page []inspection.Alarm, err error) {
+func (s SQLStore) AlarmHistory(ctx context.Context, q Query) (page []alarm.Alarm, err error) {
 	limit, err := store.PageSize(q.Limit)
 	if err != nil {
 		return nil, err
@@ -207,7 +208,7 @@ func (s SQLStore) AlarmHistory(ctx context.Context, q Query) (page []inspection.
 			return nil, err
 		}
 		for _, a := range events {
-			if before = a.Event; q.Matches(a.AlarmKey) && len(page) < limit {
+			if before = a.Event; q.Matches(a.Key) && len(page) < limit {
 				page = append(page, a)
 			}
 		}
@@ -235,13 +236,13 @@ func (s SQLStore) LotIsComplete(ctx context.Context, o inspection.JobOrder) (com
 
 // Query selects recorded alarm events. Zero fields do not limit.
 type Query struct {
-	Line, Station string   // see AlarmKey.Concerns
+	Line, Station string   // see Key.Concerns
 	Lines         []string // the lines that the caller may see; empty: all
 	Before        uint64   // only events with a smaller Event
 	Limit         int      // 1..1000; 0 means 100
 }
 
 // Matches reports whether an alarm concerns the query's lines and station.
-func (q Query) Matches(k inspection.AlarmKey) bool {
+func (q Query) Matches(k alarm.Key) bool {
 	return k.Concerns(q.Line, q.Station) && (k.Station == "" || len(q.Lines) == 0 || slices.Contains(q.Lines, k.Line))
 }

@@ -1,6 +1,6 @@
-// Package draft keeps and serves drafts: changes of recipes and model versions that are not released yet (ADR 0074).
+// Package draftservice keeps and serves drafts: changes of recipes and model versions that are not released yet (ADR 0074).
 // Package catalog makes and releases them. The store closes a draft in the transaction that adds its revisions.
-package draft
+package draftservice
 
 import (
 	"context"
@@ -10,13 +10,14 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // SQLStore adds drafts to the node's store.
 type SQLStore struct{ *store.Store }
 
-func selectDraft(id string) store.Query[inspection.Draft] {
+func selectDraft(id string) store.Query[draft.Draft] {
 	return store.SelectDrafts("WHERE id = $1", id)
 }
 
@@ -25,7 +26,7 @@ func noDraft(id string) error {
 }
 
 // Draft returns a draft without the data of its templates, or ErrNotFound.
-func (s SQLStore) Draft(ctx context.Context, id string) (inspection.Draft, error) {
+func (s SQLStore) Draft(ctx context.Context, id string) (draft.Draft, error) {
 	d, err := store.ReadFirst(ctx, s.DB().Node, selectDraft(id))
 	if err == nil && d.ID == "" {
 		err = noDraft(id)
@@ -35,7 +36,7 @@ func (s SQLStore) Draft(ctx context.Context, id string) (inspection.Draft, error
 
 // Drafts returns at most limit drafts with a Seq below before, the latest first. before 0 starts at the latest. Without
 // all, it returns only open ones.
-func (s SQLStore) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
+func (s SQLStore) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]draft.Draft, error) {
 	terms := "WHERE seq < $1"
 	if !all {
 		terms += " AND state = 'open'"
@@ -50,7 +51,7 @@ func (s SQLStore) Drafts(ctx context.Context, all bool, before uint64, limit int
 // SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
 // and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its
 // base is gone for good, and a slower node with the same file may save it late.
-func (s SQLStore) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
+func (s SQLStore) SaveDraft(ctx context.Context, d draft.Draft) (stored draft.Draft, _ error) {
 	var attachments []inspection.Attachment
 	for _, r := range d.Recipes {
 		attachments = append(attachments, r.Attachments...)
@@ -62,13 +63,13 @@ func (s SQLStore) SaveDraft(ctx context.Context, d inspection.Draft) (stored ins
 		if stored, err = selectDraft(d.ID).First(t.Context(), t); err != nil {
 			return err
 		}
-		if stored.State == inspection.DraftReleased && len(d.Models) == 0 {
+		if stored.State == draft.Released && len(d.Models) == 0 {
 			return nil
 		}
 		var set []store.Column
-		if stored.State != inspection.DraftOpen {
+		if stored.State != draft.Open {
 			set = []store.Column{
-				{"state", string(inspection.DraftOpen)},
+				{"state", string(draft.Open)},
 				{"held", ""},
 				{"closed_by", ""},
 				{"closed_at", nil},
@@ -102,7 +103,7 @@ func (s SQLStore) SaveDraft(ctx context.Context, d inspection.Draft) (stored ins
 	return stored, err
 }
 
-func insertDraft(t *store.Tx, d inspection.Draft) error {
+func insertDraft(t *store.Tx, d draft.Draft) error {
 	for _, r := range d.Recipes {
 		if err := t.InsertAttachments(r.Attachments); err != nil {
 			return err
@@ -123,16 +124,16 @@ func insertDraft(t *store.Tx, d inspection.Draft) error {
 		{"authenticated", d.Authenticated},
 		{"reason", d.Reason},
 		{"at", store.Micros(t.WallClock())},
-		{"state", string(inspection.DraftOpen)},
+		{"state", string(draft.Open)},
 	})
 }
 
 // RefuseDraft notes why the gate has refused an open draft.
-func (s SQLStore) RefuseDraft(ctx context.Context, refused *inspection.GateError) error {
+func (s SQLStore) RefuseDraft(ctx context.Context, refused *draft.GateError) error {
 	id := refused.Draft
 	return s.DB().Transact(ctx, func(t *store.Tx) error {
 		d, err := selectDraft(id).First(t.Context(), t)
-		if err != nil || d.State != inspection.DraftOpen {
+		if err != nil || d.State != draft.Open {
 			return err
 		}
 		if err := t.Update("drafts", []store.Column{{"held", refused.Why()}}, store.Column{"id", id}); err != nil {
@@ -164,23 +165,23 @@ func (s SQLStore) WasRefused(ctx context.Context, id string) (refused bool, err 
 
 // DiscardDraft closes an open draft, and returns it. A discarded one stays as it is. Errors wrap ErrNotFound, or
 // ErrRefused if it was released.
-func (s SQLStore) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
+func (s SQLStore) DiscardDraft(ctx context.Context, id, by, reason string) (draft.Draft, error) {
 	err := s.DB().Transact(ctx, func(t *store.Tx) error {
 		d, err := selectDraft(id).First(t.Context(), t)
 		switch {
-		case err != nil || d.State == inspection.DraftDiscarded:
+		case err != nil || d.State == draft.Discarded:
 			return err
 		case d.ID == "":
 			return noDraft(id)
-		case d.State == inspection.DraftReleased:
+		case d.State == draft.Released:
 			return fmt.Errorf("%w: %s has released draft %s: a rollback undoes that",
 				inspection.ErrRefused, d.ClosedBy, id)
 		}
-		return t.CloseDraft(d, inspection.DraftDiscarded, by,
+		return t.CloseDraft(d, draft.Discarded, by,
 			inspection.AuditEntry{Action: "draft.discard", Detail: d.Label(), Reason: reason})
 	})
 	if err != nil {
-		return inspection.Draft{}, err
+		return draft.Draft{}, err
 	}
 	return s.Draft(ctx, id)
 }

@@ -1,10 +1,11 @@
-package alarm
+package monitor
 
 import (
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // maxMissedFrames is how many frames the other cameras of a station may send before a silent camera counts as removed
@@ -58,8 +59,8 @@ func (r *recentSet) add(n int64, size int) bool {
 	return true
 }
 
-func (s *station) key(kind inspection.AlarmKind, subject string) inspection.AlarmKey {
-	return inspection.AlarmKey{
+func (s *station) key(kind alarm.Kind, subject string) alarm.Key {
+	return alarm.Key{
 		Kind:    kind,
 		Line:    s.Line,
 		Station: s.Name,
@@ -70,7 +71,7 @@ func (s *station) key(kind inspection.AlarmKind, subject string) inspection.Alar
 func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	arrived := r.Image.Size > 0
 	late := wasLate(r)
-	if rule, ok := tr.rules.find(s.key(inspection.AlarmLateAnswers, "")); ok && (arrived || late) {
+	if rule, ok := tr.rules.Find(s.key(alarm.LateAnswers, "")); ok && (arrived || late) {
 		s.checkLate(tr, rule, r.Number, late)
 	}
 	name := r.Frame.Key.Camera
@@ -79,14 +80,14 @@ func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	}
 	s.Silent = 0
 	s.Checked = false
-	tr.resolve(s.key(inspection.AlarmNoFrames, ""))
-	if rule, ok := tr.rules.find(s.key(inspection.AlarmValueDrift, "")); !ok {
+	tr.resolve(s.key(alarm.NoFrames, ""))
+	if rule, ok := tr.rules.Find(s.key(alarm.ValueDrift, "")); !ok {
 		s.Trends = nil
 	} else if !r.Master {
 		s.checkDrift(tr, rule, r)
 	}
 	c := s.track(r)
-	if rule, ok := tr.rules.find(s.key(inspection.AlarmFrozenCamera, "")); ok {
+	if rule, ok := tr.rules.Find(s.key(alarm.FrozenCamera, "")); ok {
 		if c.Repeats >= rule.Count {
 			tr.trigger(
 				s.key(rule.Kind, name),
@@ -145,7 +146,7 @@ func wasLate(r inspection.Result) bool {
 	})
 }
 
-func (s *station) checkLate(tr *tracker, r Rule, number int64, late bool) {
+func (s *station) checkLate(tr *tracker, r alarm.Rule, number int64, late bool) {
 	s.Answers.add(number, r.Of)
 	if late && !slices.Contains(s.Late, number) { // a camera reports its fallback after the frame
 		s.Late = append(s.Late, number)
@@ -171,7 +172,7 @@ func (s *station) checkLate(tr *tracker, r Rule, number int64, late bool) {
 // It calls lotIsComplete once per period of silence.
 func (s *station) checkSilence(
 	tr *tracker,
-	r Rule,
+	r alarm.Rule,
 	o inspection.JobOrder,
 	elapsed time.Duration,
 	lotIsComplete func() (bool, error),

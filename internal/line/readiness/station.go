@@ -1,20 +1,40 @@
-package inspection
+package readiness
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/assay-vision/assay/inspection"
 )
+
+// StationInfo describes a station to an engineer.
+type StationInfo struct {
+	StationStatus // apart from its mode
+	Mode          inspection.ModeChange
+	Order         inspection.JobOrder
+	Cameras       []inspection.CameraConn
+	Armed         bool
+	Stopped       bool   // by a check with master parts
+	Warning       string // a node may not know of the setup mode
+}
+
+// RecordingStatus reports whether a node can record. Cameras choose a node by it; see Welcome in inspection.proto.
+type RecordingStatus struct {
+	DiskFailing  bool
+	DatabaseAway bool
+	CutOff       bool // another node has the database that this one has lost
+}
 
 // StationCameras are the cameras of a station whose frames count for parts.
 type StationCameras struct {
-	Local  []CameraConn // connected to this node, the oldest first
-	Remote []CameraConn // connected to another node
-	Left   bool         // a camera that reported its state disconnected from this node recently
+	Local  []inspection.CameraConn // connected to this node, the oldest first
+	Remote []inspection.CameraConn // connected to another node
+	Left   bool                    // a camera that reported its state disconnected from this node recently
 }
 
 // All returns the connections at all nodes.
-func (s StationCameras) All() []CameraConn { return slices.Concat(s.Local, s.Remote) }
+func (s StationCameras) All() []inspection.CameraConn { return slices.Concat(s.Local, s.Remote) }
 
 // StopCause says who must act when a station is not ready.
 type StopCause string
@@ -49,12 +69,12 @@ func (s StationStatus) Ready() bool { return s.Cause == "" }
 // Station holds the inputs of a station's readiness check.
 type Station struct {
 	Line, Name string
-	Armed      bool           // a line controller announces its parts
-	Setup      bool           // it is in setup mode
-	Holder     *StationHolder // of an armed station in a cluster; else nil
-	Order      JobOrder
+	Armed      bool                      // a line controller announces its parts
+	Setup      bool                      // it is in setup mode
+	Holder     *inspection.StationHolder // of an armed station in a cluster; else nil
+	Order      inspection.JobOrder
 	Cameras    StationCameras
-	Recipes    []RecipeStatus // all of this node
+	Recipes    []inspection.RecipeStatus // all of this node
 	Recording  RecordingStatus
 }
 
@@ -108,7 +128,7 @@ func (s Station) checkCameras() (ready StationStatus) {
 	cameras := s.Cameras.All()
 	for _, c := range cameras {
 		// After a reconnect, a camera's old connection remains listed for a while.
-		works := func(other CameraConn) bool {
+		works := func(other inspection.CameraConn) bool {
 			return other.Key.Camera == c.Key.Camera && other.Fault == ""
 		}
 		switch {
@@ -123,7 +143,7 @@ func (s Station) checkCameras() (ready StationStatus) {
 	for _, c := range cameras {
 		recipe := s.recipe(cmp.Or(c.Recipe, s.Order.Recipe)).Recipe
 		for _, view := range recipe.PartSpec().Views {
-			showsView := func(c CameraConn) bool { return c.View == "" || c.View == view }
+			showsView := func(c inspection.CameraConn) bool { return c.View == "" || c.View == view }
 			if !slices.ContainsFunc(cameras, showsView) {
 				return notReady(CauseCamera, "NO_VIEW", view,
 					"recipe %q requires view %q, and no camera of that view is connected: "+
@@ -138,7 +158,7 @@ func (s Station) checkCameras() (ready StationStatus) {
 func (s Station) checkRecipes() (ready StationStatus) {
 	for _, c := range s.Cameras.Local {
 		name := cmp.Or(c.Recipe, s.Order.Recipe)
-		isReady := func(r RecipeStatus) bool { return r.Ready }
+		isReady := func(r inspection.RecipeStatus) bool { return r.Ready }
 		switch {
 		case name != "" && !s.recipe(name).Warm():
 			return notReady(CauseRecipe, "RECIPE_NOT_READY", name,
@@ -151,11 +171,11 @@ func (s Station) checkRecipes() (ready StationStatus) {
 }
 
 // recipe returns the zero value for a recipe that the node lacks.
-func (s Station) recipe(name string) RecipeStatus {
+func (s Station) recipe(name string) inspection.RecipeStatus {
 	for _, r := range s.Recipes {
 		if r.Recipe.Name == name {
 			return r
 		}
 	}
-	return RecipeStatus{}
+	return inspection.RecipeStatus{}
 }

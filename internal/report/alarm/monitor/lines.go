@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"context"
@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // checkLines evaluates everything that the nodes of a cluster have in common.
 func (m *Monitor) checkLines(ctx context.Context, e *evaluator, elapsed time.Duration) error {
 	e.checkCameras(m.src.Cameras(), elapsed)
-	if slices.ContainsFunc(e.rules, Rule.readsResults) {
+	if slices.ContainsFunc(e.rules, alarm.Rule.ReadsResults) {
 		caughtUp, err := m.readActivity(ctx, e)
 		if err == nil && caughtUp && m.src.Recording() { // otherwise frames may have come
 			err = m.checkSilence(ctx, e, elapsed)
@@ -61,7 +61,7 @@ func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool
 func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.Duration) error {
 	for _, o := range m.src.Orders() {
 		s := e.state.station(o.Line, o.Station)
-		r, ok := e.rules.find(s.key(inspection.AlarmNoFrames, ""))
+		r, ok := e.rules.Find(s.key(alarm.NoFrames, ""))
 		if !ok {
 			s.Silent = 0
 			s.Checked = false
@@ -76,8 +76,8 @@ func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.D
 }
 
 func (m *Monitor) checkConsumers(ctx context.Context, e *evaluator, elapsed time.Duration) error {
-	key := inspection.AlarmKey{Kind: inspection.AlarmConsumerFailing}
-	r, ok := e.rules.find(key)
+	key := alarm.Key{Kind: alarm.ConsumerFailing}
+	r, ok := e.rules.Find(key)
 	if !ok {
 		clear(e.state.Failing)
 		return nil

@@ -1,4 +1,4 @@
-package inspection
+package draft
 
 import (
 	"cmp"
@@ -8,25 +8,27 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
-// DraftState says what has become of a Draft.
-type DraftState string
+// State says what has become of a Draft.
+type State string
 
 // The states of a draft, as they are stored and sent.
 const (
-	DraftOpen      DraftState = "open"
-	DraftReleased  DraftState = "released"
-	DraftDiscarded DraftState = "discarded"
+	Open      State = "open"
+	Released  State = "released"
+	Discarded State = "discarded"
 )
 
 // Draft is a proposed change of what judges: recipe revisions, model versions to activate, or both. It is active nowhere
 // until it is released, and its content never changes (ADR 0074).
 type Draft struct {
-	ID      string        // see NewDraft
-	Seq     uint64        // rises with each stored draft
-	Recipes []DraftRecipe // by name
-	Models  []ModelRef    // by name
+	ID      string                // see New
+	Seq     uint64                // rises with each stored draft
+	Recipes []Recipe              // by name
+	Models  []inspection.ModelRef // by name
 
 	// Author is the first authenticated caller who saved it. Until there is one, it is the name that the first caller
 	// gave, and Authenticated is false.
@@ -35,25 +37,25 @@ type Draft struct {
 	Reason        string
 	At            time.Time
 
-	State      DraftState
+	State      State
 	WhyRefused string // why the gate last refused it, with the remedy; empty: it has not
 	ClosedBy   string // who released or discarded it
 	ClosedAt   time.Time
 }
 
-// DraftRecipe is the revision that a draft proposes for one recipe.
-type DraftRecipe struct {
-	Name        string       `json:"name"`
-	Base        int          `json:"base"` // the revision that it replaces; 0: the recipe is new
-	Digest      string       `json:"digest"`
-	Body        []byte       `json:"body"`                  // YAML
-	Attachments []Attachment `json:"attachments,omitempty"` // its templates
+// Recipe is the revision that a draft proposes for one recipe.
+type Recipe struct {
+	Name        string                  `json:"name"`
+	Base        int                     `json:"base"` // the revision that it replaces; 0: the recipe is new
+	Digest      string                  `json:"digest"`
+	Body        []byte                  `json:"body"`                  // YAML
+	Attachments []inspection.Attachment `json:"attachments,omitempty"` // its templates
 }
 
 // Revision returns the recipe as a revision without a number.
-func (r DraftRecipe) Revision() Revision {
-	return Revision{
-		Kind:        RevisionRecipe,
+func (r Recipe) Revision() inspection.Revision {
+	return inspection.Revision{
+		Kind:        inspection.RevisionRecipe,
 		Name:        r.Name,
 		Digest:      r.Digest,
 		Body:        r.Body,
@@ -61,12 +63,12 @@ func (r DraftRecipe) Revision() Revision {
 	}
 }
 
-// NewDraft returns an open draft. Its ID is 12 hexadecimal digits of a hash over digests and bases, so the same change
+// New returns an open draft. Its ID is 12 hexadecimal digits of a hash over digests and bases, so the same change
 // is the same draft, whoever makes it and on whichever node.
-func NewDraft(recipes []DraftRecipe, models []ModelRef) Draft {
-	d := Draft{Recipes: slices.Clone(recipes), Models: slices.Clone(models), State: DraftOpen}
-	slices.SortFunc(d.Recipes, func(a, b DraftRecipe) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(d.Models, func(a, b ModelRef) int { return cmp.Compare(a.Name, b.Name) })
+func New(recipes []Recipe, models []inspection.ModelRef) Draft {
+	d := Draft{Recipes: slices.Clone(recipes), Models: slices.Clone(models), State: Open}
+	slices.SortFunc(d.Recipes, func(a, b Recipe) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(d.Models, func(a, b inspection.ModelRef) int { return cmp.Compare(a.Name, b.Name) })
 	var content []byte
 	for _, r := range d.Recipes {
 		content = fmt.Appendf(content, "recipe %q %d %s\n", r.Name, r.Base, r.Digest)
@@ -81,8 +83,8 @@ func NewDraft(recipes []DraftRecipe, models []ModelRef) Draft {
 
 var draftID = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
-// IsDraftID reports whether text has the form of a draft's ID.
-func IsDraftID(text string) bool { return draftID.MatchString(text) }
+// IsID reports whether text has the form of a draft's ID.
+func IsID(text string) bool { return draftID.MatchString(text) }
 
 // Label names what the draft changes, as in "recipe board, model pcb@2".
 func (d Draft) Label() string {
@@ -96,17 +98,17 @@ func (d Draft) Label() string {
 	return strings.Join(parts, ", ")
 }
 
-// DraftRequest asks for a Draft.
-type DraftRequest struct {
-	Recipes    []RecipeChange  // their By, Reason and Override are not used
-	Models     []ModelSelector // each with a version
+// Request asks for a Draft.
+type Request struct {
+	Recipes    []inspection.RecipeChange  // their By, Reason and Override are not used
+	Models     []inspection.ModelSelector // each with a version
 	By, Reason string
 }
 
 // ResolvedRecipe is a recipe with its model versions: all that decides the judgement of its frames.
 type ResolvedRecipe struct {
-	Recipe *Recipe  // that of a draft has Revision 0; its templates have data only once it is loaded
-	Model  ModelRef // the versions of Recipe.Models, joined
+	Recipe *inspection.Recipe  // that of a draft has Revision 0; its templates have data only once it is loaded
+	Model  inspection.ModelRef // the versions of Recipe.Models, joined
 }
 
 // Same reports whether both have the same content.
@@ -114,44 +116,16 @@ func (r ResolvedRecipe) Same(other ResolvedRecipe) bool {
 	return r.Recipe.Ref().Digest == other.Recipe.Ref().Digest && r.Model.Digest == other.Model.Digest
 }
 
-// DraftEffect is one recipe with and without a draft.
-type DraftEffect struct {
+// Effect is one recipe with and without a draft.
+type Effect struct {
 	Draft ResolvedRecipe
 	// Active is zero if the recipe is new or retired, or lacks a model. If it replaces a recipe that judges, it is then
 	// that one's.
 	Active ResolvedRecipe
-	Rule   *ReleaseRule // the one in force, never the draft's; nil: none
+	Rule   *inspection.ReleaseRule // the one in force, never the draft's; nil: none
 	// Replaces names the recipes whose test sets it inherits, now or with the draft. Drops are those of them that it
 	// would no longer inherit from.
 	Replaces, Drops []string
-}
-
-// ReleaseRule is a recipe's "release" key: what a report must show before anything that judges the recipe may change.
-type ReleaseRule struct {
-	MaxEscapes    int     // defective images that are not called
-	MaxFalseCalls float64 // share of the good images that are called, in [0, 1]
-	OtherApprover bool    // whoever releases a draft must not be its author
-}
-
-// Stricter returns the rule that demands all that either demands. Both may be nil.
-func (r *ReleaseRule) Stricter(other *ReleaseRule) *ReleaseRule {
-	if r == nil || other == nil {
-		return cmp.Or(r, other)
-	}
-	return &ReleaseRule{
-		MaxEscapes:    min(r.MaxEscapes, other.MaxEscapes),
-		MaxFalseCalls: min(r.MaxFalseCalls, other.MaxFalseCalls),
-		OtherApprover: r.OtherApprover || other.OtherApprover,
-	}
-}
-
-// String writes the rule as a recipe does.
-func (r *ReleaseRule) String() string {
-	text := fmt.Sprintf("{max_escapes: %d, max_false_calls: %.4g%%", r.MaxEscapes, 100*r.MaxFalseCalls)
-	if r.OtherApprover {
-		text += ", approver: other"
-	}
-	return text + "}"
 }
 
 // ReleaseRequest asks for the release of a draft.
@@ -229,11 +203,11 @@ type GateError struct {
 
 func (e *GateError) Error() string {
 	objections := strings.Join(e.Objections, "; ")
-	return fmt.Sprintf("%v: the change is kept as draft %s: %s: %s", ErrRefused, e.Draft, objections, e.Remedy)
+	return fmt.Sprintf("%v: the change is kept as draft %s: %s: %s", inspection.ErrRefused, e.Draft, objections, e.Remedy)
 }
 
 // Why returns the objections and the remedy. It names no part, because every line may read drafts and recipes.
 func (e *GateError) Why() string { return strings.Join(e.Summaries, "; ") + ": " + e.Remedy }
 
 // Unwrap returns ErrRefused.
-func (e *GateError) Unwrap() error { return ErrRefused }
+func (e *GateError) Unwrap() error { return inspection.ErrRefused }

@@ -1,4 +1,4 @@
-package draft
+package draftservice
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/plant/draft"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/store"
@@ -23,10 +24,10 @@ import (
 
 // Catalog makes drafts and releases them. catalog.Catalog implements it, and keeps its drafts in this package.
 type Catalog interface {
-	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
-	Effects(ctx context.Context, d inspection.Draft) ([]inspection.DraftEffect, error)
-	CheckDraft(ctx context.Context, d inspection.Draft) (inspection.GateResult, error)
-	Release(ctx context.Context, d inspection.Draft, r inspection.ReleaseRequest) ([]inspection.Revision, error)
+	SaveDraft(ctx context.Context, r draft.Request) (draft.Draft, error)
+	Effects(ctx context.Context, d draft.Draft) ([]draft.Effect, error)
+	CheckDraft(ctx context.Context, d draft.Draft) (draft.GateResult, error)
+	Release(ctx context.Context, d draft.Draft, r draft.ReleaseRequest) ([]inspection.Revision, error)
 }
 
 // Feature serves drafts.
@@ -78,7 +79,7 @@ func (s handlers) SaveDraft(
 			return s.Errors.Status(ctx, "SaveDraft", err)
 		}
 	}
-	resp, err := s.save(ctx, upload.DraftRequest)
+	resp, err := s.save(ctx, upload.Request)
 	if err != nil {
 		return s.Errors.Status(ctx, "SaveDraft", err)
 	}
@@ -86,7 +87,7 @@ func (s handlers) SaveDraft(
 }
 
 // FromForm returns a request whose last recipe also has the form's templates.
-func FromForm(m *assayv1.SaveDraftRequest, f api.FormFiles) (none inspection.DraftRequest, _ error) {
+func FromForm(m *assayv1.SaveDraftRequest, f api.FormFiles) (none draft.Request, _ error) {
 	var u draftUpload
 	if err := u.add(m); err != nil {
 		return none, err
@@ -104,12 +105,12 @@ func FromForm(m *assayv1.SaveDraftRequest, f api.FormFiles) (none inspection.Dra
 			return none, err
 		}
 	}
-	return u.DraftRequest, nil
+	return u.Request, nil
 }
 
 // draftUpload joins the messages of a SaveDraft.
 type draftUpload struct {
-	inspection.DraftRequest
+	draft.Request
 	last api.RecipeUpload // its bytes count the templates of all recipes
 }
 
@@ -140,7 +141,7 @@ func (u *draftUpload) add(m *assayv1.SaveDraftRequest) error {
 	return nil
 }
 
-func (s handlers) save(ctx context.Context, u inspection.DraftRequest) (*assayv1.SaveDraftResponse, error) {
+func (s handlers) save(ctx context.Context, u draft.Request) (*assayv1.SaveDraftResponse, error) {
 	u.By = api.AuthorName(ctx, u.By)
 	if err := api.ValidateAuthor(u.By, u.Reason); err != nil {
 		return nil, err
@@ -170,15 +171,15 @@ func (s handlers) ListDrafts(
 }
 
 func validateDraftID(id string) error {
-	if inspection.IsDraftID(id) {
+	if draft.IsID(id) {
 		return nil
 	}
 	return fmt.Errorf("%w: %.40q is no id of a draft: see 'assay drafts'", inspection.ErrInvalid, id)
 }
 
-func (s handlers) find(ctx context.Context, id string) (inspection.Draft, error) {
+func (s handlers) find(ctx context.Context, id string) (draft.Draft, error) {
 	if err := validateDraftID(id); err != nil {
-		return inspection.Draft{}, err
+		return draft.Draft{}, err
 	}
 	return s.store.Draft(ctx, id)
 }
@@ -204,7 +205,7 @@ func (s handlers) GetDraft(
 		return nil, err
 	}
 	resp := &assayv1.GetDraftResponse{}
-	if d.State == inspection.DraftOpen {
+	if d.State == draft.Open {
 		effects, err := s.drafts.Effects(ctx, d)
 		if err != nil {
 			resp.Problem = apierror.From(err).Message
@@ -218,7 +219,7 @@ func (s handlers) GetDraft(
 }
 
 // message describes a draft. full adds the texts of its recipes.
-func (s handlers) message(d inspection.Draft, full bool) *assayv1.Draft {
+func (s handlers) message(d draft.Draft, full bool) *assayv1.Draft {
 	m := fromDraft(d)
 	for i, r := range d.Recipes {
 		var active inspection.Revision
@@ -227,7 +228,7 @@ func (s handlers) message(d inspection.Draft, full bool) *assayv1.Draft {
 			active = history[len(history)-1]
 		}
 		out := m.GetRecipes()[i]
-		out.Stale = d.State == inspection.DraftOpen && active.Number != r.Base && active.Digest != r.Digest
+		out.Stale = d.State == draft.Open && active.Number != r.Base && active.Digest != r.Digest
 		if !full {
 			continue
 		}
@@ -239,7 +240,7 @@ func (s handlers) message(d inspection.Draft, full bool) *assayv1.Draft {
 		at := slices.IndexFunc(history, func(rev inspection.Revision) bool { return rev.Number == r.Base })
 		if at >= 0 {
 			base = history[at]
-		} else if d.State == inspection.DraftReleased { // it made the recipe
+		} else if d.State == draft.Released { // it made the recipe
 			base = inspection.Revision{}
 		}
 		out.Diff = udiff.Unified(
@@ -280,7 +281,7 @@ func (s handlers) ReleaseDraft(
 	ctx context.Context,
 	r *assayv1.ReleaseDraftRequest,
 ) (*assayv1.ReleaseDraftResponse, error) {
-	a := inspection.ReleaseRequest{By: api.AuthorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
+	a := draft.ReleaseRequest{By: api.AuthorName(ctx, r.GetBy()), Reason: r.GetReason(), Override: r.GetOverride()}
 	if err := errors.Join(validateDraftID(r.GetId()), api.ValidateChange(a.By, a.Reason)); err != nil {
 		return nil, err
 	}
@@ -317,14 +318,14 @@ func (s handlers) ReleaseDraft(
 	return resp, nil
 }
 
-var draftStates = map[inspection.DraftState]assayv1.DraftState{
-	inspection.DraftOpen:      assayv1.DraftState_DRAFT_STATE_OPEN,
-	inspection.DraftReleased:  assayv1.DraftState_DRAFT_STATE_RELEASED,
-	inspection.DraftDiscarded: assayv1.DraftState_DRAFT_STATE_DISCARDED,
+var draftStates = map[draft.State]assayv1.DraftState{
+	draft.Open:      assayv1.DraftState_DRAFT_STATE_OPEN,
+	draft.Released:  assayv1.DraftState_DRAFT_STATE_RELEASED,
+	draft.Discarded: assayv1.DraftState_DRAFT_STATE_DISCARDED,
 }
 
 // fromDraft returns the message for a draft, without the texts of its recipes.
-func fromDraft(d inspection.Draft) *assayv1.Draft {
+func fromDraft(d draft.Draft) *assayv1.Draft {
 	m := &assayv1.Draft{
 		Id:            d.ID,
 		Author:        d.Author,
@@ -345,7 +346,7 @@ func fromDraft(d inspection.Draft) *assayv1.Draft {
 	return m
 }
 
-func fromDraftEffect(e inspection.DraftEffect) *assayv1.DraftEffect {
+func fromDraftEffect(e draft.Effect) *assayv1.DraftEffect {
 	m := &assayv1.DraftEffect{Recipe: e.Draft.Recipe.Name, DraftModel: proto.FromModelRef(e.Draft.Model)}
 	if e.Active.Recipe != nil {
 		m.ActiveRecipe = proto.FromRecipeRef(e.Active.Recipe.Ref())
@@ -361,7 +362,7 @@ func fromDraftEffect(e inspection.DraftEffect) *assayv1.DraftEffect {
 	return m
 }
 
-func fromGateResult(a inspection.GateResult) *assayv1.CheckDraftResponse {
+func fromGateResult(a draft.GateResult) *assayv1.CheckDraftResponse {
 	m := &assayv1.CheckDraftResponse{
 		PendingTestSets: a.Pending,
 		Reports:         a.Reports,

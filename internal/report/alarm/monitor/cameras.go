@@ -1,10 +1,11 @@
-package alarm
+package monitor
 
 import (
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // Cameras is what a node knows of the live cameras. Clients that send files report no state, and are not among them.
@@ -22,8 +23,8 @@ type liveCamera struct {
 	Raised bool                `json:",omitempty"`
 }
 
-func awayKey(k inspection.FrameKey) inspection.AlarmKey {
-	return inspection.AlarmKey{Kind: inspection.AlarmCameraAway, Line: k.Line, Station: k.Station, Subject: k.Camera}
+func awayKey(k inspection.FrameKey) alarm.Key {
+	return alarm.Key{Kind: alarm.CameraAway, Line: k.Line, Station: k.Station, Subject: k.Camera}
 }
 
 // knowsOfEnd reports whether an expected camera has ended its stream at this node. No other node learns of that.
@@ -35,8 +36,8 @@ func (e *evaluator) knowsOfEnd(ended []inspection.FrameKey) bool {
 }
 
 // cameraRule returns the rule for a camera, or false if it is not watched.
-func (e *evaluator) cameraRule(now Cameras, k inspection.FrameKey) (Rule, bool) {
-	r, ok := e.rules.find(awayKey(k))
+func (e *evaluator) cameraRule(now Cameras, k inspection.FrameKey) (alarm.Rule, bool) {
+	r, ok := e.rules.Find(awayKey(k))
 	return r, ok && !now.InSetup(k.Line, k.Station)
 }
 

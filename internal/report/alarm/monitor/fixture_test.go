@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/postgres"
@@ -43,9 +44,11 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func open(t *testing.T, rules ...Rule) *testNode { return openOn(t, postgres.Config{}, "a", rules...) }
+func open(t *testing.T, rules ...alarm.Rule) *testNode {
+	return openOn(t, postgres.Config{}, "a", rules...)
+}
 
-func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testNode {
+func openOn(t *testing.T, db postgres.Config, name string, rules ...alarm.Rule) *testNode {
 	t.Helper()
 	st, err := store.Open(
 		t.Context(),
@@ -82,7 +85,7 @@ func (n *testNode) WallClock() time.Time { return time.Now().Round(0).Add(n.cloc
 func (n *testNode) SaveAlarmState(
 	ctx context.Context,
 	c Checkpoint,
-	events []inspection.Alarm,
+	events []alarm.Alarm,
 ) (string, error) {
 	if n.diskFull {
 		return "", inspection.ErrDiskFull
@@ -145,7 +148,7 @@ func (n *testNode) record(codes string, changes ...func(*inspection.Entry)) (ent
 }
 
 // expect steps once, and compares the events since the last call: +SUBJECT is raised, -SUBJECT is cleared.
-func (n *testNode) expect(want, when string) []inspection.Alarm {
+func (n *testNode) expect(want, when string) []alarm.Alarm {
 	n.t.Helper()
 	n.run(1)
 	events, next, err := n.AlarmEvents(n.t.Context(), n.cursor, 0, 0)

@@ -1,9 +1,9 @@
-package alarm
+package monitor
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 var (
@@ -23,7 +23,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	v := c.m.snapshot.Load()
 	counts := map[[3]string]float64{}
-	for _, kind := range inspection.AlarmKinds() { // so that a sum by kind is 0, not absent
+	for _, kind := range alarm.Kinds() { // so that a sum by kind is 0, not absent
 		counts[[3]string{string(kind)}] = 0
 	}
 	for _, a := range v.active {

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -27,7 +28,7 @@ type Checkpoint struct {
 func (s SQLStore) AlarmState(
 	ctx context.Context,
 	scope, known string,
-) (c Checkpoint, active []inspection.Alarm, err error) {
+) (c Checkpoint, active []alarm.Alarm, err error) {
 	c.Scope = scope
 	err = s.DB().Node.Snapshot(ctx, func(q store.Querier) error {
 		err := store.ReadRow(ctx, q, []store.Column{
@@ -52,7 +53,7 @@ func (s SQLStore) AlarmState(
 
 // SaveAlarmState replaces the checkpoint that has c.Token, records the events, and returns the new token. ErrStale:
 // another node has saved since, or the database went back in time, and nothing was recorded.
-func (s SQLStore) SaveAlarmState(ctx context.Context, c Checkpoint, events []inspection.Alarm) (string, error) {
+func (s SQLStore) SaveAlarmState(ctx context.Context, c Checkpoint, events []alarm.Alarm) (string, error) {
 	token := rand.Text() // a counter would repeat after a restore
 	transact := s.DB().Transact
 	if len(events) == 0 {

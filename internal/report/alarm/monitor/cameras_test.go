@@ -1,10 +1,11 @@
-package alarm
+package monitor
 
 import (
 	"errors"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -18,7 +19,7 @@ func cameraConn(name, session, fault string) inspection.CameraConn {
 func (n *testNode) connect(conns ...inspection.CameraConn) { n.cameras.Connected = conns }
 
 func TestCameraAwayIsOnByDefault(t *testing.T) {
-	n := open(t, Rules{}.Effective()...)
+	n := open(t, alarm.Rules{}.Effective()...)
 	top := cameraConn("top", "1", "")
 	n.connect(top)
 	n.expect("", "it works")
@@ -58,11 +59,11 @@ func TestCamerasThatLeaveOnPurposeRaiseNothing(t *testing.T) {
 		},
 		"its station is in setup": func(n *testNode) { n.cameras.InSetup = func(_, _ string) bool { return true } },
 		"the kind is off": func(n *testNode) {
-			off := Rules{{Kind: inspection.AlarmCameraAway, Disabled: true}}
+			off := alarm.Rules{{Kind: alarm.CameraAway, Disabled: true}}
 			must(t, n.m.Configure(t.Context(), off.Effective(), 0))
 		},
 	} {
-		n := open(t, Rules{}.Effective()...)
+		n := open(t, alarm.Rules{}.Effective()...)
 		n.connect(top)
 		n.run(1)
 		n.connect()
@@ -74,8 +75,8 @@ func TestCamerasThatLeaveOnPurposeRaiseNothing(t *testing.T) {
 
 func TestIntegrationCameraEndsItsStreamAtAStandbyNode(t *testing.T) {
 	db := pgtest.Database(t)
-	a := openOn(t, db, "a", Rules{}.Effective()...)
-	b := openOn(t, db, "b", Rules{}.Effective()...)
+	a := openOn(t, db, "a", alarm.Rules{}.Effective()...)
+	b := openOn(t, db, "b", alarm.Rules{}.Effective()...)
 	top := cameraConn("top", "1", "")
 	a.connect(top, cameraConn("side", "1", ""))
 	a.run(1)

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 )
@@ -28,15 +29,15 @@ const (
 type Config struct {
 	Node       string
 	Shared     bool          // other nodes may use the same database
-	Rules      Rules         // none: no alarm is raised
+	Rules      alarm.Rules   // none: no alarm is raised
 	ClearAfter time.Duration // off-delay: how long the trouble must be over before its alarm is cleared
 }
 
 // Store provides results, and keeps alarms and checkpoints. SQLStore implements it.
 type Store interface {
-	AlarmState(ctx context.Context, scope, known string) (Checkpoint, []inspection.Alarm, error)
-	SaveAlarmState(ctx context.Context, c Checkpoint, events []inspection.Alarm) (string, error)
-	RecordAlarms(ctx context.Context, events ...inspection.Alarm) error
+	AlarmState(ctx context.Context, scope, known string) (Checkpoint, []alarm.Alarm, error)
+	SaveAlarmState(ctx context.Context, c Checkpoint, events []alarm.Alarm) (string, error)
+	RecordAlarms(ctx context.Context, events ...alarm.Alarm) error
 	LastRevision(ctx context.Context) (uint64, error)
 	ActivityAfter(ctx context.Context, cursor uint64) (store.Activity, error)
 	LotIsComplete(ctx context.Context, o inspection.JobOrder) (bool, error)
@@ -64,14 +65,14 @@ type Monitor struct {
 	mu          sync.Mutex // guards the next three, and is held during a step; readers use snapshot
 	cfg         Config
 	lines, disk *evaluator
-	recorded    []inspection.Alarm // active in the database, when it was last read
+	recorded    []alarm.Alarm // active in the database, when it was last read
 
 	snapshot atomic.Pointer[snapshot]
 }
 
 // snapshot is the immutable outcome of a step.
 type snapshot struct {
-	active   []inspection.Alarm
+	active   []alarm.Alarm
 	warnings []string
 	failing  bool
 }
@@ -113,19 +114,19 @@ func New(
 	return m, reg.Register(collector{m})
 }
 
-func (m *Monitor) setRules(rules Rules) {
+func (m *Monitor) setRules(rules alarm.Rules) {
 	m.cfg.Rules = rules
 	for _, e := range [...]*evaluator{m.lines, m.disk} {
-		e.rules = slices.DeleteFunc(rules.withDefaults(), func(r Rule) bool {
-			return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
+		e.rules = slices.DeleteFunc(rules.WithDefaults(), func(r alarm.Rule) bool {
+			return (r.Kind == alarm.DiskSpace) != (e == m.disk)
 		})
-		e.settings = e.rules.digest()
+		e.settings = e.rules.Digest()
 	}
 }
 
 // Configure replaces Config.Rules and Config.ClearAfter. The alarms of a removed rule are cleared, and the other rules
 // go on counting. A new rule counts the results recorded after this call.
-func (m *Monitor) Configure(ctx context.Context, rules Rules, clearAfter time.Duration) error {
+func (m *Monitor) Configure(ctx context.Context, rules alarm.Rules, clearAfter time.Duration) error {
 	if err := rules.Validate(); err != nil {
 		return err
 	}
@@ -200,7 +201,7 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 // clearFormerNodes clears the disk alarms of nodes that were renamed or removed. Their own monitor no longer runs.
 func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	others := slices.DeleteFunc(slices.Clone(m.recorded),
-		func(a inspection.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node })
+		func(a alarm.Alarm) bool { return a.Node == "" || a.Node == m.cfg.Node })
 	if len(others) == 0 {
 		return nil
 	}
@@ -224,7 +225,7 @@ func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	return nil
 }
 
-func (m *Monitor) markRecorded(events []inspection.Alarm) {
+func (m *Monitor) markRecorded(events []alarm.Alarm) {
 	m.recorded = applyEvents(m.recorded, events)
 	for _, a := range events {
 		log := m.log.With("kind", a.Kind, "line", a.Line, "station", a.Station, "subject", a.Subject, "id", a.ID)
@@ -237,7 +238,7 @@ func (m *Monitor) markRecorded(events []inspection.Alarm) {
 }
 
 // Active returns the active alarms of all nodes, the oldest first, including those that this node could not record yet.
-func (m *Monitor) Active() []inspection.Alarm {
+func (m *Monitor) Active() []alarm.Alarm {
 	return slices.Clone(m.snapshot.Load().active)
 }
 

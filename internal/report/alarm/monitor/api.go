@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
@@ -21,9 +22,9 @@ import (
 // RuleStore keeps the rules among the plant's settings.
 type RuleStore interface {
 	// Rules returns the active revision of the rules.
-	Rules() (Settings, error)
+	Rules() (alarm.Settings, error)
 	// SetRules replaces the revision that s names, and returns the active one. For the errors see api.Settings.
-	SetRules(ctx context.Context, req inspection.SettingsRequest, s Settings) (int, error)
+	SetRules(ctx context.Context, req inspection.SettingsRequest, s alarm.Settings) (int, error)
 }
 
 // Feature evaluates the rules, and serves them and the alarms. A change shows at this node when its call returns.
@@ -63,8 +64,8 @@ func alarmQuery(ctx context.Context, line, station string) Query {
 func (s handlers) active(ctx context.Context, line, station string) []*assayv1.Alarm {
 	q := alarmQuery(ctx, line, station)
 	return fromAlarms(
-		slices.DeleteFunc(s.monitor.Active(), func(a inspection.Alarm) bool {
-			return !q.Matches(a.AlarmKey)
+		slices.DeleteFunc(s.monitor.Active(), func(a alarm.Alarm) bool {
+			return !q.Matches(a.Key)
 		}),
 	)
 }
@@ -179,14 +180,14 @@ func (s handlers) GetAlarmRules(
 		return nil, err
 	}
 	who := access.Caller(ctx)
-	rules := slices.DeleteFunc(now.Rules, func(r Rule) bool {
+	rules := slices.DeleteFunc(now.Rules, func(r alarm.Rule) bool {
 		return r.Line != "" && !who.CanAccessLine(inspection.CleanName(r.Line))
 	})
 	return &assayv1.GetAlarmRulesResponse{
 		Rules:      fromAlarmRules(rules),
 		ClearAfter: durationpb.New(now.ClearAfter),
 		Revision:   int32(now.Revision),
-		Defaults:   fromAlarmRules(Defaults()),
+		Defaults:   fromAlarmRules(alarm.Defaults()),
 	}, nil
 }
 
@@ -198,7 +199,7 @@ func (s handlers) SetAlarmRules(
 	if err := api.ValidateAuthor(req.Author, req.Reason); err != nil {
 		return nil, err
 	}
-	revision, err := s.rules.SetRules(ctx, req, Settings{
+	revision, err := s.rules.SetRules(ctx, req, alarm.Settings{
 		Rules:      toAlarmRules(r.GetRules()),
 		ClearAfter: r.GetClearAfter().AsDuration(),
 		Revision:   int(r.GetBase()),
@@ -206,11 +207,11 @@ func (s handlers) SetAlarmRules(
 	return &assayv1.SetAlarmRulesResponse{Revision: int32(revision)}, err
 }
 
-func fromAlarms(alarms []inspection.Alarm) []*assayv1.Alarm {
+func fromAlarms(alarms []alarm.Alarm) []*assayv1.Alarm {
 	return proto.MapSlice(alarms, fromAlarm)
 }
 
-func fromAlarm(a inspection.Alarm) *assayv1.Alarm {
+func fromAlarm(a alarm.Alarm) *assayv1.Alarm {
 	return &assayv1.Alarm{
 		Id:        a.ID,
 		Kind:      string(a.Kind),
@@ -229,8 +230,8 @@ func fromAlarm(a inspection.Alarm) *assayv1.Alarm {
 	}
 }
 
-func fromAlarmRules(rules []Rule) []*assayv1.AlarmRule {
-	return proto.MapSlice(rules, func(r Rule) *assayv1.AlarmRule {
+func fromAlarmRules(rules []alarm.Rule) []*assayv1.AlarmRule {
+	return proto.MapSlice(rules, func(r alarm.Rule) *assayv1.AlarmRule {
 		return &assayv1.AlarmRule{
 			Kind:     string(r.Kind),
 			Line:     r.Line,
@@ -246,10 +247,10 @@ func fromAlarmRules(rules []Rule) []*assayv1.AlarmRule {
 }
 
 // toAlarmRules is the inverse of fromAlarmRules.
-func toAlarmRules(rules []*assayv1.AlarmRule) []Rule {
-	return proto.MapSlice(rules, func(r *assayv1.AlarmRule) Rule {
-		return Rule{
-			Kind:     inspection.AlarmKind(r.GetKind()),
+func toAlarmRules(rules []*assayv1.AlarmRule) []alarm.Rule {
+	return proto.MapSlice(rules, func(r *assayv1.AlarmRule) alarm.Rule {
+		return alarm.Rule{
+			Kind:     alarm.Kind(r.GetKind()),
 			Line:     r.GetLine(),
 			Station:  r.GetStation(),
 			Disabled: r.GetDisabled(),
@@ -263,6 +264,6 @@ func toAlarmRules(rules []*assayv1.AlarmRule) []Rule {
 }
 
 // JSON writes an alarm as GET /v1/alarms does.
-func JSON(a inspection.Alarm) ([]byte, error) {
+func JSON(a alarm.Alarm) ([]byte, error) {
 	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(fromAlarm(a))
 }

@@ -1,4 +1,4 @@
-package alarm
+package monitor
 
 import (
 	"fmt"
@@ -7,36 +7,36 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
 // tracker holds the active alarms, and creates their raise and clear events. A detector calls trigger when its limit is
 // reached, and resolve when the condition has ended. Between the two thresholds it calls neither, which gives
 // hysteresis.
 type tracker struct {
-	rules     Rules
+	rules     alarm.Rules
 	wallClock func() time.Time // for timestamps only
 
-	active   []inspection.Alarm
-	pending  []inspection.Alarm       // events that are not recorded yet
+	active   []alarm.Alarm
+	pending  []alarm.Alarm            // events that are not recorded yet
 	resolved map[string]time.Duration // by ID: for how long an active alarm has been resolved
 }
 
-func (tr *tracker) index(k inspection.AlarmKey) int {
-	return slices.IndexFunc(tr.active, func(a inspection.Alarm) bool {
-		return a.AlarmKey == k
+func (tr *tracker) index(k alarm.Key) int {
+	return slices.IndexFunc(tr.active, func(a alarm.Alarm) bool {
+		return a.Key == k
 	})
 }
 
 // trigger raises an alarm, or keeps the active one from clearing.
-func (tr *tracker) trigger(k inspection.AlarmKey, format string, args ...any) {
+func (tr *tracker) trigger(k alarm.Key, format string, args ...any) {
 	if i := tr.index(k); i >= 0 {
 		delete(tr.resolved, tr.active[i].ID)
 		return
 	}
-	a := inspection.Alarm{
+	a := alarm.Alarm{
 		ID:       uuid.NewString(),
-		AlarmKey: k,
+		Key:      k,
 		Message:  fmt.Sprintf(format, args...),
 		RaisedAt: tr.wallClock(),
 	}
@@ -45,7 +45,7 @@ func (tr *tracker) trigger(k inspection.AlarmKey, format string, args ...any) {
 }
 
 // resolve starts the off-delay of the condition's alarm, if there is one.
-func (tr *tracker) resolve(k inspection.AlarmKey) {
+func (tr *tracker) resolve(k alarm.Key) {
 	if i := tr.index(k); i >= 0 {
 		if _, started := tr.resolved[tr.active[i].ID]; !started {
 			tr.resolved[tr.active[i].ID] = 0
@@ -54,9 +54,9 @@ func (tr *tracker) resolve(k inspection.AlarmKey) {
 }
 
 // resolveIf resolves each alarm that matches k apart from the subject, if hasEnded is true for its subject.
-func (tr *tracker) resolveIf(k inspection.AlarmKey, hasEnded func(subject string) bool) {
+func (tr *tracker) resolveIf(k alarm.Key, hasEnded func(subject string) bool) {
 	for _, a := range tr.active {
-		if k.Subject = a.Subject; a.AlarmKey == k && hasEnded(a.Subject) {
+		if k.Subject = a.Subject; a.Key == k && hasEnded(a.Subject) {
 			tr.resolve(k)
 		}
 	}
@@ -64,9 +64,9 @@ func (tr *tracker) resolveIf(k inspection.AlarmKey, hasEnded func(subject string
 
 // advance adds elapsed to the off-delay timers. It clears the alarms whose timer has expired, and those without a rule.
 func (tr *tracker) advance(elapsed, offDelay time.Duration) {
-	tr.active = slices.DeleteFunc(tr.active, func(a inspection.Alarm) bool {
+	tr.active = slices.DeleteFunc(tr.active, func(a alarm.Alarm) bool {
 		since, resolved := tr.resolved[a.ID]
-		if _, watched := tr.rules.find(a.AlarmKey); !watched || resolved && since >= offDelay {
+		if _, watched := tr.rules.Find(a.Key); !watched || resolved && since >= offDelay {
 			tr.clear(a)
 			return true
 		}
@@ -77,7 +77,7 @@ func (tr *tracker) advance(elapsed, offDelay time.Duration) {
 	})
 }
 
-func (tr *tracker) clear(a inspection.Alarm) {
+func (tr *tracker) clear(a alarm.Alarm) {
 	if a.ClearedAt = tr.wallClock(); a.ClearedAt.Before(a.RaisedAt) { // the clock was set back
 		a.ClearedAt = a.RaisedAt
 	}
@@ -86,12 +86,12 @@ func (tr *tracker) clear(a inspection.Alarm) {
 }
 
 // applyEvents returns the alarms that are active after the events.
-func applyEvents(active, events []inspection.Alarm) []inspection.Alarm {
+func applyEvents(active, events []alarm.Alarm) []alarm.Alarm {
 	active = slices.Clone(active)
 	for _, e := range events {
-		sameKey := func(a inspection.Alarm) bool { return a.AlarmKey == e.AlarmKey }
+		sameKey := func(a alarm.Alarm) bool { return a.Key == e.Key }
 		if !e.Active() {
-			active = slices.DeleteFunc(active, func(a inspection.Alarm) bool {
+			active = slices.DeleteFunc(active, func(a alarm.Alarm) bool {
 				return a.ID == e.ID
 			})
 		} else if !slices.ContainsFunc(active, sameKey) {

@@ -1,4 +1,4 @@
-package inspection
+package alarm
 
 import (
 	"slices"
@@ -6,47 +6,47 @@ import (
 	"time"
 )
 
-// AlarmKind names the condition of an alarm. The values are part of the API and the database: never rename one.
-type AlarmKind string
+// Kind names the condition of an alarm. The values are part of the API and the database: never rename one.
+type Kind string
 
-// The kinds, each with what its AlarmKey.Subject names.
+// The kinds, each with what its Key.Subject names.
 const (
-	AlarmConsecutiveDefects AlarmKind = "consecutive_defects" // the defect class
-	AlarmRepeatedLocation   AlarmKind = "repeated_location"   // the defect class
-	AlarmLateAnswers        AlarmKind = "late_answers"        // nothing
-	AlarmNoFrames           AlarmKind = "no_frames"           // nothing
-	AlarmFrozenCamera       AlarmKind = "frozen_camera"       // the camera
-	AlarmDiskSpace          AlarmKind = "disk_space"          // nothing
-	AlarmConsumerFailing    AlarmKind = "consumer_failing"    // the consumer
-	AlarmChallengeOverdue   AlarmKind = "challenge_overdue"   // the recipe
-	AlarmChallengeFailed    AlarmKind = "challenge_failed"    // the recipe
-	AlarmCameraAway         AlarmKind = "camera_away"         // the camera
-	AlarmValueDrift         AlarmKind = "value_drift"         // the value, as RECIPE/CAMERA/VIEW/REGION/NAME
+	ConsecutiveDefects Kind = "consecutive_defects" // the defect class
+	RepeatedLocation   Kind = "repeated_location"   // the defect class
+	LateAnswers        Kind = "late_answers"        // nothing
+	NoFrames           Kind = "no_frames"           // nothing
+	FrozenCamera       Kind = "frozen_camera"       // the camera
+	DiskSpace          Kind = "disk_space"          // nothing
+	ConsumerFailing    Kind = "consumer_failing"    // the consumer
+	ChallengeOverdue   Kind = "challenge_overdue"   // the recipe
+	ChallengeFailed    Kind = "challenge_failed"    // the recipe
+	CameraAway         Kind = "camera_away"         // the camera
+	ValueDrift         Kind = "value_drift"         // the value, as RECIPE/CAMERA/VIEW/REGION/NAME
 )
 
-// AlarmKinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
-func AlarmKinds() []AlarmKind {
-	return []AlarmKind{
-		AlarmConsecutiveDefects, AlarmRepeatedLocation, AlarmLateAnswers, AlarmNoFrames, AlarmFrozenCamera,
-		AlarmDiskSpace, AlarmConsumerFailing, AlarmChallengeOverdue, AlarmChallengeFailed, AlarmCameraAway,
-		AlarmValueDrift,
+// Kinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
+func Kinds() []Kind {
+	return []Kind{
+		ConsecutiveDefects, RepeatedLocation, LateAnswers, NoFrames, FrozenCamera,
+		DiskSpace, ConsumerFailing, ChallengeOverdue, ChallengeFailed, CameraAway,
+		ValueDrift,
 	}
 }
 
 // OfChallenge reports whether a recipe's Challenge turns the kind on, and not an alarm rule.
-func (k AlarmKind) OfChallenge() bool { return k == AlarmChallengeOverdue || k == AlarmChallengeFailed }
+func (k Kind) OfChallenge() bool { return k == ChallengeOverdue || k == ChallengeFailed }
 
 // Bit returns the kind's mask in a PLC's alarm register. A kind that only a newer node knows has the highest bit.
-func (k AlarmKind) Bit() uint16 {
-	if i := slices.Index(AlarmKinds(), k); i >= 0 {
+func (k Kind) Bit() uint16 {
+	if i := slices.Index(Kinds(), k); i >= 0 {
 		return 1 << i
 	}
 	return 1 << 15
 }
 
-// AlarmKey identifies a condition. At most one alarm is active for a key.
-type AlarmKey struct {
-	Kind          AlarmKind
+// Key identifies a condition. At most one alarm is active for a key.
+type Key struct {
+	Kind          Kind
 	Line, Station string // empty for an alarm about a disk or a consumer
 	Node          string // only for an alarm about a disk
 	Subject       string // see the kinds
@@ -54,7 +54,7 @@ type AlarmKey struct {
 
 // Concerns reports whether the alarm affects a station. An empty argument matches all. An alarm without a station
 // affects all.
-func (k AlarmKey) Concerns(line, station string) bool {
+func (k Key) Concerns(line, station string) bool {
 	return k.Station == "" || (line == "" || line == k.Line) && (station == "" || station == k.Station)
 }
 
@@ -62,7 +62,7 @@ func (k AlarmKey) Concerns(line, station string) bool {
 // never changes a verdict.
 type Alarm struct {
 	ID string // a UUID, the same in both events
-	AlarmKey
+	Key
 	Message   string    // the cause when it was raised, then the remedy; it contains no serial
 	RaisedAt  time.Time // wall clock; for display only
 	ClearedAt time.Time // zero while it is active
@@ -74,7 +74,7 @@ type Alarm struct {
 }
 
 // Label names the condition for a person, such as "camera_away L1/aoi top".
-func (k AlarmKey) Label() string {
+func (k Key) Label() string {
 	return strings.Join(strings.Fields(
 		string(k.Kind)+" "+strings.Trim(k.Line+"/"+k.Station, "/")+" "+k.Node+" "+k.Subject), " ")
 }

@@ -1,0 +1,37 @@
+package inspection
+
+import "time"
+
+// MemberStatus is a node of the cluster.
+type MemberStatus struct {
+	Name, Version string
+	GRPC, HTTP    string // advertised host:port
+	Verified      bool   // authenticated as a node; only then do cameras get its address
+	Draining      bool   // accepts no new work
+	Load          Load
+	Heard         time.Time      // when Load was received; zero: never
+	Devices       []DeviceStatus // of a peer, only ID and State are known
+	Ready         []string       // the recipes that it can judge now, such as "board by pcb-pair@2"
+}
+
+// Load is how busy a node's engine is. In a cluster each node gossips its own once a second.
+type Load struct {
+	Waiting  int           // queued samples; a tiled frame is several
+	InFlight int           // frames running or queued, including those from peers
+	Threads  int           // native threads that decode or infer
+	Wait     time.Duration // queue time of a frame that arrives now; zero until a run was measured
+}
+
+// NodeAddresses says where a node of the cluster is reached, each as host:port.
+type NodeAddresses struct {
+	Name   string   `json:"-"`
+	Gossip string   `json:"gossip,omitempty"`
+	GRPC   []string `json:"grpc,omitempty"` // for clients, in order of preference
+	HTTP   []string `json:"http,omitempty"`
+}
+
+// DatabaseContact is the last period in which the shared database answered a node without a break.
+type DatabaseContact struct {
+	Last   time.Time // its last answer, by the monotonic clock
+	Length time.Duration
+}
