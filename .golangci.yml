@@ -146,6 +146,21 @@ linters:
             - "!**/*test/*.go"
           deny:
             - pkg: github.com/assay-vision/assay/internal/interlock/interlocktest
+        # Teaching builds on the quality tools, and those build on the plant's configuration.
+        plant:
+          files:
+            - "${base-path}/internal/plant/**"
+            - "!$test"
+          deny:
+            - pkg: github.com/assay-vision/assay/internal/quality
+            - pkg: github.com/assay-vision/assay/internal/teach
+        # See the rule above.
+        quality:
+          files:
+            - "${base-path}/internal/quality/**"
+            - "!$test"
+          deny:
+            - pkg: github.com/assay-vision/assay/internal/teach
         # OpenCV has one home.
         opencv:
           files:
@@ -180,6 +195,8 @@ linters:
             - "$all"
             - "!${base-path}/internal/**/store*.go"
             - "!${base-path}/internal/store/**"
+            - "!${base-path}/internal/postgres/**"
+            - "!${base-path}/internal/datadir/**"
             - "!${base-path}/internal/sim/pgserver/**"
             - "!$test"
             - "!**/*test/*.go"

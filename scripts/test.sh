@@ -32,7 +32,7 @@ concurrent=(
 )
 # Packages in which most tests only compute. The race detector runs those of their quick tests that start goroutines.
 partly_concurrent=(
-  ./internal/store/... ./inference ./internal/line/plc ./internal/line/hermes ./internal/access/...
+  ./internal/store/... ./internal/postgres ./inference ./internal/line/plc ./internal/line/hermes ./internal/access/...
   ./internal/plant/catalog ./internal/plant/settings ./internal/report/alarm/monitor ./internal/server/*/
 )
 # SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/enroll"
 	"github.com/assay-vision/assay/internal/enroll/token"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 const (

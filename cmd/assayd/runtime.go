@@ -22,8 +22,8 @@ import (
 	"github.com/assay-vision/assay/inference/ort/cudalibs"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/node/cudainstall"
-	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 const nvidiaLicence = "NVIDIA's libraries are proprietary. By using them you accept NVIDIA's licences for CUDA\n" +

@@ -14,7 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
-	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -23,9 +23,9 @@ const maxSecretFile = 4 << 20
 
 // consumerSettings is a Webhook, MQTT, CFX or Files.
 type consumerSettings interface {
-	subscription() (delivery.Subscription, error)
+	subscription() (destination.Subscription, error)
 	// destination returns faults of the settings. Those of the files are left in files.
-	destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error)
+	destination(s destination.Subscription, files *secretFiles) (destination.Destination, error)
 }
 
 func (c Delivery) consumers() (all []consumerSettings) {
@@ -45,7 +45,7 @@ func (c Delivery) consumers() (all []consumerSettings) {
 }
 
 // Subscriptions returns those of all consumers.
-func (c Delivery) Subscriptions() (all []delivery.Subscription) {
+func (c Delivery) Subscriptions() (all []destination.Subscription) {
 	for _, settings := range c.consumers() {
 		s, _ := settings.subscription() // Validate reports that
 		all = append(all, s)
@@ -54,7 +54,7 @@ func (c Delivery) Subscriptions() (all []delivery.Subscription) {
 }
 
 func (c Delivery) validate(p *problems) {
-	var all []delivery.Destination
+	var all []destination.Destination
 	for _, settings := range c.consumers() {
 		s, err := settings.subscription()
 		d, fault := settings.destination(s, &secretFiles{unread: true})
@@ -63,7 +63,7 @@ func (c Delivery) validate(p *problems) {
 		}
 		p.require(err == nil, "delivery", "has a fault in %q: %v", s.Name, err)
 	}
-	err := delivery.Validate(all)
+	err := destination.Validate(all)
 	p.require(err == nil, "delivery", "has a fault: %v", err)
 	p.require(c.PageURL == "" || isPageURL(c.PageURL), "delivery.page_url",
 		"is not an http:// or https:// address of at most %d bytes, without user, ? and #: write it like %s",
@@ -77,29 +77,29 @@ func isPageURL(text string) bool {
 }
 
 // Destinations reads the files that valid settings name. A consumer whose files this node lacks or cannot use is a
-// delivery.Unavailable. Each Version covers the settings and the content of their files.
-func (c Delivery) Destinations() (all []delivery.Destination) {
+// destination.Unavailable. Each Version covers the settings and the content of their files.
+func (c Delivery) Destinations() (all []destination.Destination) {
 	for _, settings := range c.consumers() {
 		s, _ := settings.subscription() // Validate reports that
 		files := &secretFiles{content: map[string][]byte{}}
 		d, err := settings.destination(s, files)
 		if err = cmp.Or(files.err, err); err == nil {
-			err = delivery.Validate([]delivery.Destination{d})
+			err = destination.Validate([]destination.Destination{d})
 		}
 		s.Version = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%#v %q %v", settings, files.content, err)))
 		if err == nil {
 			d, err = settings.destination(s, files) // with its Version, and from the content that was read
 		}
 		if err != nil {
-			d = delivery.Unavailable{Subscription: s, Reason: fmt.Errorf("this node does not serve it: %w", err)}
+			d = destination.Unavailable{Subscription: s, Reason: fmt.Errorf("this node does not serve it: %w", err)}
 		}
 		all = append(all, d)
 	}
 	return all
 }
 
-func (c Consumer) subscription() (delivery.Subscription, error) {
-	s := delivery.Subscription{
+func (c Consumer) subscription() (destination.Subscription, error) {
+	s := destination.Subscription{
 		Name:   c.Name,
 		Alarms: c.Alarms,
 		Filter: trace.RunQuery{
@@ -121,7 +121,7 @@ func (c Consumer) subscription() (delivery.Subscription, error) {
 	return s, nil
 }
 
-func (c Webhook) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
+func (c Webhook) destination(s destination.Subscription, files *secretFiles) (destination.Destination, error) {
 	switch {
 	case c.SecretFile == "":
 		return nil, errors.New("it has no secret_file: name one, so that the receiver can verify the sender")
@@ -131,7 +131,7 @@ func (c Webhook) destination(s delivery.Subscription, files *secretFiles) (deliv
 		return nil, errors.New("its url has a query, which may hold a token, and the database keeps all settings: " +
 			"write the URL into a file, and name that in url_file")
 	}
-	return delivery.Webhook{
+	return destination.Webhook{
 		Subscription: s,
 		URL:          cmp.Or(c.URL, files.line("url_file", c.URLFile, "https://unread")),
 		Secrets:      files.secrets(c.SecretFile),
@@ -139,8 +139,8 @@ func (c Webhook) destination(s delivery.Subscription, files *secretFiles) (deliv
 	}, nil
 }
 
-func (c MQTT) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
-	return delivery.MQTT{
+func (c MQTT) destination(s destination.Subscription, files *secretFiles) (destination.Destination, error) {
+	return destination.MQTT{
 		Subscription: s,
 		Broker:       c.broker(files),
 		Topic:        c.Topic,
@@ -149,8 +149,8 @@ func (c MQTT) destination(s delivery.Subscription, files *secretFiles) (delivery
 	}, nil
 }
 
-func (c CFX) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
-	return delivery.CFX{
+func (c CFX) destination(s destination.Subscription, files *secretFiles) (destination.Destination, error) {
+	return destination.CFX{
 		Subscription: s,
 		Broker:       c.broker(files),
 		Address:      c.Address,
@@ -159,12 +159,12 @@ func (c CFX) destination(s delivery.Subscription, files *secretFiles) (delivery.
 	}, nil
 }
 
-func (c Files) destination(s delivery.Subscription, _ *secretFiles) (delivery.Destination, error) {
+func (c Files) destination(s destination.Subscription, _ *secretFiles) (destination.Destination, error) {
 	quiet, err := time.ParseDuration(cmp.Or(c.Quiet, "0"))
 	if err != nil {
 		return nil, fmt.Errorf("quiet %q is not a duration: write it with its unit, such as 10m", c.Quiet)
 	}
-	return delivery.Files{
+	return destination.Files{
 		Subscription: s,
 		Folder:       c.Folder,
 		Format:       c.Format,
@@ -173,8 +173,8 @@ func (c Files) destination(s delivery.Subscription, _ *secretFiles) (delivery.De
 	}, nil
 }
 
-func (c Broker) broker(files *secretFiles) delivery.Broker {
-	return delivery.Broker{
+func (c Broker) broker(files *secretFiles) destination.Broker {
+	return destination.Broker{
 		URL:                    c.URL,
 		User:                   c.User,
 		Password:               files.line("password_file", c.PasswordFile, "unread"),

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
 
 func TestWebhookCAFile(t *testing.T) {
@@ -37,9 +37,9 @@ func TestWebhookCAFile(t *testing.T) {
 			CAFile:     filepath.Join(dir, name),
 		}}}
 		switch d := settings.Destinations()[0].(type) {
-		case delivery.Webhook:
+		case destination.Webhook:
 			_, err = cert.Verify(x509.VerifyOptions{Roots: d.RootCAs})
-		case delivery.Unavailable:
+		case destination.Unavailable:
 			err = d.Reason
 		}
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -100,24 +100,24 @@ func TestVersionOfAConsumerFollowsItsSettingsAndFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	read := func() delivery.Destination { return Delivery{Webhooks: List[Webhook]{hook}}.Destinations()[0] }
+	read := func() destination.Destination { return Delivery{Webhooks: List[Webhook]{hook}}.Destinations()[0] }
 	put(hook.URLFile, "https://mes/?token=hush\r\n")
-	lacking := read().(delivery.Unavailable)
+	lacking := read().(destination.Unavailable)
 	put(hook.SecretFile, strings.Repeat("c2Vj", 11))
-	first := read().(delivery.Webhook)
-	if again := read().(delivery.Webhook); again.Version != first.Version || again.URL != "https://mes/?token=hush" {
+	first := read().(destination.Webhook)
+	if again := read().(destination.Webhook); again.Version != first.Version || again.URL != "https://mes/?token=hush" {
 		t.Errorf("got %+v, want the same version, and the URL of the file", again)
 	}
 	put(hook.SecretFile, strings.Repeat("b3Ro", 11))
-	rotated := read().(delivery.Webhook)
+	rotated := read().(destination.Webhook)
 	hook.Line = "L1"
-	filtered := read().(delivery.Webhook)
+	filtered := read().(destination.Webhook)
 	seen := map[string]bool{lacking.Version: true, first.Version: true, rotated.Version: true, filtered.Version: true}
 	if len(seen) != 4 {
 		t.Errorf("got the versions %v, want 4", seen)
 	}
 	hook.SecretFile = dir
-	if got := read().(delivery.Unavailable).Reason.Error(); !strings.Contains(got, "regular file") {
+	if got := read().(destination.Unavailable).Reason.Error(); !strings.Contains(got, "regular file") {
 		t.Errorf("got %q for a folder, want a refusal", got)
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/bucket"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/report/alarm"
-	"github.com/assay-vision/assay/internal/store/bucket"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // Always reports whether loopback callers must authenticate too.

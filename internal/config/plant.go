@@ -147,7 +147,7 @@ type Consumer struct {
 	Verdicts []string `koanf:"verdicts" json:"verdicts,omitempty"`
 }
 
-// Webhook is a delivery.Webhook.
+// Webhook is a destination.Webhook.
 type Webhook struct {
 	Consumer `koanf:",squash"`
 	// The receiver's URL, without a query. Required without `url_file`.
@@ -160,7 +160,7 @@ type Webhook struct {
 	CAFile string `koanf:"ca_file" json:"ca_file,omitempty"`
 }
 
-// Broker is a delivery.Broker.
+// Broker is a destination.Broker.
 type Broker struct {
 	// The broker's URL. Required.
 	URL string `koanf:"url" json:"url"`
@@ -174,7 +174,7 @@ type Broker struct {
 	AllowPlaintextPassword bool `koanf:"allow_plaintext_password" json:"allow_plaintext_password,omitempty"`
 }
 
-// MQTT is a delivery.MQTT.
+// MQTT is a destination.MQTT.
 type MQTT struct {
 	Consumer `koanf:",squash"`
 	Broker   `koanf:",squash"`
@@ -187,7 +187,7 @@ type MQTT struct {
 	StatusTopic string `koanf:"status_topic" json:"status_topic,omitempty"`
 }
 
-// CFX is a delivery.CFX.
+// CFX is a destination.CFX.
 type CFX struct {
 	Consumer `koanf:",squash"`
 	Broker   `koanf:",squash"`
@@ -199,7 +199,7 @@ type CFX struct {
 	Handle string `koanf:"handle" json:"handle,omitempty"`
 }
 
-// Files is a delivery.Files.
+// Files is a destination.Files.
 type Files struct {
 	Consumer `koanf:",squash"`
 	// The folder, which must exist. Required.

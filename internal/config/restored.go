@@ -15,7 +15,7 @@ import (
 	"github.com/knadh/koanf/providers/file"
 	"github.com/knadh/koanf/v2"
 
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // RestoredFile in the data directory has the settings of the node that a backup was made of. Load reads it beneath

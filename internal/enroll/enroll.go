@@ -17,7 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // The files beside config.ClusterFile.

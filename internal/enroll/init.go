@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/enroll/token"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // Init makes the node the first of a cluster on an empty database, and imports its record. It keeps its CA, so its

@@ -22,9 +22,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/enroll/token"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/server/api"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // OtherNodes implements server.Cluster.

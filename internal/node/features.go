@@ -8,21 +8,21 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/node/backup"
-	"github.com/assay-vision/assay/internal/plant/archive"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
+	"github.com/assay-vision/assay/internal/quality/archive"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/release"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/quality/thresholds"
-	"github.com/assay-vision/assay/internal/quality/trial"
 	"github.com/assay-vision/assay/internal/report/production"
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/internal/teach/trial"
 )
 
 // openFeatures lists the features. The server mounts them, Run runs them, and Status shows their warnings.
@@ -88,7 +88,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.alarms.Feature(n.store, alarmRules{n}, n.cameras),
 		n.outbox.Feature(),
 		containment.New(n.store, replays, n.log).Feature(),
-		n.calibrations.Feature(n.store, images),
+		n.calibrations.Feature(n.store, testset.ReaderOf(images)),
 		study.Feature(n.store, sets, images),
 		spc.Feature(n.store, n.catalog),
 		n.plcPorts.Feature(),

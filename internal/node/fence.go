@@ -8,8 +8,8 @@ import (
 
 	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // startTimelineGossip exchanges the database's highest timeline with the members until ctx ends. The first exchange

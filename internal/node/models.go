@@ -8,9 +8,9 @@ import (
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/bucket"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
-	"github.com/assay-vision/assay/internal/store/bucket"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/quality/thresholds"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 

@@ -14,23 +14,23 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/backup"
-	"github.com/assay-vision/assay/internal/plant/archive"
 	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/plcports"
 	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/quality/archive"
 	"github.com/assay-vision/assay/internal/quality/containment"
 	"github.com/assay-vision/assay/internal/quality/replay"
 	"github.com/assay-vision/assay/internal/quality/study"
 	"github.com/assay-vision/assay/internal/quality/testset"
-	"github.com/assay-vision/assay/internal/quality/thresholds"
-	"github.com/assay-vision/assay/internal/quality/trial"
 	"github.com/assay-vision/assay/internal/report/production"
 	"github.com/assay-vision/assay/internal/report/spc"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/teach/thresholds"
+	"github.com/assay-vision/assay/internal/teach/trial"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -57,7 +57,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		alarmFeature(t, st),
 		deliveryFeature(t, st),
 		containment.New(st, replays, log).Feature(),
-		calibration.NewRevisions(plant).Feature(st, fakeImages{}),
+		calibration.NewRevisions(plant).Feature(st, testset.ReaderOf(fakeImages{})),
 		study.Feature(st, sets, fakeImages{}),
 		spc.Feature(st, noRecipes{}),
 		plcports.New(plcports.Deps{Plant: plant, Nodes: func() []string { return nil }}).Feature(),

@@ -22,6 +22,7 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/storetest"
@@ -105,9 +106,9 @@ func (*fakeParts) FreeParts(context.Context, trace.RestoreWaiver) error {
 
 // deliveryFeature has one webhook, called mes. It does not run.
 func deliveryFeature(t *testing.T, st *store.Store) api.Feature {
-	mes := delivery.Webhook{Subscription: delivery.Subscription{Name: "mes"}, URL: "http://mes/"}
+	mes := destination.Webhook{Subscription: destination.Subscription{Name: "mes"}, URL: "http://mes/"}
 	mes.Secrets = [][]byte{make([]byte, 32)}
-	outbox, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{mes},
+	outbox, err := delivery.New(t.Context(), delivery.Node{}, []destination.Destination{mes},
 		delivery.SQLStore{Store: st}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	noError(t, err)
 	return outbox.Feature()

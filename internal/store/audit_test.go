@@ -23,10 +23,10 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/audit"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 

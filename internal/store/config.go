@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // Config says where and how results are stored. All fields except Dir have production defaults.

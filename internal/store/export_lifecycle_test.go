@@ -8,7 +8,7 @@ import (
 	"path"
 	"testing/fstest"
 
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // StallWritesForTest holds up all writes until resume. waits reports whether one is waiting.

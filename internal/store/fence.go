@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/datadir"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 func openFence(dir string, log *slog.Logger) (*postgres.Fence, error) {

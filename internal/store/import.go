@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/datadir"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 const (

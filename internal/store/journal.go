@@ -16,8 +16,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store/images"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // The defaults of JournalConfig.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store/images"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 const (

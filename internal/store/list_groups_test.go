@@ -8,8 +8,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 func partQuery(q inspection.Query) trace.RunQuery {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // On PostgreSQL a round trip costs more than a statement. So writes are queued until somebody needs an answer, and

@@ -7,7 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // groupReads are the two reads that every new frame needs, made for a whole group at once: all nodes wait meanwhile,

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/assay-vision/assay/internal/store/datadir"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // SharedState is what ProbeShared finds.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // farFrom returns a way to a database that is never near.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/interlock"
-	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // restoreWarningFor is how long the status names a restore. A warning without end would urge admins to free all parts.

@@ -14,11 +14,11 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/datadir"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/interlock/interlocktest"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )

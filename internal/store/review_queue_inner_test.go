@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // reviewFixture records frames a minute apart. Each step is a serial, a verdict and dispositions, of which a withdrawal

@@ -9,7 +9,7 @@ import (
 	"modernc.org/sqlite"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // damagedRemedy ends the error of a database that cannot be read or written.

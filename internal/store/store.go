@@ -16,7 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // Store keeps results in the node's own SQLite file, or in a PostgreSQL database that other Stores write to as well.

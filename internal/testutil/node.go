@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/synthetic"
 	"github.com/assay-vision/assay/internal/testutil/programtest"
 	"github.com/assay-vision/assay/models/modeltest"

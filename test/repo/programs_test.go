@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 
 // Simulators and test helpers launch servers and fake machines. None of that may reach a plant in a package.
@@ -34,6 +36,21 @@ func TestIntegrationPackagedProgramsImportNoSimulators(t *testing.T) {
 					t.Errorf("%s imports %s: move the code that needs it to cmd/assay-lab", program, imported)
 				}
 			}
+		}
+	}
+}
+
+// The linter sees only direct imports, and the settings once reached the store through the packages that they validate.
+func TestIntegrationSettingsDependOnNeitherStoreNorAPI(t *testing.T) {
+	testenv.DisableCache(t)
+	const internal = "github.com/assay-vision/assay/internal/"
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", internal+"config").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for pkg := range strings.FieldsSeq(string(out)) {
+		if strings.HasPrefix(pkg, internal+"store") || strings.HasPrefix(pkg, internal+"server") {
+			t.Errorf("internal/config depends on %s", pkg)
 		}
 	}
 }

@@ -4,7 +4,7 @@ import { moveThreshold, simulate } from '../src/console/thresholds/outcome.ts'
 import type { ScoredPart, Thresholds } from '../src/wire.gen.ts'
 
 const { parts: domainParts, outcomes } = JSON.parse(
-  readFileSync('../internal/quality/thresholds/testdata/outcomes.json', 'utf8'),
+  readFileSync('../internal/teach/thresholds/testdata/outcomes.json', 'utf8'),
 ) as { parts: ScoredPart[]; outcomes: Thresholds[] }
 
 // The file has the names that Go uses. The node sends these.

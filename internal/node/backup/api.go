@@ -15,9 +15,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/httpjson"
-	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
 // inventoryEvery is how soon a backup from the command line has a file that a new recipe or consumer names.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection/atomicfile"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 	"github.com/assay-vision/assay/internal/teach"
 )
 

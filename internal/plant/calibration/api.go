@@ -11,15 +11,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/plant/calibration/dotgrid"
-	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// ImageReader returns the image of a result, on whichever node that image is.
+type ImageReader func(context.Context, inspection.ResultID) (inspection.Image, error)
+
 // Feature serves the calibration of cameras.
-func (r *Revisions) Feature(st *store.Store, images testset.Images) api.Feature {
+func (r *Revisions) Feature(st *store.Store, images ImageReader) api.Feature {
 	return api.Feature{Mount: func(host *api.Host) {
 		h := handlers{Host: host, Revisions: r, store: st, images: images, fitting: semaphore.NewWeighted(1)}
 		assayv1.RegisterCameraCalibrationServiceServer(host.GRPC, h)
@@ -31,7 +33,7 @@ type handlers struct {
 	*api.Host
 	*Revisions
 	store   *store.Store
-	images  testset.Images
+	images  ImageReader
 	fitting *semaphore.Weighted // a fit takes a core, and 10 bytes a pixel
 }
 
@@ -68,7 +70,7 @@ func (s handlers) fit(ctx context.Context, id inspection.ResultID, pitchMM float
 		return nil, err
 	}
 	defer s.fitting.Release(1)
-	encoded, err := testset.ReadImage(ctx, s.images, id)
+	encoded, err := s.images(ctx, id)
 	if err != nil {
 		return nil, fmt.Errorf("image of result %s: %w", id, err)
 	}

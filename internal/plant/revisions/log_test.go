@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/plant/revisions"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 

@@ -42,6 +42,13 @@ func ReadImage(ctx context.Context, images Images, id inspection.ResultID) (insp
 	}
 }
 
+// ReaderOf returns ReadImage for these images, for a package that must not import this one.
+func ReaderOf(images Images) func(context.Context, inspection.ResultID) (inspection.Image, error) {
+	return func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
+		return ReadImage(ctx, images, id)
+	}
+}
+
 // readOnce is ReadImage without the wait. The state is ImagePending only for an image that is being written.
 func readOnce(
 	ctx context.Context,

@@ -8,9 +8,6 @@ import (
 	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
-// alarmsSuffix names a destination's second cursor. Alarms must not wait behind a backlog of parts or an open lot.
-const alarmsSuffix = "/alarms"
-
 // alarmFeed sends alarm events one after another. It has no dead letters: "raised" must not arrive after "cleared".
 type alarmFeed struct {
 	*consumer

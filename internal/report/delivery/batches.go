@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
-
-// maxBatchAge is the longest time until a file is written for a lot that never pauses.
-const maxBatchAge = 12 * time.Hour
 
 var errEmptyBatch = errors.New("all parts of the batch have changed again")
 
@@ -79,10 +77,10 @@ func (f *batchFeed) step(ctx context.Context, wait time.Duration) error {
 func (f *batchFeed) add(p trace.Run) {
 	hour := p.First.UTC().Truncate(time.Hour)
 	stem := hour.Format("2006-01-02T15Z")
-	byLot := f.files.Per == perLot && p.Lot != ""
+	byLot := f.files.Per == destination.PerLot && p.Lot != ""
 	if byLot {
 		stem = fileStem(p.Lot)
-	} else if f.files.Per == perLot {
+	} else if f.files.Per == destination.PerLot {
 		stem = "no-lot@" + stem // no lot's stem has an @
 	}
 	if p.Event <= f.written[stem] {
@@ -95,7 +93,7 @@ func (f *batchFeed) add(p trace.Run) {
 		f.open[stem] = b
 	}
 	if byLot {
-		b.due = now.Add(min(f.files.Quiet, maxBatchAge-now.Sub(b.opened)))
+		b.due = now.Add(min(f.files.Quiet, destination.MaxBatchAge-now.Sub(b.opened)))
 	}
 	b.events = append(b.events, p.Event)
 }

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/delivery/cfx"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
 
 // handleReserved are the separator and the wildcards of an AMQP routing key.
@@ -26,37 +26,21 @@ const handleReserved = ".*#"
 // amqpDefaultPriority is the message priority that AMQP 1.0 assumes if none is set.
 const amqpDefaultPriority = 4
 
-// CFX is an AMQP 1.0 broker that receives IPC-CFX messages, one after another.
-type CFX struct {
-	Subscription
-	Broker             // amqp:// or amqps://
-	Address     string // AMQP target, such as /exchanges/cfx or /queues/cfx in RabbitMQ 4
-	VirtualHost string // of RabbitMQ; empty means its default
-	Handle      string // the messages' Source; empty means Assay.{line}.{station}
-}
-
-func (c CFX) open(node Node, st Store) (receiver, error) {
-	c.Handle = cmp.Or(c.Handle, "Assay.{line}.{station}")
-	at, err := c.endpoint("amqp", "5672", "5671")
-	if err == nil && c.Address == "" {
-		err = errors.New("it has no address: name the exchange or queue, such as /exchanges/cfx or /queues/cfx")
-	}
-	if err := cmp.Or(err, stationFields("", "").check("handle", c.Handle)); err != nil {
-		return receiver{}, fmt.Errorf("%w: CFX broker %s: %w", inspection.ErrInvalid, c.Name, err)
-	}
+func openCFX(c destination.CFX, node Node, st Store) receiver {
+	at, _ := c.Endpoint() // it was validated
 	s := &cfxSink{CFX: c, server: at, store: st, check: node.Interlock}
 	return receiver{
 		Subscription: c.Subscription,
 		kind:         "CFX broker",
-		address:      at.url.String(),
+		address:      at.URL.String(),
 		sink:         s,
 		sender:       s,
-	}, nil
+	}
 }
 
 type cfxSink struct {
-	CFX
-	server endpoint
+	destination.CFX
+	server destination.Endpoint
 	store  Store
 	check  interlock.CheckFunc
 
@@ -162,7 +146,7 @@ func (s *cfxSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
 }
 
 func (s *cfxSink) source(line, station string) string {
-	return stationFields(line, station).expand(s.Handle, handleReserved)
+	return destination.StationFields(line, station).Expand(s.Handle, handleReserved)
 }
 
 // transfer returns nil when the broker has put the message into a queue.
@@ -213,10 +197,10 @@ func (s *cfxSink) sendWithReceipt(ctx context.Context, m *amqp.Message) (outcome
 }
 
 func (s *cfxSink) connect(ctx context.Context) (err error) {
-	if s.socket, err = s.server.dial(ctx); err != nil {
+	if s.socket, err = dial(ctx, s.server); err != nil {
 		return err
 	}
-	options := &amqp.ConnOptions{HostName: s.server.url.Hostname(), SASLType: amqp.SASLTypeAnonymous()}
+	options := &amqp.ConnOptions{HostName: s.server.URL.Hostname(), SASLType: amqp.SASLTypeAnonymous()}
 	if s.User != "" {
 		options.SASLType = amqp.SASLTypePlain(s.User, s.Password)
 	}

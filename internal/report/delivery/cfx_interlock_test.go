@@ -8,6 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -33,7 +34,7 @@ func TestDelayedCFXMessageWithholdsPassedAtAStoppedStation(t *testing.T) {
 			change.Reason = "test"
 			_, err = s.AddRevisions(t.Context(), change)
 			must(t, err)
-			broker := delivery.CFX{Subscription: subscription(), Address: "/queues/mes"}
+			broker := destination.CFX{Subscription: subscription(), Address: "/queues/mes"}
 			broker.URL = "amqp://127.0.0.1:1"
 			_, stop := run(t, s, broker)
 			stop()

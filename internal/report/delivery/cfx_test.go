@@ -18,9 +18,10 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -35,7 +36,7 @@ const rabbitDefinitions = `{
 }`
 
 // startRabbitMQ returns a destination with TLS, and the reader of its queue.
-func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
+func startRabbitMQ(t *testing.T) (destination.CFX, *amqp.Receiver) {
 	addr := testutil.PrivateAddr(t)
 	host, _, err := net.SplitHostPort(addr)
 	must(t, err)
@@ -44,11 +45,11 @@ func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
 		"ssl_options.certfile = "+cert, "ssl_options.keyfile = "+cert, "max_message_size = 8192")
 	must(t, err)
 	t.Cleanup(broker.Stop)
-	d := delivery.CFX{
-		Subscription: delivery.Subscription{Name: "mes", Alarms: true, Pause: 20 * time.Millisecond},
+	d := destination.CFX{
+		Subscription: destination.Subscription{Name: "mes", Alarms: true, Pause: 20 * time.Millisecond},
 		Address:      "/exchanges/cfx",
 		VirtualHost:  "plant",
-		Broker:       delivery.Broker{URL: "amqps://" + addr, User: "assay", Password: "right", RootCAs: ca},
+		Broker:       destination.Broker{URL: "amqps://" + addr, User: "assay", Password: "right", RootCAs: ca},
 	}
 	conn, err := broker.Dial(t.Context(), d.URL, &amqp.ConnOptions{
 		HostName:  "vhost:plant",
@@ -122,11 +123,11 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	stop()
 	r, err := s.Lookup(t.Context(), commit(t, s, withDefects("SN-1", 1)))
 	must(t, err)
-	for want, change := range map[string]func(*delivery.CFX){
-		"reached no queue": func(d *delivery.CFX) { d.Address = "/exchanges/amq.fanout" },
-		"is full":          func(d *delivery.CFX) { d.Address = "/queues/full" },
-		"that it exists":   func(d *delivery.CFX) { d.Address = "/queues/typo" },
-		"password_file":    func(d *delivery.CFX) { d.Password = "wrong" },
+	for want, change := range map[string]func(*destination.CFX){
+		"reached no queue": func(d *destination.CFX) { d.Address = "/exchanges/amq.fanout" },
+		"is full":          func(d *destination.CFX) { d.Address = "/queues/full" },
+		"that it exists":   func(d *destination.CFX) { d.Address = "/queues/typo" },
+		"password_file":    func(d *destination.CFX) { d.Password = "wrong" },
 	} {
 		wrong := d
 		change(&wrong)

@@ -10,19 +10,20 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
 // webhookTo returns a destination with a receiver of its own.
-func webhookTo(t *testing.T, name string) (delivery.Webhook, *mes) {
+func webhookTo(t *testing.T, name string) (destination.Webhook, *mes) {
 	m := newMES(t)
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
 	sub := subscription()
 	sub.Name = name
 	sub.Version = srv.URL
-	return delivery.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets}, m
+	return destination.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets}, m
 }
 
 func waitForFailing(t *testing.T, o *delivery.Outbox, want int) {
@@ -36,7 +37,7 @@ func TestConsumersChangeWhileTheOutboxRuns(t *testing.T) {
 	moved, atMoved := webhookTo(t, "mes")
 	added, atAdded := webhookTo(t, "erp")
 	o, _ := run(t, s, first)
-	configure := func(all ...delivery.Destination) { must(t, o.Configure(t.Context(), all)) }
+	configure := func(all ...destination.Destination) { must(t, o.Configure(t.Context(), all)) }
 	record(t, s, "1", inspection.Pass)
 	waitForAcks(t, o)
 
@@ -49,7 +50,7 @@ func TestConsumersChangeWhileTheOutboxRuns(t *testing.T) {
 	atAdded.waitForExactly("3 PASS")
 	waitForAcks(t, o)
 
-	if err := o.Configure(t.Context(), []delivery.Destination{moved, moved}); !errors.Is(err, inspection.ErrInvalid) {
+	if err := o.Configure(t.Context(), []destination.Destination{moved, moved}); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 	configure(moved)
@@ -63,14 +64,14 @@ func TestEventsWaitForAnUnavailableConsumer(t *testing.T) {
 	s := open(t, t.TempDir())
 	sub := subscription()
 	sub.Alarms = true
-	o, _ := run(t, s, delivery.Unavailable{Subscription: sub, Reason: errors.New("no secret")})
+	o, _ := run(t, s, destination.Unavailable{Subscription: sub, Reason: errors.New("no secret")})
 	record(t, s, "1", inspection.Fail)
 	waitForFailing(t, o, 2)
 	waitForWarning(t, o, "no secret")
 
 	hook, m := webhookTo(t, sub.Name)
 	hook.Alarms = true
-	must(t, o.Configure(t.Context(), []delivery.Destination{hook}))
+	must(t, o.Configure(t.Context(), []destination.Destination{hook}))
 	m.waitForExactly("1 FAIL")
 	waitForFailing(t, o, 0)
 }
@@ -78,8 +79,8 @@ func TestEventsWaitForAnUnavailableConsumer(t *testing.T) {
 func TestIntegrationNodeWithoutSecretOrFolderTakesNoLease(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openShared(t, db, "a")
-	lacking, _ := runAs(t, "a", a, delivery.Unavailable{Subscription: subscription(), Reason: errors.New("no secret")})
-	missing := delivery.Files{Subscription: subscription(), Folder: filepath.Join(t.TempDir(), "missing")}
+	lacking, _ := runAs(t, "a", a, destination.Unavailable{Subscription: subscription(), Reason: errors.New("no secret")})
+	missing := destination.Files{Subscription: subscription(), Folder: filepath.Join(t.TempDir(), "missing")}
 	unmounted, _ := runAs(t, "b", openShared(t, db, "b"), missing)
 	record(t, a, "1", inspection.Fail)
 	waitForFailing(t, lacking, 1)

@@ -66,7 +66,7 @@ func (c *consumer) retryDeadLetters(ctx context.Context) {
 			c.log.Error("set-aside parts cannot be read for a consumer; retrying", "error", err)
 		}
 		if after = next; !progress {
-			syncutil.Sleep(ctx, retryInterval*c.retryPause())
+			syncutil.Sleep(ctx, retryInterval*c.RetryPause())
 		}
 	}
 }

@@ -1,59 +1,21 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
 
-const (
-	requestTimeout    = 10 * time.Second
-	defaultRetryPause = time.Second
-	maxBackoffFactor  = 300 // longest pause, in units of Subscription.Pause
-)
+const requestTimeout = 10 * time.Second
 
-// Destination is a Webhook, MQTT, CFX, Files or Unavailable.
-type Destination interface {
-	// open validates the settings. It does no I/O: a receiver that is down must not keep a node from starting.
-	open(Node, Store) (receiver, error)
-}
-
-// Subscription is what all destinations have in common.
-type Subscription struct {
-	Name   string         // identifies the saved cursor; unique among all destinations
-	Filter trace.RunQuery // only Line and Station apply to alarms
-	Alarms bool           // also send alarms, with a cursor of their own
-	Pause  time.Duration  // before the second try, and the unit of all later pauses; 0 means 1 s
-	// Version must change whenever anything else of the destination does. See Outbox.Configure.
-	Version string
-}
-
-// CursorNames returns the name of the cursor of the parts, and that of the alarms if there is one.
-func (s Subscription) CursorNames() []string {
-	if s.Alarms {
-		return []string{s.Name, s.Name + alarmsSuffix}
-	}
-	return []string{s.Name}
-}
-
-func (s Subscription) retryPause() time.Duration {
-	return cmp.Or(s.Pause, defaultRetryPause)
-}
-
-// backoff returns the pause after the given number of failures: capped exponential backoff with jitter.
-func (s Subscription) backoff(failures int) time.Duration {
-	d := s.retryPause() * time.Duration(min(1<<min(failures-1, 16), maxBackoffFactor))
-	return d/2 + rand.N(d/2+1)
-}
-
-func (s Subscription) pageQuery() trace.RunQuery {
+func (s receiver) pageQuery() trace.RunQuery {
 	q := s.Filter
 	q.Limit = pageSize
 	return q
@@ -72,9 +34,34 @@ func partJSON(ctx context.Context, details partdetails.Reader, p trace.Run) ([]b
 	return body, nil
 }
 
+// openAll validates the destinations, and returns their receivers. It contacts none of them.
+func openAll(destinations []destination.Destination, node Node, st Store) (all []receiver, _ error) {
+	if err := destination.Validate(destinations); err != nil {
+		return nil, err
+	}
+	for _, d := range destinations {
+		switch d := d.(type) {
+		case destination.Webhook:
+			all = append(all, openWebhook(d, node, st))
+		case destination.MQTT:
+			all = append(all, openMQTT(d.WithDefaults(), node, st))
+		case destination.CFX:
+			all = append(all, openCFX(d.WithDefaults(), node, st))
+		case destination.Files:
+			all = append(all, openFiles(d.WithDefaults(), node, st))
+		case destination.Unavailable:
+			obstacle := func(context.Context) error { return d.Reason }
+			all = append(all, receiver{Subscription: d.Subscription, kind: "consumer", obstacle: obstacle})
+		default:
+			return nil, fmt.Errorf("%w: there is no sender for a %T", inspection.ErrInvalid, d)
+		}
+	}
+	return all, nil
+}
+
 // receiver is an opened Destination.
 type receiver struct {
-	Subscription
+	destination.Subscription
 	kind    string     // for messages, such as "webhook"
 	address string     // for the status: it contains no secret
 	sink    sink       // nil: the destination is Unavailable

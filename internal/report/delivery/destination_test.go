@@ -22,21 +22,22 @@ import (
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
 )
 
-func subscription() delivery.Subscription {
-	return delivery.Subscription{Name: "mes", Pause: time.Millisecond}
+func subscription() destination.Subscription {
+	return destination.Subscription{Name: "mes", Pause: time.Millisecond}
 }
 
 // run delivers to a destination until stop is called.
-func run(t *testing.T, s delivery.Store, d delivery.Destination) (o *delivery.Outbox, stop func()) {
+func run(t *testing.T, s delivery.Store, d destination.Destination) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	return runAs(t, "a", s, d)
 }
 
-func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) (o *delivery.Outbox, stop func()) {
+func runAs(t *testing.T, name string, s delivery.Store, d destination.Destination) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	node := delivery.Node{
 		Name:      name,
@@ -47,7 +48,7 @@ func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) 
 	if record, ok := s.(interlocktest.Record); ok {
 		node.Interlock = interlocktest.Over(record).Check
 	}
-	o, err := delivery.New(t.Context(), node, []delivery.Destination{d}, s, slog.New(slog.DiscardHandler),
+	o, err := delivery.New(t.Context(), node, []destination.Destination{d}, s, slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry())
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -136,22 +137,22 @@ func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
 	s := open(t, t.TempDir())
 	sub := subscription()
 	const hook, mqtt = "http://127.0.0.1:1/", "mqtt://broker"
-	for want, all := range map[string][]delivery.Destination{
-		"no name":       {delivery.Webhook{URL: hook, Secrets: secrets}},
-		"http://":       {delivery.Webhook{URL: "127.0.0.1:1", Secrets: secrets}},
-		"user name":     {delivery.Webhook{URL: "http://u:hush@127.0.0.1:1/", Secrets: secrets}},
-		"no secret":     {delivery.Webhook{URL: hook}},
-		"are called":    {delivery.Webhook{Subscription: sub, URL: hook, Secrets: secrets}, delivery.Files{Subscription: sub, Folder: "f"}},
-		"mqtts://HOST":  {delivery.MQTT{Broker: delivery.Broker{URL: "amqp://broker"}}},
-		"password_file": {delivery.MQTT{Broker: delivery.Broker{URL: "mqtts://u:hush@broker"}}},
-		"unencrypted":   {delivery.MQTT{Broker: delivery.Broker{URL: mqtt, User: "u", Password: "hush"}}},
-		"write amqps":   {delivery.CFX{Broker: delivery.Broker{URL: "amqp://10.0.0.1", User: "u", Password: "hush"}}},
-		"ca_file":       {delivery.MQTT{Broker: delivery.Broker{URL: mqtt, RootCAs: x509.NewCertPool()}}},
-		"wildcard":      {delivery.MQTT{Broker: delivery.Broker{URL: mqtt}, Topic: "a/#"}},
-		"{station}":     {delivery.MQTT{Broker: delivery.Broker{URL: mqtt}, Topic: "a/{staton}"}},
-		"no address":    {delivery.CFX{Broker: delivery.Broker{URL: "amqp://broker", User: "u", Password: "hush", AllowPlaintextPassword: true}}},
-		"csv or ndjson": {delivery.Files{Folder: "f", Format: "xls"}},
-		"lot or hour":   {delivery.Files{Folder: "f", Per: "day"}},
+	for want, all := range map[string][]destination.Destination{
+		"no name":       {destination.Webhook{URL: hook, Secrets: secrets}},
+		"http://":       {destination.Webhook{URL: "127.0.0.1:1", Secrets: secrets}},
+		"user name":     {destination.Webhook{URL: "http://u:hush@127.0.0.1:1/", Secrets: secrets}},
+		"no secret":     {destination.Webhook{URL: hook}},
+		"are called":    {destination.Webhook{Subscription: sub, URL: hook, Secrets: secrets}, destination.Files{Subscription: sub, Folder: "f"}},
+		"mqtts://HOST":  {destination.MQTT{Broker: destination.Broker{URL: "amqp://broker"}}},
+		"password_file": {destination.MQTT{Broker: destination.Broker{URL: "mqtts://u:hush@broker"}}},
+		"unencrypted":   {destination.MQTT{Broker: destination.Broker{URL: mqtt, User: "u", Password: "hush"}}},
+		"write amqps":   {destination.CFX{Broker: destination.Broker{URL: "amqp://10.0.0.1", User: "u", Password: "hush"}}},
+		"ca_file":       {destination.MQTT{Broker: destination.Broker{URL: mqtt, RootCAs: x509.NewCertPool()}}},
+		"wildcard":      {destination.MQTT{Broker: destination.Broker{URL: mqtt}, Topic: "a/#"}},
+		"{station}":     {destination.MQTT{Broker: destination.Broker{URL: mqtt}, Topic: "a/{staton}"}},
+		"no address":    {destination.CFX{Broker: destination.Broker{URL: "amqp://broker", User: "u", Password: "hush", AllowPlaintextPassword: true}}},
+		"csv or ndjson": {destination.Files{Folder: "f", Format: "xls"}},
+		"lot or hour":   {destination.Files{Folder: "f", Per: "day"}},
 	} {
 		_, err := delivery.New(t.Context(), delivery.Node{}, all, s, slog.New(slog.DiscardHandler),
 			prometheus.NewRegistry())
@@ -174,7 +175,7 @@ func TestWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 		got <- r.Header.Get("Assay-Event") + " " + r.Header.Get(proto.WebhookID)
 	}))
 	t.Cleanup(srv.Close)
-	hook := delivery.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}
+	hook := destination.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}
 	hook.Alarms = true
 	hook.Filter.Station = "s"
 	o, _ := run(t, s, hook)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
 	"github.com/assay-vision/assay/internal/store/pgtest"
@@ -231,7 +232,7 @@ func (s *faultyStore) Get(ctx context.Context, id inspection.ResultID) (inspecti
 }
 
 // testMessagesHaveDetails checks the bodies that a destination gets. Neither fault of a faultyStore may hold them up.
-func testMessagesHaveDetails(t *testing.T, d delivery.Destination, bodies <-chan []byte) {
+func testMessagesHaveDetails(t *testing.T, d destination.Destination, bodies <-chan []byte) {
 	s := &faultyStore{SQLStore: open(t, t.TempDir())}
 	run(t, s, d)
 	receive := func(serial string) *assayv1.PartDetails {
@@ -260,7 +261,7 @@ func TestWebhookHasTheDetails(t *testing.T) {
 		}
 	}))
 	t.Cleanup(srv.Close)
-	testMessagesHaveDetails(t, delivery.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}, bodies)
+	testMessagesHaveDetails(t, destination.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}, bodies)
 }
 
 func TestIntegrationMQTTHasTheDetails(t *testing.T) {

@@ -16,12 +16,13 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
-func tempFolder(t *testing.T) delivery.Files {
-	return delivery.Files{Subscription: subscription(), Folder: t.TempDir(), Quiet: time.Millisecond}
+func tempFolder(t *testing.T) destination.Files {
+	return destination.Files{Subscription: subscription(), Folder: t.TempDir(), Quiet: time.Millisecond}
 }
 
 func lotEntry(serial, lot string) inspection.Entry {
@@ -29,7 +30,7 @@ func lotEntry(serial, lot string) inspection.Entry {
 }
 
 // take waits for a file, and removes it as an MES does.
-func take(t *testing.T, d delivery.Files, name string) (text []byte) {
+func take(t *testing.T, d destination.Files, name string) (text []byte) {
 	t.Helper()
 	path := filepath.Join(d.Folder, name)
 	poll.UntilTrue(t, name, func() bool {
@@ -41,7 +42,7 @@ func take(t *testing.T, d delivery.Files, name string) (text []byte) {
 	return text
 }
 
-func takeCSV(t *testing.T, d delivery.Files, name string, want ...string) {
+func takeCSV(t *testing.T, d destination.Files, name string, want ...string) {
 	t.Helper()
 	rows, err := csv.NewReader(bytes.NewReader(take(t, d, name))).ReadAll()
 	must(t, err)

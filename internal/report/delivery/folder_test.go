@@ -16,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
 
 func FuzzNames(f *testing.F) {
@@ -33,7 +34,7 @@ func FuzzNames(f *testing.F) {
 			stem == fileStem(name+"x") {
 			t.Errorf("lot %q has the file name %q", name, stem)
 		}
-		level := stationFields("", name).expand("{station}", topicReserved)
+		level := destination.StationFields("", name).Expand("{station}", topicReserved)
 		if back, _ = url.PathUnescape(level); back != name || strings.ContainsAny(level, "/+#$") || level == "_" {
 			t.Errorf("station %q has the topic level %q", name, level)
 		}
@@ -76,7 +77,7 @@ func TestHungFolderIsReportedAndAccessedOnce(t *testing.T) {
 
 func TestBatchIsDueWhenIdleOrOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fileSink{Files: Files{Per: perLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batchFeed)
+		f := (&fileSink{Files: destination.Files{Per: destination.PerLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batchFeed)
 		start := time.Now()
 		for hour := range 12 {
 			f.add(trace.Run{Lot: "L", Event: uint64(hour + 1)})

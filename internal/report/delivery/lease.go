@@ -106,7 +106,7 @@ func (c *consumer) holdLease(ctx context.Context, lease *ConsumerLease, requeste
 func (c *consumer) shouldYield() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*c.retryPause()
+	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*c.RetryPause()
 }
 
 // standAside follows the progress of the node that serves the consumer. If none does, the consumer is failing.

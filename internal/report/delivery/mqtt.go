@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,12 +12,12 @@ import (
 	"github.com/eclipse/paho.golang/autopaho"
 	"github.com/eclipse/paho.golang/paho"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -29,15 +28,6 @@ const (
 	// connection's last will late, which overwrites the status.
 	statusRefresh = time.Minute
 )
-
-// MQTT is an MQTT 5 broker. It receives parts one after another at QoS 1, and each node's retained status.
-type MQTT struct {
-	Subscription
-	Broker             // mqtt:// or mqtts://
-	Topic       string // empty means assay/{line}/{station}/part; {product}, {recipe} and {lot} are known too
-	AlarmTopic  string // empty means assay/{line}/{station}/alarm; {kind} is known too
-	StatusTopic string // empty means assay/nodes/{node}; "none": no status and no will
-}
 
 // Node describes this node to receivers.
 type Node struct {
@@ -69,21 +59,9 @@ type Station struct {
 	Reason  string `json:"reason"` // why it is not ready
 }
 
-func (m MQTT) open(node Node, st Store) (receiver, error) {
-	m.Topic = cmp.Or(m.Topic, "assay/{line}/{station}/part")
-	m.AlarmTopic = cmp.Or(m.AlarmTopic, "assay/{line}/{station}/alarm")
-	m.StatusTopic = cmp.Or(m.StatusTopic, "assay/nodes/{node}")
-	nodeFields := fields{"{node}": node.Name}
-	at, err := m.endpoint("mqtt", "1883", "8883")
-	err = cmp.Or(err,
-		partFields(trace.Run{}).check("topic", m.Topic),
-		alarmFields(alarm.Alarm{}).check("alarm_topic", m.AlarmTopic),
-		fields{"{node}": ""}.check("status_topic", m.StatusTopic),
-	)
-	if err != nil {
-		return receiver{}, fmt.Errorf("%w: MQTT broker %s: %w", inspection.ErrInvalid, m.Name, err)
-	}
-	m.StatusTopic = nodeFields.expand(m.StatusTopic, topicReserved)
+func openMQTT(m destination.MQTT, node Node, st Store) receiver {
+	at, _ := m.Endpoint() // it was validated
+	m.StatusTopic = destination.Fields{"{node}": node.Name}.Expand(m.StatusTopic, topicReserved)
 	s := &mqttSink{
 		MQTT:    m,
 		node:    node,
@@ -93,14 +71,14 @@ func (m MQTT) open(node Node, st Store) (receiver, error) {
 	return receiver{
 		Subscription: m.Subscription,
 		kind:         "MQTT broker",
-		address:      at.url.String(),
+		address:      at.URL.String(),
 		sink:         s,
 		sender:       s,
-	}, nil
+	}
 }
 
 type mqttSink struct {
-	MQTT
+	destination.MQTT
 	node    Node
 	details partdetails.Reader
 	client  *mqttClient
@@ -118,7 +96,7 @@ func (s *mqttSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error
 		return err
 	}
 	body := slices.Concat(chain[:len(chain)-1], []byte(","), part[1:]) // one object with the fields of both
-	return s.client.publish(ctx, partFields(p).expand(s.Topic, topicReserved), body, false)
+	return s.client.publish(ctx, destination.PartFields(p).Expand(s.Topic, topicReserved), body, false)
 }
 
 func (s *mqttSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
@@ -126,7 +104,7 @@ func (s *mqttSink) sendAlarm(ctx context.Context, a alarm.Alarm) error {
 	if err != nil {
 		return fmt.Errorf("write alarm %s: %w", a.ID, err)
 	}
-	return s.client.publish(ctx, alarmFields(a).expand(s.AlarmTopic, topicReserved), body, false)
+	return s.client.publish(ctx, destination.AlarmFields(a).Expand(s.AlarmTopic, topicReserved), body, false)
 }
 
 func (s *mqttSink) status(online bool, r Readiness) []byte {
@@ -146,7 +124,7 @@ func (s *mqttSink) run(ctx context.Context, report func(error)) {
 	// A restarted node takes over its old connection, whose will would otherwise overwrite the new status later.
 	cfg.ClientID = "assay-" + fileStem(s.node.Name) + "." + fileStem(s.Name)
 	cfg.ReconnectBackoff = func(attempt int) time.Duration {
-		return s.backoff(min(attempt, maxBackoffSteps)+1) / 4
+		return s.Backoff(min(attempt, maxBackoffSteps)+1) / 4
 	}
 	if s.StatusTopic != noStatus {
 		cfg.WillMessage = &paho.WillMessage{
@@ -166,7 +144,7 @@ func (s *mqttSink) run(ctx context.Context, report func(error)) {
 	var sent []byte
 	var sentOn *mqttConn
 	var sentAt time.Time
-	for ; ctx.Err() == nil; syncutil.Sleep(ctx, s.retryPause()) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, s.RetryPause()) {
 		conn, err := s.client.current()
 		if err != nil || s.StatusTopic == noStatus {
 			if !errors.Is(err, errConnecting) {

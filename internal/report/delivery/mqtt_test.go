@@ -19,9 +19,10 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/sim/mosquitto"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
@@ -31,12 +32,12 @@ type published struct {
 	Online, Ready                                            bool
 }
 
-func startMosquitto(t *testing.T, conf ...string) (*mosquitto.Broker, delivery.MQTT) {
+func startMosquitto(t *testing.T, conf ...string) (*mosquitto.Broker, destination.MQTT) {
 	t.Helper()
 	b, err := mosquitto.Start(t.Context(), t.TempDir(), conf...)
 	must(t, err)
 	t.Cleanup(b.Kill)
-	d := delivery.MQTT{Subscription: subscription(), Broker: delivery.Broker{URL: b.URL()}}
+	d := destination.MQTT{Subscription: subscription(), Broker: destination.Broker{URL: b.URL()}}
 	d.Pause = 10 * time.Millisecond
 	return b, d
 }

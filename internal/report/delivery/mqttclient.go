@@ -13,6 +13,8 @@ import (
 	"github.com/eclipse/paho.golang/autopaho"
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
+
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
 
 const (
@@ -32,7 +34,7 @@ var (
 // mqttClient publishes over a connection that autopaho keeps up. It has no session and uses no queue: what the broker
 // has not acknowledged is read from the store again.
 type mqttClient struct {
-	endpoint
+	endpoint destination.Endpoint
 
 	mu   sync.Mutex
 	conn *mqttConn // nil while it is down
@@ -64,12 +66,12 @@ func (c *mqttClient) set(conn *mqttConn, down error) {
 func (c *mqttClient) start(ctx context.Context, cfg autopaho.ClientConfig) (wait func(), err error) {
 	var socket net.Conn // autopaho calls these functions from one goroutine
 	var lost context.CancelFunc
-	cfg.ServerUrls = []*url.URL{c.url}
+	cfg.ServerUrls = []*url.URL{c.endpoint.URL}
 	cfg.KeepAlive = keepAliveSeconds
 	cfg.CleanStartOnInitialConnection = true
 	cfg.PacketTimeout = requestTimeout
 	cfg.AttemptConnection = func(ctx context.Context, _ autopaho.ClientConfig, _ *url.URL) (_ net.Conn, err error) {
-		if socket, err = c.dial(ctx); err != nil {
+		if socket, err = dial(ctx, c.endpoint); err != nil {
 			return nil, err
 		}
 		return packets.NewThreadSafeConn(socket), nil

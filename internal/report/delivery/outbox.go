@@ -15,6 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 )
 
@@ -66,7 +67,7 @@ type Outbox struct {
 func New(
 	ctx context.Context,
 	node Node,
-	destinations []Destination,
+	destinations []destination.Destination,
 	st Store,
 	log *slog.Logger,
 	reg prometheus.Registerer,
@@ -84,7 +85,7 @@ func New(
 // A new name receives only the events recorded after this call. A destination with the name and Version of a present
 // one goes on undisturbed. Any other is stopped, as at the node's end, and its successor continues at its cursor.
 // After an error of the store some destinations may be missing: call it again.
-func (o *Outbox) Configure(ctx context.Context, destinations []Destination) error {
+func (o *Outbox) Configure(ctx context.Context, destinations []destination.Destination) error {
 	receivers, err := openAll(destinations, o.node, o.store)
 	if err != nil {
 		return err

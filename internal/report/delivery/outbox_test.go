@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 	"github.com/assay-vision/assay/proto"
@@ -119,7 +120,7 @@ func startOutbox(
 	t.Cleanup(srv.Close)
 	sub := subscription()
 	sub.Filter = filter
-	o, end := run(t, s, delivery.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets})
+	o, end := run(t, s, destination.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets})
 	return o, func() {
 		end()
 		srv.Close() // waits for requests in flight, so that a later setAnswer does not affect them
@@ -262,15 +263,15 @@ func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 		}
 	}
 	reg := prometheus.NewRegistry()
-	hook := func(name string) delivery.Webhook {
-		return delivery.Webhook{
-			Subscription: delivery.Subscription{Name: name},
+	hook := func(name string) destination.Webhook {
+		return destination.Webhook{
+			Subscription: destination.Subscription{Name: name},
 			URL:          "http://127.0.0.1:1/",
 			Secrets:      secrets,
 		}
 	}
 	o, err := delivery.New(t.Context(), delivery.Node{},
-		[]delivery.Destination{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
+		[]destination.Destination{hook("long"), hook("short"), hook("new")}, s, slog.New(slog.DiscardHandler), reg)
 	if err != nil {
 		t.Fatal(err)
 	}

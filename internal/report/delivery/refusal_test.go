@@ -18,6 +18,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/delivery"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 )
 
 func failing(d delivery.Status) bool { return !d.FailingSince.IsZero() }
@@ -116,13 +117,13 @@ func TestRefusedLotDoesNotHoldTheNext(t *testing.T) {
 }
 
 // sendOne delivers one part to a webhook in the background.
-func sendOne(t *testing.T, w delivery.Webhook, reg prometheus.Registerer) *delivery.Outbox {
+func sendOne(t *testing.T, w destination.Webhook, reg prometheus.Registerer) *delivery.Outbox {
 	t.Helper()
 	s := open(t, t.TempDir())
 	w.Name = "mes"
 	w.Secrets = secrets
 	w.Pause = time.Millisecond
-	o, err := delivery.New(t.Context(), delivery.Node{}, []delivery.Destination{w}, s, slog.New(slog.DiscardHandler),
+	o, err := delivery.New(t.Context(), delivery.Node{}, []destination.Destination{w}, s, slog.New(slog.DiscardHandler),
 		reg)
 	if err != nil {
 		t.Fatal(err)
@@ -142,13 +143,13 @@ func TestWebhookTrustsCustomCA(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewTLSServer(m)
 	t.Cleanup(srv.Close)
-	d := waitForStatus(t, sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()), failing)
+	d := waitForStatus(t, sendOne(t, destination.Webhook{URL: srv.URL}, prometheus.NewRegistry()), failing)
 	if !strings.Contains(d.LastError, "ca_file") {
 		t.Errorf("without the CA: got %q, want the remedy", d.LastError)
 	}
 	plant := x509.NewCertPool()
 	plant.AddCert(srv.Certificate())
-	sendOne(t, delivery.Webhook{URL: srv.URL, RootCAs: plant}, prometheus.NewRegistry())
+	sendOne(t, destination.Webhook{URL: srv.URL, RootCAs: plant}, prometheus.NewRegistry())
 	m.waitForExactly("A PASS")
 }
 
@@ -157,7 +158,7 @@ func TestWebhookIgnoresTheProxy(t *testing.T) {
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
 	// TestMain names a proxy. Go would not use it for 127.0.0.1; 0.0.0.0 reaches this machine too.
-	o := sendOne(t, delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
+	o := sendOne(t, destination.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
 		prometheus.NewRegistry())
 	d := waitForStatus(t, o, func(d delivery.Status) bool { return failing(d) || d.Behind == 0 })
 	if failing(d) {
@@ -176,7 +177,7 @@ func TestWebhookPathIsRedacted(t *testing.T) {
 		}))
 		t.Cleanup(srv.Close)
 		reg := prometheus.NewRegistry()
-		o := sendOne(t, delivery.Webhook{URL: srv.URL + "/hooks/t0ken?key=t0ken#t0ken"}, reg)
+		o := sendOne(t, destination.Webhook{URL: srv.URL + "/hooks/t0ken?key=t0ken#t0ken"}, reg)
 		d := waitForStatus(t, o, failing)
 		metrics, err := reg.Gather()
 		shown := fmt.Sprint(d, o.Warnings(t.Context()), metrics, err)

@@ -2,11 +2,8 @@ package delivery
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
-
-	"github.com/assay-vision/assay/inspection"
 )
 
 // route is one destination at work: its sink, the consumer of its parts, and perhaps one of its alarms.
@@ -15,38 +12,6 @@ type route struct {
 	consumers []*consumer
 	cancel    context.CancelFunc // nil until start
 	running   sync.WaitGroup
-}
-
-// Validate returns an error that wraps ErrInvalid unless an Outbox would take the destinations. It does no I/O.
-func Validate(destinations []Destination) error {
-	_, err := openAll(destinations, Node{}, nil)
-	return err
-}
-
-func openAll(destinations []Destination, node Node, st Store) (all []receiver, _ error) {
-	used := map[string]bool{}
-	for _, d := range destinations {
-		r, err := d.open(node, st)
-		if err != nil {
-			return nil, err
-		}
-		if r.Name == "" {
-			return nil, fmt.Errorf("%w: %s %s has no name: set one, it identifies the saved cursor",
-				inspection.ErrInvalid, r.kind, r.address)
-		}
-		for _, name := range r.CursorNames() {
-			if used[name] {
-				return nil, fmt.Errorf("%w: two consumers are called %q: give each its own name",
-					inspection.ErrInvalid, name)
-			}
-			used[name] = true
-			if err := inspection.ValidName("name", name); err != nil {
-				return nil, err
-			}
-		}
-		all = append(all, r)
-	}
-	return all, nil
 }
 
 func newRoute(r receiver, st Store, log *slog.Logger) *route {

@@ -13,13 +13,9 @@ import (
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
-)
-
-const (
-	formatCSV    = "csv"
-	formatNDJSON = "ndjson"
 )
 
 // cell is a CSV value under its column's name. Importers rely on the order of columns: only append.
@@ -29,7 +25,7 @@ type cell struct {
 }
 
 func writePart(w io.Writer, format string, p trace.Run, m *assayv1.Part, header bool) error {
-	if format == formatNDJSON {
+	if format == destination.FormatNDJSON {
 		return writeJSONLine(w, proto.PartJSON, m)
 	}
 	return writeCSV(w, header, append([]cell{
@@ -133,7 +129,7 @@ func listCell[E, F any](list []E, field func(E) F) string {
 }
 
 func writeAlarm(w io.Writer, format string, a alarm.Alarm) error {
-	if format == formatNDJSON {
+	if format == destination.FormatNDJSON {
 		return writeJSONLine(w, monitor.JSON, a)
 	}
 	return writeCSV(w, true, []cell{

@@ -72,6 +72,6 @@ func (c *consumer) waitToRetry(ctx context.Context, failures int, why error) err
 	if failures >= minFailures && ctx.Err() == nil {
 		c.recordFailure(ctx, why)
 	}
-	syncutil.Sleep(ctx, c.backoff(min(failures, maxBackoffSteps)))
+	syncutil.Sleep(ctx, c.Backoff(min(failures, maxBackoffSteps)))
 	return ctx.Err()
 }

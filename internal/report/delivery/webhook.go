@@ -10,73 +10,31 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"
 	"github.com/assay-vision/assay/internal/report/alarm/monitor"
+	"github.com/assay-vision/assay/internal/report/delivery/destination"
 	"github.com/assay-vision/assay/internal/report/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
 
-// Webhook is a URL that receives parts by POST, signed according to the Standard Webhooks specification.
-type Webhook struct {
-	Subscription
-	URL     string
-	Secrets [][]byte       // one signature each; two secrets during a rotation
-	RootCAs *x509.CertPool // trusted for an https receiver; nil means the system's
-}
-
-func (w Webhook) validate() error {
-	u, err := url.Parse(w.URL)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fmt.Errorf("%w: webhook %s: its url is not an http:// or https:// address",
-			inspection.ErrInvalid, w.Name)
-	}
-	if u.User != nil {
-		return fmt.Errorf(
-			"%w: webhook %s: its url contains a user name or password: remove it, the signature authenticates the sender",
-			inspection.ErrInvalid,
-			w.Name,
-		)
-	}
-	if w.RootCAs != nil && u.Scheme != "https" {
-		return fmt.Errorf("%w: webhook %s has a ca_file, but its url is not encrypted: write https://",
-			inspection.ErrInvalid, w.Name)
-	}
-	if len(w.Secrets) == 0 {
-		return fmt.Errorf("%w: webhook %s has no secret: set one, so that the receiver can verify the sender",
-			inspection.ErrInvalid, w.Name)
-	}
-	return nil
-}
-
-// redactedURL returns the URL without path and query, which often contain a token.
-func (w Webhook) redactedURL() string {
-	u, err := url.Parse(w.URL)
-	if err != nil {
-		return ""
-	}
-	return u.Scheme + "://" + u.Host
-}
-
-func (w Webhook) open(node Node, st Store) (receiver, error) {
-	s := &webhookSink{Webhook: w, transport: w.newTransport(), details: node.details(st)}
+func openWebhook(w destination.Webhook, node Node, st Store) receiver {
+	s := &webhookSink{Webhook: w, transport: newTransport(w), details: node.details(st)}
 	return receiver{
 		Subscription: w.Subscription,
 		kind:         "webhook",
-		address:      w.redactedURL(),
+		address:      w.RedactedURL(),
 		sink:         s,
 		sender:       s,
-	}, w.validate()
+	}
 }
 
 // newTransport ignores the proxy environment variables: such a proxy is for the internet, and the receiver is in the
 // plant. The transport is used without an http.Client, so no redirect is followed.
-func (w Webhook) newTransport() *http.Transport {
+func newTransport(w destination.Webhook) *http.Transport {
 	return &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: requestTimeout}).DialContext,
 		TLSHandshakeTimeout: requestTimeout,
@@ -88,7 +46,7 @@ func (w Webhook) newTransport() *http.Transport {
 }
 
 type webhookSink struct {
-	Webhook
+	destination.Webhook
 	transport *http.Transport
 	details   partdetails.Reader
 }

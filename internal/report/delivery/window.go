@@ -117,7 +117,7 @@ func (w *windowFeed) probe(ctx context.Context) error {
 		return nil
 	}
 	w.probes++
-	w.probeAt = time.Now().Add(w.backoff(w.probes))
+	w.probeAt = time.Now().Add(w.Backoff(w.probes))
 	return nil
 }
 
@@ -157,7 +157,7 @@ func (w *windowFeed) sendRound(ctx context.Context) error {
 			fault = m.err
 		}
 		m.othersAccepted = false
-		m.due = time.Now().Add(w.backoff(m.failures))
+		m.due = time.Now().Add(w.Backoff(m.failures))
 	}
 	w.messages = slices.DeleteFunc(w.messages, func(m *message) bool { return m.done })
 	if accepted {

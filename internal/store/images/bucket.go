@@ -11,7 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store/bucket"
+	"github.com/assay-vision/assay/internal/bucket"
 )
 
 const (

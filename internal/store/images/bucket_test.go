@@ -18,11 +18,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/bucket"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/bucket"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // DiskForecast is what a forecast of the data disk needs. Sizes are in bytes.

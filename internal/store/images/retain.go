@@ -10,7 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // evictionBatch is how many images are evicted in one transaction.

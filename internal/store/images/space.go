@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // spaceState tracks images refused for lack of disk space, for retention and the status.

@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store/bucket"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/bucket"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 // Config configures image storage and retention. The zero value keeps everything until the disk is full.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
-	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/datadir"
 )
 
 const (

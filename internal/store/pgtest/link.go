@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/postgres"
 )
 
 // Link is one node's network to a database.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
-	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/testutil/testenv"
 )
 

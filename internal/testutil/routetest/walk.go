@@ -27,9 +27,9 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/store"
-	"github.com/assay-vision/assay/internal/store/datadir/datadirtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )

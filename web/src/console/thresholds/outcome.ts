@@ -1,4 +1,4 @@
-// What thresholds would have done. internal/quality/thresholds/propose.go does the same, and its
+// What thresholds would have done. internal/teach/thresholds/propose.go does the same, and its
 // testdata/outcomes.json tests both.
 import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
 

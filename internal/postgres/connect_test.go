@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 func TestIntegrationAPromotedReplicaIsFoundBehindASilentHost(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/internal/postgres"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 func TestValidate(t *testing.T) {

@@ -1,0 +1,122 @@
+package destination
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
+)
+
+// Broker is the address and login of a message broker.
+type Broker struct {
+	URL            string // scheme://host[:port]
+	User, Password string
+	RootCAs        *x509.CertPool // trusted for TLS; nil means the system's
+	// AllowPlaintextPassword permits a password without TLS to another machine.
+	AllowPlaintextPassword bool
+}
+
+// Endpoint is a validated broker address.
+type Endpoint struct {
+	URL *url.URL    // with a port
+	TLS *tls.Config // nil: plain TCP
+}
+
+// endpoint validates b for a protocol whose scheme has an "s" appended for TLS.
+func (b Broker) endpoint(scheme, port, tlsPort string) (e Endpoint, err error) {
+	u, err := url.Parse(b.URL)
+	badAddress := err != nil || u.Hostname() == "" || strings.TrimSuffix(u.Scheme, "s") != scheme
+	if badAddress || len(u.Path) > 1 || u.RawQuery+u.Fragment != "" {
+		return e, fmt.Errorf("its url is not valid: write %[1]ss://HOST:PORT, or %[1]s://HOST:PORT without TLS", scheme)
+	}
+	switch {
+	case u.User != nil:
+		return e, errors.New("its url contains a user name or password: use user and password_file")
+	case b.Password != "" && b.User == "":
+		return e, errors.New("it has a password but no user: set user")
+	case u.Scheme != scheme:
+		port = tlsPort
+		e.TLS = &tls.Config{RootCAs: b.RootCAs, ServerName: u.Hostname()}
+	case b.RootCAs != nil:
+		return e, fmt.Errorf("it has a ca_file, but its url is not encrypted: write %ss://", scheme)
+	case b.Password != "" && !b.AllowPlaintextPassword && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
+		return e, fmt.Errorf(
+			"its password would cross the network unencrypted: write %ss://, or set allow_plaintext_password", scheme,
+		)
+	}
+	e.URL = &url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port))}
+	return e, nil
+}
+
+// CFX is an AMQP 1.0 broker that receives IPC-CFX messages, one after another.
+type CFX struct {
+	Subscription
+	Broker             // amqp:// or amqps://
+	Address     string // AMQP target, such as /exchanges/cfx or /queues/cfx in RabbitMQ 4
+	VirtualHost string // of RabbitMQ; empty means its default
+	Handle      string // the messages' Source; empty means Assay.{line}.{station}
+}
+
+// WithDefaults returns the settings with the default of each field that is empty.
+func (c CFX) WithDefaults() CFX {
+	c.Handle = cmp.Or(c.Handle, "Assay.{line}.{station}")
+	return c
+}
+
+// Endpoint returns the broker's address, or the fault in its settings.
+func (c CFX) Endpoint() (Endpoint, error) { return c.endpoint("amqp", "5672", "5671") }
+
+func (c CFX) validate() error {
+	c = c.WithDefaults()
+	_, err := c.Endpoint()
+	if err == nil && c.Address == "" {
+		err = errors.New("it has no address: name the exchange or queue, such as /exchanges/cfx or /queues/cfx")
+	}
+	if err := cmp.Or(err, StationFields("", "").check("handle", c.Handle)); err != nil {
+		return fmt.Errorf("%w: CFX broker %s: %w", inspection.ErrInvalid, c.Name, err)
+	}
+	return nil
+}
+
+// MQTT is an MQTT 5 broker. It receives parts one after another at QoS 1, and each node's retained status.
+type MQTT struct {
+	Subscription
+	Broker             // mqtt:// or mqtts://
+	Topic       string // empty means assay/{line}/{station}/part; {product}, {recipe} and {lot} are known too
+	AlarmTopic  string // empty means assay/{line}/{station}/alarm; {kind} is known too
+	StatusTopic string // empty means assay/nodes/{node}; "none": no status and no will
+}
+
+// WithDefaults returns the settings with the default of each field that is empty.
+func (m MQTT) WithDefaults() MQTT {
+	m.Topic = cmp.Or(m.Topic, "assay/{line}/{station}/part")
+	m.AlarmTopic = cmp.Or(m.AlarmTopic, "assay/{line}/{station}/alarm")
+	m.StatusTopic = cmp.Or(m.StatusTopic, "assay/nodes/{node}")
+	return m
+}
+
+// Endpoint returns the broker's address, or the fault in its settings.
+func (m MQTT) Endpoint() (Endpoint, error) { return m.endpoint("mqtt", "1883", "8883") }
+
+func (m MQTT) validate() error {
+	m = m.WithDefaults()
+	_, err := m.Endpoint()
+	err = cmp.Or(err,
+		PartFields(trace.Run{}).check("topic", m.Topic),
+		AlarmFields(alarm.Alarm{}).check("alarm_topic", m.AlarmTopic),
+		Fields{"{node}": ""}.check("status_topic", m.StatusTopic),
+	)
+	if err != nil {
+		return fmt.Errorf("%w: MQTT broker %s: %w", inspection.ErrInvalid, m.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package destination
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/internal/report/alarm"
+)
+
+var placeholder = regexp.MustCompile(`\{[a-z_]+\}`)
+
+// Fields are the values of a template's placeholders.
+type Fields map[string]string
+
+// StationFields returns the placeholders of a template that names a station.
+func StationFields(line, station string) Fields {
+	return Fields{"{line}": line, "{station}": station}
+}
+
+// PartFields returns the placeholders of the topic of a run.
+func PartFields(p trace.Run) Fields {
+	return Fields{
+		"{line}":    p.Line,
+		"{station}": p.Station,
+		"{product}": p.Product,
+		"{recipe}":  p.Recipe,
+		"{lot}":     p.Lot,
+	}
+}
+
+// AlarmFields returns the placeholders of the topic of an alarm.
+func AlarmFields(a alarm.Alarm) Fields {
+	return Fields{
+		"{line}":    a.Line,
+		"{station}": a.Station,
+		"{kind}":    string(a.Kind),
+	}
+}
+
+// Expand fills in a template. A value never adds a topic level: reserved and unprintable characters are
+// percent-encoded, and an empty value becomes "_".
+func (f Fields) Expand(template, reserved string) string {
+	return placeholder.ReplaceAllStringFunc(template, func(name string) string {
+		value, known := f[name]
+		if !known {
+			return name
+		}
+		return cmp.Or(PercentEncode(value, func(r rune) bool {
+			return unicode.IsPrint(r) && !strings.ContainsRune(reserved, r) && value != "_"
+		}), "_")
+	})
+}
+
+// check refuses a template with a wildcard or an unknown placeholder.
+func (f Fields) check(setting, template string) error {
+	text := f.Expand(template, "")
+	if strings.ContainsAny(text, "{}+#*") || inspection.ValidName(setting, template) != nil {
+		return fmt.Errorf("%s %q is not valid: use at most %d bytes, no wildcard, and only the placeholders %s",
+			setting, template, inspection.MaxName, strings.Join(slices.Sorted(maps.Keys(f)), " "))
+	}
+	return nil
+}
+
+// PercentEncode writes the bytes of "%", and of each character that keep refuses, as %XX.
+func PercentEncode(s string, keep func(rune) bool) string {
+	var b strings.Builder
+	for _, r := range s {
+		if r != '%' && keep(r) {
+			b.WriteRune(r)
+			continue
+		}
+		for _, c := range []byte(string(r)) {
+			fmt.Fprintf(&b, "%%%02X", c)
+		}
+	}
+	return b.String()
+}
