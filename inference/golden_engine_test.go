@@ -231,14 +231,14 @@ func TestPrepareChecksGoldenSetInEveryMode(t *testing.T) {
 	}
 }
 
-// Hold checks the golden set as Prepare does, and shares the session with recipes.
+// Retain checks the golden set as Prepare does, and shares the session with recipes.
 func TestHoldChecksAndSharesModel(t *testing.T) {
 	o := &goldenRuntime{ran: map[string]int{}}
 	e, err := New(Config{Threads: 1}, o, goldenModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ref, release, err := e.Hold(t.Context(), goldenModel, "1")
+	ref, release, err := e.Retain(t.Context(), goldenModel, "1")
 	if err != nil || ref.Version != "1" || o.ran["1"] != 2 {
 		t.Fatalf("got %v, %v after %v", ref, err, o.ran)
 	}
@@ -261,13 +261,13 @@ func TestHoldChecksAndSharesModel(t *testing.T) {
 		t.Errorf("%d sessions are open, states %v; want none", o.open, e.Models())
 	}
 	o.off = func(int, bool) bool { return true }
-	if _, _, err := e.Hold(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrGolden) || o.open != 0 {
+	if _, _, err := e.Retain(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrGolden) || o.open != 0 {
 		t.Errorf("off: got %v with %d sessions open, want ErrGolden and none", err, o.open)
 	}
 	if err := e.Close(); err != nil {
 		t.Error(err)
 	}
-	if _, _, err := e.Hold(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrClosed) {
+	if _, _, err := e.Retain(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("closed: got %v, want ErrClosed", err)
 	}
 }

@@ -53,9 +53,9 @@ func (d *device) awaitCalls(ctx context.Context) bool {
 
 // closeReplicasOn closes all sessions on a device that has failed.
 func (e *Engine) closeReplicasOn(d *device) {
-	held, release := e.holdResident()
+	retained, release := e.retainResident()
 	defer release()
-	for _, l := range held {
+	for _, l := range retained {
 		for _, r := range l.placement.Load().replicas {
 			if r.device == d {
 				r.close()
@@ -71,12 +71,12 @@ func (e *Engine) tryReturn(d *device) {
 	defer e.loadMu.Unlock()
 	// A model that was being loaded during the fault may have got a session since.
 	e.closeReplicasOn(d)
-	held, release := e.holdResident()
+	retained, release := e.retainResident()
 	defer release()
 	d.beginAttempt()
 	passed := false
 	var failure error
-	for _, l := range held {
+	for _, l := range retained {
 		delete(l.refusals, d)
 		e.place(e.running, l)
 		if l.placement.Load().liveReplicaOn(d) != nil {
@@ -93,16 +93,16 @@ func (e *Engine) tryReturn(d *device) {
 	}
 }
 
-// holdResident returns all open models, which stay open until release is called.
-func (e *Engine) holdResident() (held []*loadedModel, release func()) {
+// retainResident returns all open models, which stay open until release is called.
+func (e *Engine) retainResident() (retained []*loadedModel, release func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for l := range e.resident {
 		l.refs++
-		held = append(held, l)
+		retained = append(retained, l)
 	}
-	return held, func() {
-		for _, l := range held {
+	return retained, func() {
+		for _, l := range retained {
 			e.releaseModel(l)
 		}
 	}

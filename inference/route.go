@@ -93,9 +93,9 @@ func (r *replica) runReservation(p schedule.Reservation[Session]) *schedule.Rese
 }
 
 // reserve makes forecasts count samples that do will get later, until release is called.
-func (t *route) reserve(p schedule.Reservation[Session]) (held *schedule.Reservation[Session], release func()) {
-	held = t.replica.runReservation(p)
-	return held, t.replica.device.batcher.Reserve(held)
+func (t *route) reserve(p schedule.Reservation[Session]) (reserved *schedule.Reservation[Session], release func()) {
+	reserved = t.replica.runReservation(p)
+	return reserved, t.replica.device.batcher.Reserve(reserved)
 }
 
 // latestAdmission is Batcher.LatestAdmission on the route's device.

@@ -32,7 +32,7 @@ func holdGoldenModel(
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, release, err := e.Hold(t.Context(), goldenModel, "")
+	_, release, err := e.Retain(t.Context(), goldenModel, "")
 	t.Cleanup(func() {
 		if err == nil {
 			release()

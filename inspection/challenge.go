@@ -129,7 +129,7 @@ func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outc
 		}
 		seen = seen || region.applies(f.Frame.View)
 		for _, d := range calls {
-			if region.holdsDefect(f.Frame.View, d, &j) {
+			if region.containsDefect(f.Frame.View, d, &j) {
 				proof = cmp.Or(proof, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d)))
 			}
 			called = cmp.Or(called, describeCall(d))
@@ -171,9 +171,9 @@ func (r *Recipe) regionNamed(name string) Region {
 	return Region{}
 }
 
-// holdsDefect reports whether a defect was called in the region. A defect names only one of the include regions that it
+// containsDefect reports whether a defect was called in the region. A defect names only one of the include regions that it
 // touches, so those are tested by geometry. The zero region holds any defect but an auxiliary one.
-func (g Region) holdsDefect(view string, d Defect, j *Judgement) bool {
+func (g Region) containsDefect(view string, d Defect, j *Judgement) bool {
 	if j.IsAuxiliary(d) && d.Tool != "" {
 		return d.Region == g.Name
 	}

@@ -234,7 +234,7 @@ func (c *evaluation) checkExpected(o Observation) {
 func (c *evaluation) count(class string, rule ClassRule) int {
 	var all, admitted int
 	for _, d := range c.kept {
-		if d.Class != class || !reaches(d.Score, rule.PresentAt) || !c.holdsCentre(d) {
+		if d.Class != class || !reaches(d.Score, rule.PresentAt) || !c.containsCentre(d) {
 			continue
 		}
 		if c.largeEnough(rule, d) && c.assignIncluded(&d) {
@@ -255,9 +255,9 @@ func (c *evaluation) admits(d Defect, rule ClassRule) bool {
 	return c.largeEnough(rule, d) && c.assignRegion(&d)
 }
 
-// holdsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too. A
+// containsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too. A
 // classifier's box is the whole crop, whose centre may lie beside a polygon.
-func (c *evaluation) holdsCentre(d Defect) bool {
+func (c *evaluation) containsCentre(d Defect) bool {
 	b := c.facts.templateShape(d).Box
 	return c.region == nil || c.region.touches(b.centre()) || b.encloses(c.region.Box())
 }

@@ -36,8 +36,8 @@ func folderOf(path string) string {
 	return path
 }
 
-// holds reports whether dir has an entry with such a name.
-func holds(dir string, named func(string) bool) bool {
+// containsEntry reports whether dir has an entry with such a name.
+func containsEntry(dir string, named func(string) bool) bool {
 	entries, _ := os.ReadDir(dir) // listImages reports a path that cannot be read
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return named(e.Name()) })
 }
@@ -48,7 +48,7 @@ func holds(dir string, named func(string) bool) bool {
 //
 // It refuses to guess: a bad part that is learned as good teaches the model to pass it.
 func labelledFolders(path string, all []string, recursive bool) ([]classFolder, []files.SkippedFile, error) {
-	if holds(path, models.IsGoodLabel) || holds(path, isUnnamedDefect) {
+	if containsEntry(path, models.IsGoodLabel) || containsEntry(path, isUnnamedDefect) {
 		return subfolders(path)
 	}
 	dir, err := filepath.Abs(folderOf(path))
@@ -60,7 +60,7 @@ func labelledFolders(path string, all []string, recursive bool) ([]classFolder, 
 		other, err := filepath.Abs(folderOf(other))
 		return err == nil && models.IsGoodLabel(filepath.Base(other)) && filepath.Dir(other) == filepath.Dir(dir)
 	}
-	besideGood := holds(filepath.Dir(dir), models.IsGoodLabel)
+	besideGood := containsEntry(filepath.Dir(dir), models.IsGoodLabel)
 	switch {
 	case models.IsGoodLabel(name):
 	case isUnnamedDefect(name), besideGood && slices.ContainsFunc(all, isGoodBeside):
@@ -85,7 +85,7 @@ func refuseNestedLabels(root string) error {
 		switch {
 		case strings.HasPrefix(e.Name(), "."):
 			return fs.SkipDir
-		case isUnnamedDefect(e.Name()), !models.IsGoodLabel(e.Name()) && holds(filepath.Dir(dir), models.IsGoodLabel):
+		case isUnnamedDefect(e.Name()), !models.IsGoodLabel(e.Name()) && containsEntry(filepath.Dir(dir), models.IsGoodLabel):
 			return fmt.Errorf("%w: %s would be learned as good, and seems to hold bad parts: name %s itself",
 				usage.Err, dir, filepath.Dir(dir))
 		}

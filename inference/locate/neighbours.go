@@ -90,7 +90,7 @@ func (s *survey) explainObjects(ctx context.Context, proposal *Proposal) error {
 		}
 	}
 	seen := announced.Bounds()
-	if len(pitches) > 0 && l.holdsTwo(seen, pitches, len(images)) {
+	if len(pitches) > 0 && l.containsTwo(seen, pitches, len(images)) {
 		proposal.Scattered = true
 		return nil
 	}
@@ -108,9 +108,9 @@ func (s *survey) explainObjects(ctx context.Context, proposal *Proposal) error {
 	return nil
 }
 
-// holdsTwo reports whether the centres of two parts fit into a box. A window around it would not tell the announced part
+// containsTwo reports whether the centres of two parts fit into a box. A window around it would not tell the announced part
 // from its neighbour. pitches has the way to the nearest neighbour, in px, for each of the images that show one.
-func (l *Locator) holdsTwo(box inspection.Box, pitches []inspection.Point, images int) bool {
+func (l *Locator) containsTwo(box inspection.Box, pitches []inspection.Point, images int) bool {
 	if float64(len(pitches)) <= max(2*worstShare*float64(images), 1) { // strays show no pitch, so parts may touch
 		return max(box.W(), box.H()) >= min(l.part.W(), l.part.H())
 	}

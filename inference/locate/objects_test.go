@@ -291,7 +291,7 @@ func TestRegularNeighboursKeepTheirWindowOnAWideBelt(t *testing.T) {
 	l := Locator{part: inspection.Box{X2: 120, Y2: 72}}
 	pitches := []inspection.Point{{X: 160}, {X: -160, Y: 90}, {X: 170, Y: -40}}
 	for box, want := range map[inspection.Box]bool{{X2: 20, Y2: 300}: false, {X2: 300, Y2: 300}: true} {
-		if got := l.holdsTwo(box, pitches, len(pitches)); got != want {
+		if got := l.containsTwo(box, pitches, len(pitches)); got != want {
 			t.Errorf("%v: got %v, want %v", box, got, want)
 		}
 	}

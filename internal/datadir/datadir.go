@@ -46,11 +46,11 @@ const (
 // currentFormat is the content of formatFile.
 const currentFormat = "assay-data 1"
 
-type heldLock struct{ file *os.File }
+type fileLock struct{ file *os.File }
 
 // Close unlocks first. A child process that is being started shares the open file until its exec, and would keep the
 // lock for that long.
-func (l heldLock) Close() error {
+func (l fileLock) Close() error {
 	return errors.Join(unlock(l.file), l.file.Close())
 }
 
@@ -74,10 +74,10 @@ func Lock(dir string) (io.Closer, error) {
 		)
 	}
 	if err := checkFormat(dir); err != nil {
-		_ = heldLock{lock}.Close()
+		_ = fileLock{lock}.Close()
 		return nil, err
 	}
-	return heldLock{lock}, nil
+	return fileLock{lock}, nil
 }
 
 // checkFormat reads FORMAT and writes it into a directory that has no data yet.

@@ -11,7 +11,7 @@ func TestLockEndsAlthoughAChildSharesItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shared, err := syscall.Dup(int(first.(heldLock).file.Fd())) // as a fork does
+	shared, err := syscall.Dup(int(first.(fileLock).file.Fd())) // as a fork does
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -311,7 +311,7 @@ func rowsRule(f *graphFacts) []hypothesis {
 	if !ok {
 		return nil
 	}
-	holds := func(axis, least int64) bool { return axis == 0 || axis >= least }
+	fits := func(axis, least int64) bool { return axis == 0 || axis >= least }
 	queries := r.few && r.a > 0 && r.grid == "" && !(r.columns && r.a < r.b)
 	alone := r.prototypes == nil
 	var cs []hypothesis
@@ -320,12 +320,12 @@ func rowsRule(f *graphFacts) []hypothesis {
 		family, decoder, layout string
 		classes                 int64
 	}{
-		{holds(r.a, 5+r.m), r.columns, "YOLOv8 or later", yolov8, "[N,4+C,A] with one column for each cell", r.a - 4 - r.m},
-		{holds(r.b, 6+r.m), r.threeAnchors || r.grid != "", "YOLOv5, or decoded YOLOX", yolov5, "[N,A,5+C] with decoded rows for each cell", r.b - 5 - r.m},
-		{holds(r.b, 6) && alone, r.grid != "", "YOLOX, raw", models.DecoderYOLOX, "[N,A,5+C] with raw rows for each " +
+		{fits(r.a, 5+r.m), r.columns, "YOLOv8 or later", yolov8, "[N,4+C,A] with one column for each cell", r.a - 4 - r.m},
+		{fits(r.b, 6+r.m), r.threeAnchors || r.grid != "", "YOLOv5, or decoded YOLOX", yolov5, "[N,A,5+C] with decoded rows for each cell", r.b - 5 - r.m},
+		{fits(r.b, 6) && alone, r.grid != "", "YOLOX, raw", models.DecoderYOLOX, "[N,A,5+C] with raw rows for each " +
 			"cell", r.b - 5},
 		{r.b == 6+r.m, queries, "YOLO, end to end", yoloEndToEnd, "[N,K,6]", 0},
-		{holds(r.b, 5) && alone, queries && r.b > 0, "RT-DETR as Ultralytics exports it", rtdetr, "[N,K,4+C]", r.b - 4},
+		{fits(r.b, 5) && alone, queries && r.b > 0, "RT-DETR as Ultralytics exports it", rtdetr, "[N,K,4+C]", r.b - 4},
 	} {
 		rank := rankRequested
 		if option.typical {

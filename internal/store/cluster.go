@@ -141,9 +141,9 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	defer cancel()
 	s := j.store
 	var p clusterState
-	var holds []string
+	var lost []string
 	err := s.nodePool.Snapshot(ctx, func(q Querier) error {
-		return append(p.reads(s.w.timeline, ""), holdWarningsQuery(s.Now()).allInto(&holds)).run(ctx, q)
+		return append(p.reads(s.w.timeline, ""), lostRecordWarningsQuery(s.Now()).allInto(&lost)).run(ctx, q)
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -155,7 +155,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	if err != nil {
 		return warnings
 	}
-	return slices.Concat(warnings, p.listDoubts(0, ""), holds)
+	return slices.Concat(warnings, p.listDoubts(0, ""), lost)
 }
 
 // Forget stops waiting for a node, or for a camera written as LINE/STATION/CAMERA. What that node has not shipped no

@@ -20,15 +20,15 @@ import (
 // arrived or were announced.
 const maxGapResults = 16
 
-// gapHolds is the condition that a row of gaps holds a result id. A session's ids share a prefix and sort by seq.
-func gapHolds(id string) string {
+// gapContains is the condition that a row of gaps holds a result id. A session's ids share a prefix and sort by seq.
+func gapContains(id string) string {
 	const condition = "last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s"
 	return fmt.Sprintf(condition, id, idPrefix)
 }
 
 // selectGap selects the gap that holds a result id. Of overlapping gaps it takes the one that begins first.
 func selectGap(id string) string {
-	return "SELECT entry FROM gaps WHERE " + gapHolds(id) + " ORDER BY first_id LIMIT 1"
+	return "SELECT entry FROM gaps WHERE " + gapContains(id) + " ORDER BY first_id LIMIT 1"
 }
 
 // gapsQuery selects a recorded gap for each item that is in one. Every commit of frames runs it, and usually finds
@@ -39,7 +39,7 @@ func gapsQuery(d Dialect, items []preparedEntry) Query[*inspection.Entry] {
 		ids[i] = items[i].id
 	}
 	text := "SELECT (" + selectGap("l.value") + ") FROM " + d.StringTable("$1", "l") +
-		" WHERE (SELECT 1 FROM gaps WHERE " + gapHolds("l.value") + " LIMIT 1) IS NOT NULL"
+		" WHERE (SELECT 1 FROM gaps WHERE " + gapContains("l.value") + " LIMIT 1) IS NOT NULL"
 	return NewQuery(scanGap, text, JSONList(ids))
 }
 

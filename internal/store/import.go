@@ -158,7 +158,7 @@ func (im *importer) transact(ctx context.Context) error {
 		im.addPartitions,
 		im.copyTables,
 		im.continueTimeline,
-		im.holdIfRestored,
+		im.markIfRestored,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -321,8 +321,8 @@ func (im *importer) continueTimeline(ctx context.Context) error {
 		im.target.queue(insertEpoch, int64(start), int64(start.Sub(last))))
 }
 
-// holdIfRestored holds the imported parts where a node that starts on the source would hold them.
-func (im *importer) holdIfRestored(ctx context.Context) error {
+// markIfRestored holds the imported parts where a node that starts on the source would hold them.
+func (im *importer) markIfRestored(ctx context.Context) error {
 	recorded, revision, err := readLastStart(ctx, im.source)
 	if err != nil {
 		return err

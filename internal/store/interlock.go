@@ -125,11 +125,11 @@ func (s *Store) readFacts(ctx context.Context, q Querier, about interlock.Questi
 	} else { // the next request is for another part
 		f.RequestedAgain = interlock.Clear()
 	}
-	var lost hold
+	var lost lostRecord
 	if s.cfg.shared() {
 		began, _ := p.Order.StartTimes()
 		f.CutOffNode = interlock.Objection(firstOrZero(nodes.listDoubts(began, stationName(p.Line, p.Station))))
-		reads = append(reads, lastHoldQuery(p.Serial).firstInto(&lost), readOutdated(q.Dialect(), p, &f.Outdated))
+		reads = append(reads, lastLostRecordQuery(p.Serial).firstInto(&lost), readOutdated(q.Dialect(), p, &f.Outdated))
 	} else { // the only node of a database knows of each change at once
 		f.CutOffNode = interlock.Clear()
 		f.Outdated = interlock.Clear()

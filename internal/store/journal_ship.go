@@ -173,7 +173,7 @@ type shipment struct {
 	trimmed    bool   // records after from are not in the journal any more
 	generation string // not empty: the batch completes work that was done in this generation
 	records    []journalRecord
-	refused    []hold
+	refused    []lostRecord
 }
 
 // shipOneByOne gives each entry a transaction of its own, and then moves the position.
@@ -365,7 +365,7 @@ func (t *Tx) applyShipment(b shipment, items []preparedEntry) error {
 	if err := t.applyAll(items, now); err != nil {
 		return err
 	}
-	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
+	errs := []error{t.checkOrders(items), t.insertLostRecords(b.refused...)}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
 			t.prefetch(m.ID, imageStateQuery(m.ID).Statement) // those that prefetchShipment had to leave out

@@ -19,8 +19,8 @@ const (
 	partitionsKept = 8
 	// defaultPeriodDays is the period where results are kept forever.
 	defaultPeriodDays = 180
-	// heldBatch is how many new results one query of held_results looks through.
-	heldBatch = 5000
+	// retainedBatch is how many new results one query of held_results looks through.
+	retainedBatch = 5000
 	// cleanupInterval leaves the write lock to the line between two batches of deleted results.
 	cleanupInterval = 20 * time.Millisecond
 	// shortLockTimeout makes maintenance give way to a long query or a backup, since all nodes wait behind it.
@@ -111,12 +111,12 @@ func (s *Store) rotatePartition(ctx context.Context, revision int64) error {
 	})
 }
 
-// heldResults returns the results below a bound that must stay, as far as the changes before upTo go. It takes no lock.
-func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upTo int64, err error) {
-	held, upTo = []int64{}, bound
+// retainedResults returns the results below a bound that must stay, as far as the changes before upTo go. It takes no lock.
+func (s *Store) retainedResults(ctx context.Context, bound int64) (retained []int64, upTo int64, err error) {
+	retained, upTo = []int64{}, bound
 	for last := false; !last; {
 		from := upTo
-		upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= $1 ORDER BY n LIMIT 1 OFFSET $2", from, heldBatch)
+		upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= $1 ORDER BY n LIMIT 1 OFFSET $2", from, retainedBatch)
 		if err == nil && upTo == 0 {
 			last = true
 			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM revision_counter WHERE one = 1")
@@ -129,21 +129,21 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 		if err != nil {
 			return nil, 0, err
 		}
-		held = append(held, more...)
+		retained = append(retained, more...)
 	}
-	return held, upTo, nil
+	return retained, upTo, nil
 }
 
 // detachPartitions takes the results below a bound out of the database, all at once. The held ones stay, and those that
 // the changes from a revision on hold.
-func (s *Store) detachPartitions(ctx context.Context, bound int64, held []int64, since int64) error {
+func (s *Store) detachPartitions(ctx context.Context, bound int64, retained []int64, since int64) error {
 	kept := "SELECT value FROM " + s.dialect().IntegerTable("$2", "l") + " UNION SELECT held_results($1, $3, $4)"
 	return s.w.transact(ctx, func(t *Tx) error {
 		if _, err := t.Exec(shortLockTimeout); err != nil {
 			return err
 		}
 		_, err := t.Exec(
-			"SELECT detach_partitions($1, ARRAY("+kept+"))", bound, JSONList(held), since, int64(math.MaxInt64))
+			"SELECT detach_partitions($1, ARRAY("+kept+"))", bound, JSONList(retained), since, int64(math.MaxInt64))
 		return err
 	})
 }
@@ -184,11 +184,11 @@ func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, m
 		return err
 	}
 	if bound != 0 {
-		held, upTo, err := s.heldResults(ctx, bound)
+		retained, upTo, err := s.retainedResults(ctx, bound)
 		if err != nil || !mayDelete() {
 			return err
 		}
-		if err := s.detachPartitions(ctx, bound, held, upTo); err != nil {
+		if err := s.detachPartitions(ctx, bound, retained, upTo); err != nil {
 			return fmt.Errorf("detach old partitions, which a backup or a long query delays: %w", err)
 		}
 		s.log.Info("old results are deleted", "days", ages.Days, "below_number", bound)

@@ -26,7 +26,7 @@ func TestIntegrationPartitionsBesideOtherWork(t *testing.T) {
 		}
 		return nil
 	}))
-	held, upTo, err := s.heldResults(ctx, bound)
+	held, upTo, err := s.retainedResults(ctx, bound)
 	noError(t, err)
 	view := newParts(11, 1) // comes between the search and the drop
 	view[0].Frame.Serial = "p8"

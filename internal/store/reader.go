@@ -41,7 +41,7 @@ func (s *Store) openReader(ctx context.Context, path string, cfg Config, conns i
 
 func (s *Store) newReader(ctx context.Context, db *sql.DB) (*ReadPool, error) {
 	exists, err := db.PrepareContext(ctx,
-		"SELECT 1 FROM results WHERE id = $1 UNION ALL SELECT 1 FROM gaps WHERE "+gapHolds("$1"))
+		"SELECT 1 FROM results WHERE id = $1 UNION ALL SELECT 1 FROM gaps WHERE "+gapContains("$1"))
 	if err != nil {
 		_ = db.Close()
 		return nil, fmt.Errorf("store: prepare to read the database: %w", err)

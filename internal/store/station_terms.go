@@ -32,9 +32,9 @@ func newestTermQuery(name armedStation) Query[inspection.StationTerm] {
 // foreignTermQuery selects the last term of another journal that overlaps an interval. A term lasts until the next
 // holder's here.
 func foreignTermQuery(name armedStation, journal string, from, to inspection.Instant) Query[inspection.StationTerm] {
-	const held = "WHERE line = $1 AND station = $2 AND journal <> ''"
-	const overlapping = held + ` AND journal <> $3 AND since <= $5
-		AND since >= (SELECT coalesce(max(since), 0) FROM station_terms ` + held + ` AND since <= $4)
+	const leased = "WHERE line = $1 AND station = $2 AND journal <> ''"
+	const overlapping = leased + ` AND journal <> $3 AND since <= $5
+		AND since >= (SELECT coalesce(max(since), 0) FROM station_terms ` + leased + ` AND since <= $4)
 		ORDER BY since DESC LIMIT 1`
 	return selectTerms(overlapping, name.line, name.station, journal, int64(from), int64(to))
 }

@@ -345,7 +345,7 @@ func (s *Stream) startFailback(l *link) failback {
 // holderFor: without its database it takes frames only by a camera's newest connection, which must be the registered
 // one.
 func (s *Stream) firstHealthy(ctx context.Context, addrs []string, holderFor *link) *link {
-	mustHold := holderFor != nil
+	needsLease := holderFor != nil
 	for i := 0; i < len(addrs); i++ {
 		l, err := s.dial(ctx, addrs[i])
 		if err != nil {
@@ -353,14 +353,14 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string, holderFor *li
 		}
 		holder := l.welcome.GetHolder()
 		records := !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable()
-		if !l.cannotJudge.Load() && records && (!mustHold || holder.GetConfirmed()) {
+		if !l.cannotJudge.Load() && records && (!needsLease || holder.GetConfirmed()) {
 			return l
 		}
-		if mustHold && l.welcome.GetNode() == holderFor.welcome.GetNode() {
+		if needsLease && l.welcome.GetNode() == holderFor.welcome.GetNode() {
 			holderFor.aliases = append(holderFor.aliases, l.addr)
 		}
 		named := holder.GetAddress()
-		otherHolder := mustHold && named != "" && holder.GetNode() != holderFor.welcome.GetNode()
+		otherHolder := needsLease && named != "" && holder.GetNode() != holderFor.welcome.GetNode()
 		if otherHolder && !slices.Contains(addrs, named) {
 			addrs = append(slices.Clip(addrs), named)
 		}

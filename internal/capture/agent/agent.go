@@ -188,8 +188,8 @@ func (a *Agent) Trigger(ctx context.Context, name string) error {
 
 // claims keeps a camera from opening a source that another still reads, such as its predecessor before a reload.
 type claims struct {
-	mu   sync.Mutex
-	held map[*runner]claim
+	mu      sync.Mutex
+	claimed map[*runner]claim
 }
 
 // acquire claims r's source and returns nil, or returns the runner that holds a conflicting claim.
@@ -197,20 +197,20 @@ func (c *claims) acquire(r *runner) *runner {
 	want := r.cam.claim()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for other, held := range c.held {
-		if other != r && (held.overlaps(want) || other.cam.Name == r.cam.Name) {
+	for other, claimed := range c.claimed {
+		if other != r && (claimed.overlaps(want) || other.cam.Name == r.cam.Name) {
 			return other
 		}
 	}
-	if c.held == nil {
-		c.held = map[*runner]claim{}
+	if c.claimed == nil {
+		c.claimed = map[*runner]claim{}
 	}
-	c.held[r] = want
+	c.claimed[r] = want
 	return nil
 }
 
 func (c *claims) release(r *runner) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.held, r)
+	delete(c.claimed, r)
 }

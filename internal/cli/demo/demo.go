@@ -233,8 +233,8 @@ func (g *groundTruthScore) add(truth []synthetic.Defect, marks []synthetic.Mark,
 			Called: true,
 		})
 		middle := image.Pt(int(d.Box.X1+d.Box.X2)/2, int(d.Box.Y1+d.Box.Y2)/2)
-		holdsMiddle := func(m synthetic.Mark) bool { return middle.In(m.Box) }
-		if slices.ContainsFunc(marks, holdsMiddle) {
+		containsMiddle := func(m synthetic.Mark) bool { return middle.In(m.Box) }
+		if slices.ContainsFunc(marks, containsMiddle) {
 			g.harmless++
 		}
 	}

@@ -150,8 +150,8 @@ func printDraft(a *cli.App, resp *assayv1.GetDraftResponse) error {
 	if by := d.GetClosedBy(); by != "" {
 		fmt.Fprintf(a.Out, "Closed %s by %s\n", cli.FormatTimestamp(d.GetCloseTime()), cli.Sanitize(by))
 	}
-	if held := d.GetHeld(); held != "" {
-		fmt.Fprintf(a.Out, "Refused: %s\n", cli.Sanitize(held))
+	if whyRefused := d.GetHeld(); whyRefused != "" {
+		fmt.Fprintf(a.Out, "Refused: %s\n", cli.Sanitize(whyRefused))
 	}
 	if problem := resp.GetProblem(); problem != "" {
 		fmt.Fprintf(a.Out, "It cannot judge: %s\n", cli.OneLine(problem))

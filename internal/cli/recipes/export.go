@@ -243,7 +243,7 @@ func checkFolder(root *os.Root, e *exported, all []*exported, others map[string]
 	}
 	changes := len(extra) > 0
 	for path, data := range e.templates {
-		changes = changes || !holds(root, path, data)
+		changes = changes || !hasContent(root, path, data)
 	}
 	for _, file := range slices.Sorted(maps.Keys(others)) {
 		if changes && others[file] == e.folder {
@@ -253,13 +253,13 @@ func checkFolder(root *os.Root, e *exported, all []*exported, others map[string]
 	return extra, nil
 }
 
-func holds(root *os.Root, path string, data []byte) bool {
+func hasContent(root *os.Root, path string, data []byte) bool {
 	old, err := root.ReadFile(path)
 	return err == nil && bytes.Equal(old, data)
 }
 
 func writeIfChanged(root *os.Root, path string, data []byte) error {
-	if holds(root, path, data) {
+	if hasContent(root, path, data) {
 		return nil
 	}
 	if err := root.MkdirAll(filepath.Dir(path), 0o755); err != nil {

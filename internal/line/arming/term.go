@@ -92,8 +92,8 @@ func (s *Station) watchTerms(ctx context.Context) {
 			return
 		}
 		if term := s.Term(); term != nil {
-			held, cancel := term.Bind(ctx)
-			s.watchParts(held)
+			duringLease, cancel := term.Bind(ctx)
+			s.watchParts(duringLease)
 			cancel()
 		}
 	}

@@ -27,16 +27,16 @@ func (r *Router) forward(
 		return fmt.Errorf("%w: node %s holds %s/%s, and cannot be called: %s",
 			inspection.ErrNotReady, holder, line, station, err.Error())
 	}
-	held, cancel := context.WithCancel(ctx)
+	duringLease, cancel := context.WithCancel(ctx)
 	watched := make(chan struct{})
 	defer func() { <-watched }()
 	defer cancel()
 	go func() {
 		defer close(watched)
 		defer cancel()
-		r.awaitOtherHolder(held, holder, line, station)
+		r.awaitOtherHolder(duringLease, holder, line, station)
 	}()
-	err = call(held, conn)
+	err = call(duringLease, conn)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

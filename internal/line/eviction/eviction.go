@@ -33,7 +33,7 @@ type Candidate[S any] struct {
 
 // Pick returns the least recently used idle session of the caller that holds the most, and how many that caller holds.
 // If it has no idle one, it loses another. Of equal sessions the first is picked. open must not be empty.
-func Pick[S any](open []Candidate[S]) (victim Candidate[S], held int) {
+func Pick[S any](open []Candidate[S]) (victim Candidate[S], occupied int) {
 	byCaller := map[string]int{}
 	for _, c := range open {
 		byCaller[c.Caller]++
@@ -49,7 +49,7 @@ func Pick[S any](open []Candidate[S]) (victim Candidate[S], held int) {
 }
 
 // Warning tells a person of an eviction.
-func Warning(caller string, held int) string {
+func Warning(caller string, occupied int) string {
 	return fmt.Sprintf("the session limit was reached, so one of the %d sessions of %s was closed: "+
-		"make that client close or reuse its sessions", held, caller)
+		"make that client close or reuse its sessions", occupied, caller)
 }

@@ -29,7 +29,7 @@ type boardState struct {
 	fromNode       Decision  // the node's last answer
 	decision       Decision  // fromNode after Rules.Decide
 	arrived        time.Time // when the board reached the camera
-	undecidedSince time.Time // when Hold began
+	undecidedSince time.Time // when DecisionTimeout began
 }
 
 // Inspection asks the owner of a Lane to have a board inspected, and to report each change with Answer.
@@ -187,7 +187,7 @@ func (l *Lane) decide() {
 	v := l.board
 	v.Seen = l.now
 	v.decision = l.cfg.Decide(v.Available, v.fromNode, l.now.Sub(v.undecidedSince))
-	if l.cfg.Decide(v.Available, v.fromNode, -1).Quality != Unknown { // if the verdict is lost, Hold starts again
+	if l.cfg.Decide(v.Available, v.fromNode, -1).Quality != Unknown { // if the verdict is lost, DecisionTimeout starts again
 		v.undecidedSince = l.now
 	}
 }

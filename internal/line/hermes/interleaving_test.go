@@ -147,7 +147,7 @@ func TestRandomInterleavings(t *testing.T) {
 		w := &simulation{t: t, cleared: map[string]bool{}}
 		for w.seed = range uint64(30) {
 			cfg := testConfig(machine)
-			cfg.Hold = 10 * time.Second
+			cfg.DecisionTimeout = 10 * time.Second
 			cfg.Reject = w.seed%2 == 0
 			w.Rand = rand.New(rand.NewPCG(w.seed, 0))
 			w.lane = NewLane(cfg, epoch, nil)

@@ -16,7 +16,7 @@ type script struct {
 }
 
 func testConfig(machine bool) Config {
-	return Config{Rules: Rules{Hold: time.Minute}, Machine: machine, LaneID: 1, Resume: 2 * time.Minute}
+	return Config{Rules: Rules{DecisionTimeout: time.Minute}, Machine: machine, LaneID: 1, Resume: 2 * time.Minute}
 }
 
 var epoch = time.Unix(1e9, 0)

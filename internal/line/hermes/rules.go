@@ -43,9 +43,9 @@ func (r Decision) allUnitsFailed() bool {
 
 // Rules turn the node's decision into an offer.
 type Rules struct {
-	Hold   time.Duration // how long an undecided board waits before Reject applies
-	Reject bool          // after Hold, offer the board as failed; false: it keeps waiting
-	SideUp int           // the FlippedBoard that the cameras need: 1 top, 2 bottom; 0: either
+	DecisionTimeout time.Duration // how long an undecided board waits before Reject applies
+	Reject          bool          // after DecisionTimeout, offer the board as failed; false: it keeps waiting
+	SideUp          int           // the FlippedBoard that the cameras need: 1 top, 2 bottom; 0: either
 	// MissingClass and SkipClass are the defect classes that mark a board of a panel as missing or to be skipped.
 	MissingClass, SkipClass string
 }
@@ -56,7 +56,7 @@ func (r Rules) Decide(board Message, node Decision, undecided time.Duration) Dec
 	if side := board.Int("FlippedBoard"); r.SideUp != 0 && side > 0 && side != r.SideUp {
 		node = Decision{Reason: WaitWrongSide, Detail: "the wrong side of the board is up"}
 	}
-	expired := undecided >= r.Hold
+	expired := undecided >= r.DecisionTimeout
 	switch {
 	case board.Quality() == Failed && (node.Reason != WaitNoImage || expired):
 		// A board that failed upstream still waits for its image. Otherwise a late image would be assigned to the next
@@ -69,7 +69,7 @@ func (r Rules) Decide(board Message, node Decision, undecided time.Duration) Dec
 	case node.Quality == Unknown && expired && r.Reject:
 		return Decision{
 			Quality: Failed,
-			Detail:  fmt.Sprintf("undecided for %v: %s", r.Hold, node.Detail),
+			Detail:  fmt.Sprintf("undecided for %v: %s", r.DecisionTimeout, node.Detail),
 			Units:   node.Units,
 		}
 	}

@@ -37,9 +37,9 @@ func TestSerial(t *testing.T) {
 }
 
 func TestDecide(t *testing.T) {
-	wait := Rules{Hold: 10}
-	reject := Rules{Hold: 10, Reject: true}
-	top := Rules{Hold: 10, SideUp: 1}
+	wait := Rules{DecisionTimeout: 10}
+	reject := Rules{DecisionTimeout: 10, Reject: true}
+	top := Rules{DecisionTimeout: 10, SideUp: 1}
 	good := board("a").WithQuality(Good)
 	failed := board("a").WithQuality(Failed)
 	for name, c := range map[string]struct {

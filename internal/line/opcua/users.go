@@ -161,11 +161,11 @@ func (g *Gateway) Describe(session ua.Session) (name string, controls bool) {
 }
 
 // Evicted implements ua.Guard.
-func (g *Gateway) Evicted(caller string, held int) {
-	g.evicted.Store(&assayv1.ReportEvictionRequest{Caller: caller, Sessions: uint32(held)})
+func (g *Gateway) Evicted(caller string, occupied int) {
+	g.evicted.Store(&assayv1.ReportEvictionRequest{Caller: caller, Sessions: uint32(occupied)})
 	if time.Since(g.evictionLogged) > time.Minute {
 		g.evictionLogged = time.Now()
-		g.cfg.Log.Warn("a session is evicted", "problem", eviction.Warning(caller, held))
+		g.cfg.Log.Warn("a session is evicted", "problem", eviction.Warning(caller, occupied))
 	}
 }
 

@@ -150,14 +150,14 @@ func (s *Server) serve(key portKey, p *port, conn net.Conn) bool {
 	ctx, cancel := context.WithCancel(s.ctx)
 	c := &connection{Conn: conn, port: p, host: from.Addr().Unmap().WithZone(""), cancel: cancel, lastUsed: time.Now()}
 	c.number = s.accepted.Add(1)
-	allowed, evicted, held := p.add(c)
+	allowed, evicted, occupied := p.add(c)
 	if !allowed {
 		cancel()
 		s.warnOfRefusal(c.host)
 		return false
 	}
-	if held > 0 {
-		s.warn(fmt.Sprintf("%s port %s", key.protocol, p.listener.Addr()), eviction.Warning(evicted, held))
+	if occupied > 0 {
+		s.warn(fmt.Sprintf("%s port %s", key.protocol, p.listener.Addr()), eviction.Warning(evicted, occupied))
 	}
 	return s.spawn(func() {
 		defer p.remove(c)

@@ -18,26 +18,26 @@ import (
 
 var _ control.Handshakes = (*Server)(nil)
 
-// heldUnit returns ErrNotReady unless this node holds the station.
-func (s *Server) heldUnit(station *arming.Station) (*unit, error) {
+// leasedUnit returns ErrNotReady unless this node holds the station.
+func (s *Server) leasedUnit(station *arming.Station) (*unit, error) {
 	if u := s.unitOf(station); u.term != nil && s.ctx.Err() == nil {
 		return u, nil
 	}
-	return nil, notHeld(station)
+	return nil, notLeased(station)
 }
 
-func notHeld(station *arming.Station) error {
+func notLeased(station *arming.Station) error {
 	return fmt.Errorf("%w: this node does not hold %s: try again, or see assay status",
 		inspection.ErrNotReady, station.Name())
 }
 
 // follow calls visit at once, after each change and with each heartbeat, until that returns false or the term ends.
 func (u *unit) follow(ctx context.Context, visit func() (more bool, _ error)) error {
-	held, stop := u.term.Bind(u.server.ctx)
+	duringLease, stop := u.term.Bind(u.server.ctx)
 	defer stop()
 	beat := time.NewTicker(heartbeatInterval)
 	defer beat.Stop()
-	for u.station.Term() == u.term && held.Err() == nil {
+	for u.station.Term() == u.term && duringLease.Err() == nil {
 		changed := u.changed.Next()
 		if more, err := visit(); !more || err != nil {
 			return err
@@ -45,17 +45,17 @@ func (u *unit) follow(ctx context.Context, visit func() (more bool, _ error)) er
 		select {
 		case <-changed:
 		case <-beat.C:
-		case <-held.Done():
+		case <-duringLease.Done():
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return notHeld(u.station)
+	return notLeased(u.station)
 }
 
 // Watch implements control.Handshakes.
 func (s *Server) Watch(ctx context.Context, station *arming.Station, send control.SendState) error {
-	u, err := s.heldUnit(station)
+	u, err := s.leasedUnit(station)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (s *Server) Write(
 	if err := toRegister(req.GetRequest().GetNumber(), req.GetWithdraw()); err != nil {
 		return nil, err
 	}
-	u, err := s.heldUnit(station)
+	u, err := s.leasedUnit(station)
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +242,7 @@ func (s *Server) Select(
 	if err := toRegister(req.GetNumber(), req.GetRecipeNumber()); err != nil {
 		return nil, err
 	}
-	u, err := s.heldUnit(station)
+	u, err := s.leasedUnit(station)
 	if err != nil {
 		return nil, err
 	}

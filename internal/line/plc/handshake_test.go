@@ -170,8 +170,8 @@ func TestCyclicSelectionDoesNotUndoThatOfAGateway(t *testing.T) {
 func TestPartRequestedDuringAChangeoverIsRejected(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	f.orderByHand("one")
-	f.plant.Hold.Lock()
-	release := sync.OnceFunc(f.plant.Hold.Unlock)
+	f.plant.BlockSubmit.Lock()
+	release := sync.OnceFunc(f.plant.BlockSubmit.Unlock)
 	defer release()
 	f.choose(0, 0, "", "")
 	f.choose(1, 1, "", "a new lot") // this stops no part

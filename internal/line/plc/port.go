@@ -68,21 +68,21 @@ func (p *port) endpoint(unitID uint8) Endpoint {
 }
 
 // add admits an allowed connection. At the limit it closes another, and returns that one's caller and how many it held.
-func (p *port) add(c *connection) (allowed bool, evicted string, held int) {
+func (p *port) add(c *connection) (allowed bool, evicted string, occupied int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.allows(c.host) {
 		return false, "", 0
 	}
 	if len(p.open) == maxConnections {
-		evicted, held = p.evict()
+		evicted, occupied = p.evict()
 	}
 	p.open = append(p.open, c)
-	return true, evicted, held
+	return true, evicted, occupied
 }
 
 // evict is called under mu.
-func (p *port) evict() (caller string, held int) {
+func (p *port) evict() (caller string, occupied int) {
 	controllers := slices.Collect(maps.Values(p.controllers))
 	candidates := make([]eviction.Candidate[int], len(p.open))
 	for i, c := range p.open {
@@ -94,10 +94,10 @@ func (p *port) evict() (caller string, held int) {
 		}
 		candidates[i] = eviction.Candidate[int]{Session: i, Caller: c.host.String(), State: state, LastUsed: c.lastUsed}
 	}
-	victim, held := eviction.Pick(candidates)
+	victim, occupied := eviction.Pick(candidates)
 	p.open[victim.Session].cancel()
 	p.open = slices.Delete(p.open, victim.Session, victim.Session+1)
-	return victim.Caller, held
+	return victim.Caller, occupied
 }
 
 func (p *port) remove(c *connection) {

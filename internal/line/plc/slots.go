@@ -120,12 +120,12 @@ func (t *slotTable) bySerial(serial string) (newest *partRequest) {
 	return newest
 }
 
-// holds reports whether a request still has its slot.
-func (t *slotTable) holds(p *partRequest) bool { return t.slots[p.number%Slots] == p }
+// contains reports whether a request still has its slot.
+func (t *slotTable) contains(p *partRequest) bool { return t.slots[p.number%Slots] == p }
 
 // update takes the new state of a request. armed says whether the station is or was armed for it.
 func (t *slotTable) update(p *partRequest, state trace.ArmState, armed bool) {
-	if !t.holds(p) {
+	if !t.contains(p) {
 		return
 	}
 	p.armed = p.armed || armed

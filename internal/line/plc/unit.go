@@ -171,7 +171,7 @@ func overtaken(what string, number, last uint16) error {
 // dropReplaced cancels the requests that have lost their slot. It is called under mu.
 func (u *unit) dropReplaced() {
 	for old, request := range u.requests {
-		if !u.registers.holds(old) {
+		if !u.registers.contains(old) {
 			request.stop()
 			request.Cancel()
 			delete(u.requests, old)

@@ -28,8 +28,8 @@ type Engine interface {
 	// PrepareOn is Prepare with another version of the model than the one that the recipe names now. For
 	// several models, version is joined as in inspection.ModelRef; an empty one is the recipe's.
 	PrepareOn(ctx context.Context, r *inspection.Recipe, version string) (inspection.ModelRef, error)
-	// Hold loads, warms and checks a version for no recipe, and keeps it until release is called, once.
-	Hold(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error)
+	// Retain loads, warms and checks a version for no recipe, and keeps it until release is called, once.
+	Retain(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error)
 	Release(r *inspection.Recipe, m inspection.ModelRef)
 	Models() []inference.Status
 	Memory(r *inspection.Recipe, m inspection.ModelRef) inspection.MemoryCost

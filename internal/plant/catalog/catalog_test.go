@@ -97,7 +97,7 @@ func (e *fakeEngine) refs(r *inspection.Recipe, versions string) (inspection.Mod
 	return inspection.JoinModels(all...), nil
 }
 
-func (e *fakeEngine) Hold(ctx context.Context, name, version string) (inspection.ModelRef, func(), error) {
+func (e *fakeEngine) Retain(ctx context.Context, name, version string) (inspection.ModelRef, func(), error) {
 	if e.hold != nil {
 		if err := e.hold(ctx); err != nil {
 			return inspection.ModelRef{}, nil, err

@@ -111,7 +111,7 @@ func (c *Catalog) readyBindings() []*binding {
 // follow.
 func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
 	c := v.catalog
-	_, release, err := c.engine.Hold(ctx, ref.Name, ref.Version)
+	_, release, err := c.engine.Retain(ctx, ref.Name, ref.Version)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (c *Catalog) preloadPeers(ctx context.Context, next draft.ResolvedRecipe) {
 
 // preload keeps a version loaded for a revision of a recipe that is about to come.
 func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
-	_, release, err := v.catalog.engine.Hold(ctx, ref.Name, ref.Version)
+	_, release, err := v.catalog.engine.Retain(ctx, ref.Name, ref.Version)
 	if err != nil {
 		return err
 	}

@@ -150,16 +150,16 @@ func (v *Versions) change(
 }
 
 // turn is a release's hold on Versions.activating. The zero value holds nothing.
-type turn struct{ held chan struct{} }
+type turn struct{ taken chan struct{} }
 
 // take waits for the turn, unless it is held already.
 func (t *turn) take(ctx context.Context, v *Versions) error {
-	if t.held != nil {
+	if t.taken != nil {
 		return nil
 	}
 	select {
 	case v.activating <- struct{}{}:
-		t.held = v.activating
+		t.taken = v.activating
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -167,9 +167,9 @@ func (t *turn) take(ctx context.Context, v *Versions) error {
 }
 
 func (t *turn) end() {
-	if t.held != nil {
-		<-t.held
-		t.held = nil
+	if t.taken != nil {
+		<-t.taken
+		t.taken = nil
 	}
 }
 

@@ -169,8 +169,8 @@ func (p *Ports) check(ctx context.Context, station arming.Name, ports []port) er
 // tryBinding opens and closes the ports that this node does not have yet.
 func (p *Ports) tryBinding(ctx context.Context, endpoints []plc.Endpoint) error {
 	for _, e := range endpoints {
-		holdsPort := func(own plc.Endpoint) bool { return own.Listen == e.Listen || own.Conflicts(e) }
-		if slices.ContainsFunc(p.endpoints(p.deps.Node, arming.Name{}), holdsPort) {
+		usesPort := func(own plc.Endpoint) bool { return own.Listen == e.Listen || own.Conflicts(e) }
+		if slices.ContainsFunc(p.endpoints(p.deps.Node, arming.Name{}), usesPort) {
 			continue
 		}
 		listener, err := e.Bind(ctx)

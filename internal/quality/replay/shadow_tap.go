@@ -42,7 +42,7 @@ func (t *Tap) offer(s *shadow, r inspection.Result, image *inspection.Buffer) bo
 	if size == 0 || len(s.frames) == cap(s.frames) {
 		return false
 	}
-	if held := t.bytes.Add(size); held > maxShadowBytes && held > size {
+	if buffered := t.bytes.Add(size); buffered > maxShadowBytes && buffered > size {
 		t.bytes.Add(-size)
 		return false
 	}

@@ -204,15 +204,15 @@ func (s SQLStore) FinishReplayClaim(ctx context.Context, c ReplayClaim, detail s
 		bodies[im.N] = string(body)
 	}
 	return s.writeReplay(ctx, c.Replay, func(t *store.Tx) error {
-		held, err := s.renewReplayClaim(t, c, 0)
-		if err != nil || len(held) == 0 {
+		claimed, err := s.renewReplayClaim(t, c, 0)
+		if err != nil || len(claimed) == 0 {
 			return err
 		}
 		done := 0
 		for _, im := range c.Images {
 			set := []store.Column{{"holder", ""}, {"claim", ""}, {"attempts", im.Abandoned}}
 			switch {
-			case !slices.Contains(held, im.N):
+			case !slices.Contains(claimed, im.N):
 				continue
 			case im.State != ImageOpen:
 				set = append(set, store.Column{"state", string(im.State)}, store.Column{"body", bodies[im.N]})

@@ -92,7 +92,7 @@ func (c *consumer) state() Consumer {
 
 func (c *consumer) save(ctx context.Context) error {
 	if c.store.LeasesConsumers() {
-		return nil // the cursor is saved with each lease renewal, see holdLease
+		return nil // the cursor is saved with each lease renewal, see keepLease
 	}
 	c.saving.Lock()
 	defer c.saving.Unlock()

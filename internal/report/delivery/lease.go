@@ -60,19 +60,19 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		c.progress = state
 		c.failedAt = time.Time{}
 		c.mu.Unlock()
-		if !lease.Held {
+		if !lease.Acquired {
 			continue
 		}
 		c.log.Info("this node notifies a consumer now")
-		c.holdLease(ctx, &lease, requestedAt)
+		c.keepLease(ctx, &lease, requestedAt)
 		if c.shouldYield() {
 			syncutil.Sleep(ctx, 2*saveInterval) // let another node acquire it first
 		}
 	}
 }
 
-// holdLease delivers and renews the lease until it is lost or given up. Each renewal saves the cursor.
-func (c *consumer) holdLease(ctx context.Context, lease *ConsumerLease, requestedAt time.Time) {
+// keepLease delivers and renews the lease until it is lost or given up. Each renewal saves the cursor.
+func (c *consumer) keepLease(ctx context.Context, lease *ConsumerLease, requestedAt time.Time) {
 	leaseCtx, end := context.WithCancel(ctx)
 	expiry := time.AfterFunc(leaseDuration-time.Since(requestedAt), end) // also while a renewal hangs
 	defer expiry.Stop()

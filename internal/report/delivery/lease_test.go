@@ -77,7 +77,7 @@ func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	b := openShared(t, db, "b")
 	m := newMES(t)
 	at, lease, err := a.AcquireConsumer(t.Context(), "mes", time.Second)
-	if err != nil || !lease.Held {
+	if err != nil || !lease.Acquired {
 		t.Fatalf("got %+v, %v; want the lease", lease, err)
 	}
 	startOutbox(t, b, m, trace.RunQuery{})

@@ -22,7 +22,7 @@ const serverBackend = "concat(pg_postmaster_start_time(), ' ', pg_backend_pid())
 // cursor that the database has.
 type ConsumerLease struct {
 	Holder   string // name of the node
-	Held     bool   // by the caller
+	Acquired bool   // by the caller
 	renewals int64
 }
 
@@ -53,7 +53,7 @@ func (s SQLStore) AcquireConsumer(
 		}
 		l = ConsumerLease{
 			Holder:   s.DB().NodeName,
-			Held:     true,
+			Acquired: true,
 			renewals: l.renewals + 1,
 		}
 		return t.Update("consumer_leases", []store.Column{

@@ -46,7 +46,7 @@ type dfqRow struct {
 // writeDFQ writes the numbers of products in the Q-DAS ASCII transfer format, and counts them.
 func (e *Exporter) writeDFQ(ctx context.Context, q inspection.Query, w io.Writer) (values int64, _ error) {
 	var parts []*dfqPart
-	held := 0
+	buffered := 0
 	q.Products = true // the format cannot mark a master part, which would spoil the capability
 	err := e.eachResult(ctx, q, func(r inspection.Result) error {
 		if len(r.MeasuredRegions()) == 0 {
@@ -59,7 +59,7 @@ func (e *Exporter) writeDFQ(ctx context.Context, q inspection.Query, w io.Writer
 			parts = append(parts, &dfqPart{dfqSource: source})
 		}
 		values += int64(parts[at].add(r))
-		if held += max(len(parts[at].characteristics), 1); held > maxDFQValues {
+		if buffered += max(len(parts[at].characteristics), 1); buffered > maxDFQValues {
 			return fmt.Errorf("%w: a DFQ file takes at most %d values: export one recipe or lot, or a shorter time",
 				inspection.ErrInvalid, maxDFQValues)
 		}

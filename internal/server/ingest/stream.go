@@ -240,14 +240,14 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 			"frame %d was sent without a credit: at most %d frames may be without an answer", h.GetSeq(), s.cfg.Credits)
 	}
 	size := image.Len()
-	held := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
-	job, rejection := st.buildJob(h, held, received)
+	tracked := s.deps.Budget.track(quota.KeyFromContext(st.ctx), image)
+	job, rejection := st.buildJob(h, tracked, received)
 	var armed arming.Delivery
 	if rejection == nil {
 		armed = st.armedStation().Assign(st.ctx, &job)
 	}
 	accepted := st.spawn(func() {
-		defer held.Release()
+		defer tracked.Release()
 		defer armed.Done()
 		s.metrics.frames.Inc() // before the answer, so that the metric never lags behind it
 		s.metrics.bytes.Add(float64(size))
@@ -267,7 +267,7 @@ func (st *stream) acceptFrame(h *assayv1.FrameHeader, image *inspection.Buffer, 
 	})
 	if !accepted { // shutting down: the camera has no answer, keeps the frame and goes elsewhere
 		armed.Done()
-		held.Release()
+		tracked.Release()
 	}
 	return nil
 }

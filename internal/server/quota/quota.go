@@ -129,11 +129,11 @@ type ByteCounter struct{ atomic.Int64 }
 // TryAdd adds size unless that exceeds the limit while other bytes are counted.
 func (c *ByteCounter) TryAdd(size, limit int64) bool {
 	for {
-		held := c.Load()
-		if held > 0 && held+size > limit {
+		inUse := c.Load()
+		if inUse > 0 && inUse+size > limit {
 			return false
 		}
-		if c.CompareAndSwap(held, held+size) {
+		if c.CompareAndSwap(inUse, inUse+size) {
 			return true
 		}
 	}

@@ -39,7 +39,7 @@ func NewConveyor(ctx context.Context, node *grpc.ClientConn, line, station strin
 	cfg.Listen = "127.0.0.1:0"
 	cfg.Allow = []string{"127.0.0.1"}
 	// the caller's context sets the limit
-	cfg.Hold = time.Hour
+	cfg.DecisionTimeout = time.Hour
 	cfg.NodeTimeout = time.Hour
 	hop, err := bridge.New(cfg, node, slog.New(slog.DiscardHandler))
 	if err != nil {

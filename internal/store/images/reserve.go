@@ -18,8 +18,8 @@ type reserveFile struct {
 	path string
 	size int64
 
-	mu   sync.Mutex
-	held bool
+	mu        sync.Mutex
+	allocated bool
 }
 
 // allocate creates the file if it is missing and enough space beyond reserve is free.
@@ -37,7 +37,7 @@ func (b *reserveFile) allocate(dir string, reserve int64) error {
 		}
 	}
 	b.mu.Lock()
-	b.held = true
+	b.allocated = true
 	b.mu.Unlock()
 	return nil
 }
@@ -46,13 +46,13 @@ func (b *reserveFile) allocate(dir string, reserve int64) error {
 func (b *reserveFile) exists() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.held
+	return b.allocated
 }
 
 // release removes the file and reports whether that freed space.
 func (b *reserveFile) release() bool {
 	b.mu.Lock()
-	b.held = false
+	b.allocated = false
 	b.mu.Unlock()
 	return os.Remove(b.path) == nil
 }

@@ -16,7 +16,7 @@ type Plant struct {
 	Store           *store.Store
 	Active          []alarm.Kind
 	Loading, Broken atomic.Bool // the models of all recipes
-	Hold            sync.Mutex  // while it is locked, Submit waits
+	BlockSubmit     sync.Mutex  // while it is locked, Submit waits
 }
 
 var recipeNumbers = map[string]uint16{"one": 1, "two": 2}
@@ -48,8 +48,8 @@ func (p *Plant) OrdersOf(ctx context.Context, line, station string, limit int) (
 
 // Submit records a job order.
 func (p *Plant) Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
-	p.Hold.Lock()
-	defer p.Hold.Unlock()
+	p.BlockSubmit.Lock()
+	defer p.BlockSubmit.Unlock()
 	return p.Store.AddJobOrder(ctx, o)
 }
 

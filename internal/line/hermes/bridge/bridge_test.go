@@ -193,7 +193,7 @@ func TestRestartNeedsNoNewImage(t *testing.T) {
 
 func TestRejectDivertsBoardsWithoutANode(t *testing.T) {
 	l := newLine(t)
-	l.cfg.Hold = time.Millisecond
+	l.cfg.DecisionTimeout = time.Millisecond
 	l.cfg.Reject = true
 	l.conn.Close()
 	l.start()

@@ -42,7 +42,7 @@ type Config struct {
 func Default() Config {
 	return Config{
 		Config: hermes.Config{
-			Rules:     hermes.Rules{Hold: time.Minute},
+			Rules:     hermes.Rules{DecisionTimeout: time.Minute},
 			MachineID: "Assay",
 			LaneID:    1,
 			Resume:    2 * time.Minute,
@@ -63,7 +63,7 @@ func (c Config) Validate() error {
 		{c.Line == "" || c.Station == "", "line or station is empty: name those of the cameras"},
 		{upstreamErr != nil, "upstream is not host:port: give the machine that boards come from, as in 10.0.0.11:50101"},
 		{len(c.Allow) == 0, "allow is empty, and Hermes has no login: give the IP address of the downstream machine"},
-		{c.Hold <= 0, "hold is not positive: give more time than an inspection takes"},
+		{c.DecisionTimeout <= 0, "hold is not positive: give more time than an inspection takes"},
 		{c.NodeTimeout <= 0 || c.Takeover <= 0 || c.Resume < 0, "a timeout is not positive: give a time such as 5s"},
 		{c.LaneID < 1, "lane is below 1: lanes count from 1"},
 		{c.Machine && c.StateFile == "", "state is empty: name a file in which the machine keeps its board over a restart"},

@@ -72,7 +72,7 @@ func (b *Bridge) followHolder(ctx context.Context) {
 
 // findNode returns a link to the first node that answers, and holds the station if that is required; or nil. It also
 // tries any holder that a node names.
-func (b *Bridge) findNode(ctx context.Context, addrs []string, mustHold bool) *nodeLink {
+func (b *Bridge) findNode(ctx context.Context, addrs []string, needsLease bool) *nodeLink {
 	for i := 0; i < len(addrs); i++ {
 		addr := addrs[i]
 		conn, err := b.cfg.Dial(addr)
@@ -80,7 +80,7 @@ func (b *Bridge) findNode(ctx context.Context, addrs []string, mustHold bool) *n
 			continue
 		}
 		holder, _, err := b.askHolder(ctx, conn, probeTimeout)
-		if err == nil && (holder.GetConfirmed() || !mustHold) {
+		if err == nil && (holder.GetConfirmed() || !needsLease) {
 			b.term.Store(holder.GetTerm())
 			return newNodeLink(conn, addr)
 		}

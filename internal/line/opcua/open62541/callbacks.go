@@ -100,10 +100,10 @@ func (s *Server) finishLogin(id ua.Session, l *login, status ua.Status) {
 	if status != ua.Good {
 		time.AfterFunc(refusedFor, func() { s.Do(func() { s.CloseSession(id) }) })
 	}
-	if s.held[l.connection] != l {
+	if s.deferred[l.connection] != l {
 		return // the client has gone
 	}
-	delete(s.held, l.connection)
+	delete(s.deferred, l.connection)
 	if l.responses[status] == nil {
 		C.networkClose(l.connection)
 		return
@@ -113,8 +113,8 @@ func (s *Server) finishLogin(id ua.Session, l *login, status ua.Status) {
 	}
 }
 
-//export goHold
-func goHold(handle, connection C.uintptr_t, accepted, denied, notConnected C.Bytes) {
+//export goDefer
+func goDefer(handle, connection C.uintptr_t, accepted, denied, notConnected C.Bytes) {
 	s := serverOf(handle)
 	l := s.loggingIn
 	l.connection = connection
@@ -123,18 +123,18 @@ func goHold(handle, connection C.uintptr_t, accepted, denied, notConnected C.Byt
 		ua.BadUserAccessDenied:   own(denied),
 		ua.BadServerNotConnected: own(notConnected),
 	}
-	if s.held[connection] != nil { // two logins at once on one connection
+	if s.deferred[connection] != nil { // two logins at once on one connection
 		l.responses = nil
 		C.networkClose(connection)
 	}
-	s.held[connection] = l
+	s.deferred[connection] = l
 }
 
 // goQueue takes a chunk that must not overtake a response that is held back.
 //
 //export goQueue
 func goQueue(handle, connection C.uintptr_t, chunk C.Bytes) C.bool {
-	l := serverOf(handle).held[connection]
+	l := serverOf(handle).deferred[connection]
 	if l == nil {
 		return false
 	}

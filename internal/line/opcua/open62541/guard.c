@@ -29,7 +29,7 @@ static UA_StatusCode activate(UA_Server *s, UA_AccessControl *ac, const UA_Endpo
     UA_StatusCode status = goLogIn(owner, borrow(id), borrow(user.userName), borrow(user.password));
     UA_ByteString_clear(&id);
     if (status != LOGIN_PENDING) return status;
-    networkHoldResponse();
+    networkDeferResponse();
     return UA_STATUSCODE_GOOD;
 }
 

@@ -22,8 +22,8 @@ bool maySee(const UA_NodeId *session, const UA_NodeId *node);
 void guardConfigure(UA_ServerConfig *config, bool anonymous);
 void spaceConfigure(UA_ServerConfig *config);
 UA_StatusCode networkConfigure(UA_ServerConfig *config);
-// networkHoldResponse gives the response to the current request to goHold, instead of sending it.
-void networkHoldResponse(void);
+// networkDeferResponse gives the response to the current request to goDefer, instead of sending it.
+void networkDeferResponse(void);
 
 UA_StatusCode startCall(UA_Server *, const UA_NodeId *, void *, const UA_NodeId *, void *, const UA_NodeId *, void *,
                         size_t, const UA_Variant *, size_t, UA_Variant *);

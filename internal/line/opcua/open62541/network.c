@@ -17,17 +17,17 @@ enum { REFUSALS = 2, POLICIES = 3, SEND_BUFFER = 1 << 20, SEND_WAIT_MS = 100 };
 static const UA_StatusCode reasons[REFUSALS] = {UA_STATUSCODE_BADUSERACCESSDENIED,
                                                 UA_STATUSCODE_BADSERVERNOTCONNECTED};
 
-static bool holding;
+static bool deferring;
 static UA_ByteString refusals[REFUSALS];
 static UA_SecurityPolicyCryptoModule ciphers[POLICIES]; // as the library made them
 static UA_ConnectionManager *tcp;
 static UA_ConnectionManager plain; // tcp's own functions
 static UA_ConnectionManager_connectionCallback receive;
 
-void networkHoldResponse(void) { holding = true; }
+void networkDeferResponse(void) { deferring = true; }
 
 static void stopHolding(void) {
-    holding = false;
+    deferring = false;
     for (int i = 0; i < REFUSALS; i++) UA_ByteString_clear(&refusals[i]);
 }
 
@@ -51,7 +51,7 @@ static UA_StatusCode signAgain(const UA_SecurityPolicyCryptoModule *cipher, void
 static UA_StatusCode encryptChunk(const UA_SecurityPolicyCryptoModule *cipher, void *channel, UA_ByteString *data) {
     UA_ByteString chunk = {data->length + ENCRYPTED_FROM, data->data - ENCRYPTED_FROM};
     if (goRespond(owner, borrow(chunk)) && signAgain(cipher, channel, chunk)) return UA_STATUSCODE_BADINTERNALERROR;
-    for (int i = 0; holding && i < REFUSALS && refuse(chunk, i); i++) {
+    for (int i = 0; deferring && i < REFUSALS && refuse(chunk, i); i++) {
         UA_ByteString secret = {data->length, refusals[i].data + ENCRYPTED_FROM};
         if (signAgain(cipher, channel, refusals[i]) || cipher->encryptionAlgorithm.encrypt(channel, &secret)) {
             return UA_STATUSCODE_BADINTERNALERROR;
@@ -92,11 +92,11 @@ void networkSend(uintptr_t connection, Bytes chunk) {
 static UA_StatusCode sendOrHold(UA_ConnectionManager *cm, uintptr_t connection, const UA_KeyValueMap *parameters,
                                 UA_ByteString *chunk) {
     goRespond(owner, borrow(*chunk)); // SecurityPolicy None
-    if (holding) {
+    if (deferring) {
         for (int i = 0; i < REFUSALS; i++) {
             if (!refusals[i].length) refuse(*chunk, i); // SecurityPolicy None
         }
-        goHold(owner, connection, borrow(*chunk), borrow(refusals[0]), borrow(refusals[1]));
+        goDefer(owner, connection, borrow(*chunk), borrow(refusals[0]), borrow(refusals[1]));
         stopHolding();
     } else if (!goQueue(owner, connection, borrow(*chunk))) {
         return sendOrClose(connection, chunk);

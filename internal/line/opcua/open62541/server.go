@@ -54,7 +54,7 @@ type Server struct {
 	sessions  map[string]*session // by encoded id
 	last      ua.Session
 	loggingIn *login                    // whose response is about to be sent
-	held      map[C.uintptr_t]*login    // by connection
+	deferred  map[C.uintptr_t]*login    // by connection
 	calls     map[unsafe.Pointer]uint64 // the newest unanswered call at each address of an operation
 	lastCall  uint64
 	variables map[ua.NodeID]ua.Variable
@@ -83,7 +83,7 @@ func Open(cfg Config) (*Server, error) {
 		wake:      make(chan struct{}, 1),
 		sessions:  map[string]*session{},
 		conns:     map[C.uintptr_t]*conn{},
-		held:      map[C.uintptr_t]*login{},
+		deferred:  map[C.uintptr_t]*login{},
 		calls:     map[unsafe.Pointer]uint64{},
 		variables: map[ua.NodeID]ua.Variable{},
 		handlers:  map[[2]ua.NodeID]ua.Handler{},

@@ -52,7 +52,7 @@ func goReceived(handle, connection C.uintptr_t, closed C.bool) {
 	if closed {
 		s.conns[connection].closed = true
 		delete(s.conns, connection)
-		delete(s.held, connection)
+		delete(s.deferred, connection)
 	}
 	for range len(s.sessions) - C.MAX_SESSIONS {
 		s.evict()
@@ -91,7 +91,7 @@ func (s *Server) evict() {
 			c.State = eviction.Controlling
 		case open.conn.closed:
 			c.State = eviction.Disconnected
-		case open.calls > 0 || s.held[open.conn.id] != nil:
+		case open.calls > 0 || s.deferred[open.conn.id] != nil:
 			c.State = eviction.Busy
 		default:
 			c.State = eviction.Idle
@@ -99,9 +99,9 @@ func (s *Server) evict() {
 		candidates = append(candidates, c)
 	}
 	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.Session.id, b.Session.id) })
-	victim, held := eviction.Pick(candidates)
+	victim, deferred := eviction.Pick(candidates)
 	s.CloseSession(victim.Session.id)
-	s.guard.Evicted(victim.Caller, held)
+	s.guard.Evicted(victim.Caller, deferred)
 	for _, open := range s.sessions {
 		if open.conn == victim.Session.conn {
 			return

@@ -99,7 +99,7 @@ type Guard interface {
 	// Describe returns the name of a session's user, and whether the session gave a station its last command.
 	Describe(Session) (user string, controls bool)
 	// Evicted says that a caller has lost one of the sessions that it held, to make room for a new one.
-	Evicted(caller string, held int)
+	Evicted(caller string, occupied int)
 }
 
 // Server is a running server.

@@ -13,16 +13,17 @@ import (
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
-// hold keeps a serial from passing on its runs so far, because the shared database lacks something about it.
-type hold struct {
+// lostRecord keeps a serial from passing on its runs so far, because the shared database lacks something about it.
+// Its table is called holds, but it has nothing to do with the hold that an operator or a containment puts on a part.
+type lostRecord struct {
 	serial, reason string
 	entry          string             // JSON of an entry that was refused, or empty
 	since          inspection.Instant // set when it is read
 }
 
-func refusedEntry(e inspection.Entry, err error) hold {
+func refusedEntry(e inspection.Entry, err error) lostRecord {
 	body, _ := json.Marshal(e) // it came from JSON
-	h := hold{reason: fmt.Sprintf("the database refused frame %s (%v)", e.Key, err), entry: string(body)}
+	h := lostRecord{reason: fmt.Sprintf("the database refused frame %s (%v)", e.Key, err), entry: string(body)}
 	if e.Frame != nil {
 		h.serial = e.Frame.Serial
 	} else if e.Drop != nil {
@@ -33,8 +34,8 @@ func refusedEntry(e inspection.Entry, err error) hold {
 	return h
 }
 
-func (t *Tx) insertHolds(holds ...hold) error {
-	for _, h := range holds {
+func (t *Tx) insertLostRecords(lost ...lostRecord) error {
+	for _, h := range lost {
 		err := t.Insert("holds", []Column{
 			{"serial", h.serial},
 			{"since", int64(t.w.timeline.now())},
@@ -48,16 +49,16 @@ func (t *Tx) insertHolds(holds ...hold) error {
 	return nil
 }
 
-// lastHoldQuery selects the last hold of a serial.
-func lastHoldQuery(serial string) Query[hold] {
-	return SelectRows(func(h *hold) []Column {
+// lastLostRecordQuery selects the last lost record of a serial.
+func lastLostRecordQuery(serial string) Query[lostRecord] {
+	return SelectRows(func(h *lostRecord) []Column {
 		return []Column{{"since", &h.since}, {"reason", &h.reason}}
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-// fact says whether the hold, which may be the zero value, keeps a run from passing. What was lost may be a finding
+// fact says whether the lost record, which may be the zero value, keeps a run from passing. What was lost may be a finding
 // if the serial had a run before, at any station. The part then needs a repair.
-func (h hold) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, error) {
+func (h lostRecord) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, error) {
 	if h.since == 0 {
 		return interlock.Clear(), nil
 	}
@@ -73,9 +74,9 @@ func (h hold) fact(ctx context.Context, q Querier, p *partRow) (interlock.Fact, 
 	return interlock.Clear(), err
 }
 
-// holdWarningsQuery describes the last holds of the past week.
-func holdWarningsQuery(now inspection.Instant) Query[string] {
-	var h hold
+// lostRecordWarningsQuery describes the last lost records of the past week.
+func lostRecordWarningsQuery(now inspection.Instant) Query[string] {
+	var h lostRecord
 	var total int
 	columns := []Column{{"serial", &h.serial}, {"reason", &h.reason}, {"count(*) OVER ()", &total}}
 	scan := func(rows *sql.Rows) (string, error) {
@@ -162,8 +163,8 @@ func (t *Tx) checkReceipt(r *receipt) error {
 		return err
 	}
 	for _, serial := range r.Serials {
-		err := t.insertHolds(
-			hold{serial: serial, reason: "the database lost a disposition or a serial binding that stopped it"},
+		err := t.insertLostRecords(
+			lostRecord{serial: serial, reason: "the database lost a disposition or a serial binding that stopped it"},
 		)
 		if err != nil {
 			return err
