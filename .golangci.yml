@@ -1,4 +1,4 @@
-# golangci-lint v2. `make fmt` runs its formatters; `make lint` and `make test` check them and run its linters.
+# golangci-lint v2. `make fmt` runs its formatters; `make lint` and `make check` check them and run its linters.
 # There are few linters, each for a fault that we would really make.
 version: "2"
 

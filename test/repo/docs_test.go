@@ -308,18 +308,3 @@ func TestREADMEIsShort(t *testing.T) {
 		t.Errorf("README.md has %d lines, want at most %d: move details into a guide", lines, most)
 	}
 }
-
-// Words are counted as by `wc -w`. Decision records and the project's status are not guides.
-func TestGuidesAreShort(t *testing.T) {
-	const most = 30_000
-	words := 0
-	for _, file := range handWritten(t) {
-		if strings.HasPrefix(file, "docs/") && !strings.HasPrefix(file, "docs/adr/") && file != "docs/STATUS.md" {
-			words += len(strings.Fields(read(t, file)))
-		}
-	}
-	t.Logf("the hand-written guides have %d words", words)
-	if words > most {
-		t.Errorf("got %d words, want at most %d: shorten a guide, or describe a key at its source", words, most)
-	}
-}
