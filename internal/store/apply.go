@@ -176,7 +176,7 @@ func (t *Tx) insertResult(
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
 		{"received", m.received},
-		{"taken", m.captureOrder()},
+		{"taken", int64(m.at.Latest)},
 		{"recorded", now.UnixMicro()},
 		{"revision", n},
 		{"part", part},
@@ -276,7 +276,7 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	im := it.Image
 	state := imageState(it.Image)
 	m := t.describeFrame(it, f, now)
-	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false}, Column{"taken", m.captureOrder()})
+	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false}, Column{"taken", int64(m.at.Latest)})
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestNewestResultGoesByCaptureTime(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
-	if _, err := s.NewestResult(t.Context(), "L1", "S1"); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := s.NewestResult(t.Context(), "L1", "S1", nil); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("without a result: got %v, want ErrNotFound", err)
 	}
 	for i, step := range []struct {
@@ -35,9 +35,24 @@ func TestNewestResultGoesByCaptureTime(t *testing.T) {
 		e := storetest.RunEntry(uint64(i+1), "A", "", inspection.Pass)
 		step.change(&e)
 		noError(t, s.Commit(t.Context(), []inspection.Entry{e}))
-		got, err := s.NewestResult(t.Context(), "L1", "S1")
+		got, err := s.NewestResult(t.Context(), "L1", "S1", nil)
 		if err != nil || (got.ID == e.Key.ID()) != step.isNewest {
 			t.Errorf("%s: got frame %d, %v; want it to be the newest: %v", step.name, got.Frame.Key.Seq, err, step.isNewest)
 		}
+	}
+}
+
+func TestNewestResultIsFoundAfterTheClockWasSetFarBack(t *testing.T) {
+	s := storetest.Open(t, t.TempDir())
+	var entries []inspection.Entry
+	for seq := range uint64(100) {
+		entries = append(entries, storetest.RunEntry(seq+1, "", "", inspection.Pass))
+	}
+	last := storetest.RunEntry(101, "", "", inspection.Fail)
+	last.Received = time.Unix(1, 0)
+	noError(t, s.Commit(t.Context(), append(entries, last)))
+	got, err := s.NewestResult(t.Context(), "L1", "S1", []inspection.CameraConn{{Key: storetest.Key(0)}})
+	if err != nil || got.ID != last.Key.ID() {
+		t.Errorf("got frame %d, %v; want frame 101", got.Frame.Key.Seq, err)
 	}
 }

@@ -34,7 +34,7 @@ func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest
 	if info.Mode.Mode == inspection.ModeSetup {
 		return notGood(interlock.RefusalSetup, inspection.SetupRefusal), nil
 	}
-	last, err := s.readLastPart(ctx, line, station)
+	last, err := s.readLastPart(ctx, line, station, info.Cameras)
 	if err != nil && info.Ready() { // else the station's problem says more
 		return nil, err
 	}
@@ -64,8 +64,8 @@ type lastPart struct {
 	decision interlock.Decision // the zero value if the result belongs to no run, as a lost frame may
 }
 
-func (s handlers) readLastPart(ctx context.Context, line, station string) (last lastPart, _ error) {
-	newest, err := s.store.NewestResult(ctx, line, station)
+func (s handlers) readLastPart(ctx context.Context, line, station string, cameras []inspection.CameraConn) (last lastPart, _ error) {
+	newest, err := s.store.NewestResult(ctx, line, station, cameras)
 	if err != nil {
 		return last, ignoreNotFound(err)
 	}

@@ -22,6 +22,8 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	ok := &request{Decided: true, Ok: true}
 	noCamera := readiness.StationInfo{StationStatus: readiness.Station{}.Status()}
 	wentLive := readiness.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
+	passed := &inspection.Effect{Verdict: inspection.Pass, Source: inspection.SourceModel}
+	failed := &inspection.Effect{Verdict: inspection.Fail, Source: inspection.SourceModel}
 	late := &inspection.Effect{Verdict: inspection.Review, Source: inspection.SourceFallback}
 	notReady := told(ok)
 	notReady.Modbus = &assayv1.ModbusLink{}
@@ -37,7 +39,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"the next one is announced": {part: good, plc: told(&request{}, ok)},
 		"the newest frame is lost":  {part: good, newest: &inspection.Effect{}, want: "NOT_JUDGED", fault: true},
 		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
-		"a copy has failed":         {part: good, newest: &inspection.Effect{Verdict: inspection.Fail}, want: "VERDICT"},
+		"a copy has failed":         {part: good, newest: failed, want: "VERDICT"},
 		"no part":                   {want: "NOT_INSPECTED"},
 		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},
 		"bad":                       {part: &trace.Run{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
@@ -53,7 +55,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			last := lastPart{decision: interlocktest.Decide(interlock.Question{}, c.part)}
 			if c.part != nil {
-				last.newest = &inspection.Result{Effective: *cmp.Or(c.newest, &inspection.Effect{Verdict: inspection.Pass})}
+				last.newest = &inspection.Result{Effective: *cmp.Or(c.newest, passed)}
 			}
 			got := answer(c.station, last, c.plc)
 			if got.GetProblem().GetCode() != c.want || got.GetOk() != (c.want == "") || got.GetFault() != c.fault {

@@ -1,7 +1,6 @@
 -- +goose Up
 -- See ../sqlite.
 ALTER TABLE results ADD COLUMN taken BIGINT NOT NULL DEFAULT 0;
-CREATE INDEX results_taken ON results (line, station, taken, n) WHERE taken > 0;
 
 -- During a rolling upgrade, a node of 0.1.0 records results without this column. They count as taken when they are
 -- recorded, so that the run screen of an upgraded node does not overlook them.
