@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh
 out=${1:-$ASSAY_ROOT}
 
-# Without our tag nothing needs OpenCV. `make test` builds the same programs, so they are linked only once.
+# Without our tag nothing needs OpenCV. `make check` builds the same programs, so they are linked only once.
 export GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED
 programs=$ASSAY_ROOT/build/untagged
 go build -ldflags='-s -w' -o "$programs/" ./cmd/assay ./cmd/assayd ./cmd/assay-opcua ./scripts/reference

@@ -168,10 +168,11 @@ classes:
 	return n
 }
 
-// ProfileAtStart makes the node profile the board model when it loads it. Profiling ends when all rounds are done,
+// ProfileAtStart gives the node the shipped board model, and has it profiled. Profiling ends when all rounds are done,
 // which is soon with batches of one. Its time limit is long enough for a busy machine.
 func (n *Node) ProfileAtStart() *Node {
 	n.T.Helper()
+	WithBoardModel(n.T)(&n.Config)
 	path := filepath.Join(n.Config.Models.Dir, "pcb-pair", "1", models.ManifestFile)
 	manifest := models.WithoutSections(ReadFile(n.T, path), "batch_sizes")
 	WriteFile(n.T, path, append(manifest, "\nbatch_sizes: [1]\n"...))

@@ -78,9 +78,6 @@ func WithBoardModel(t testing.TB) func(*config.Config) {
 	return func(c *config.Config) { c.Models.Dir = modeltest.Dir(t) }
 }
 
-// BoardModel is WithBoardModel as a setting, for a child node.
-func BoardModel(t testing.TB) string { return "models.dir=" + modeltest.Dir(t) }
-
 // NewChildNode returns an assayd that is not started. Its recipe Boards is a generated one, with image limits.
 // Settings are key=value, as for --set.
 func NewChildNode(t testing.TB, settings ...string) *Node {

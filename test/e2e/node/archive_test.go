@@ -82,7 +82,7 @@ func rewrite(t *testing.T, data []byte, change func(*zip.Writer, *zip.File) bool
 
 func TestABadArchiveChangesNothing(t *testing.T) {
 	t.Parallel()
-	from := testutil.StartNode(t)
+	from := testutil.StartNode(t, testutil.WithBoardModel(t))
 	folder := t.TempDir()
 	testutil.WriteFile(
 		t,

@@ -71,7 +71,7 @@ func (c *rawCamera) deliverExpired(f inspection.Frame, seq uint64) inspection.An
 // and any candidate fails it.
 func startWithLargeBoards(t *testing.T) *testutil.Node {
 	t.Helper()
-	n := testutil.NewNode(t)
+	n := testutil.NewNode(t, testutil.WithBoardModel(t))
 	cfg := synthetic.DefaultSeries(synthetic.SetTest)
 	cfg.Products = 1
 	cfg.GoodPercent = 0

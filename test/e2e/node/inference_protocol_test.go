@@ -42,7 +42,7 @@ func postThenRead(addr, path string, body []byte) (code int, _ error) {
 // `make test SUITE=clients` compares the numbers with ONNX Runtime's own, through the real clients.
 func TestServedModelsRunOnTensors(t *testing.T) {
 	t.Parallel()
-	n := testutil.NewNode(t, func(c *config.Config) {
+	n := testutil.NewNode(t, testutil.WithBoardModel(t), func(c *config.Config) {
 		c.Models.Serve = []string{"pcb-pair"}
 		// Small limits, so that a leak of the byte budget shows.
 		c.Limits.FrameBytes = 2 << 20

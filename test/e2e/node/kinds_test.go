@@ -150,7 +150,8 @@ func TestNodeWithoutAKindJudgesNoneOfItsFrames(t *testing.T) {
 	if o := old.Judge(atOld, lampFrame("after", 151)); o.Verdict == inspection.Pass {
 		t.Errorf("the old node passes a part: %+v", o.Answer.Judgement)
 	}
-	cam := a.NewCamera("cam-1")
+	// On a busy machine, the camera could otherwise fail over to the old node.
+	cam := a.NewCamera("cam-1", func(c *camera.StreamConfig) { c.DialOptions = append(c.DialOptions, reachOnly(a)) })
 	var tickets []*camera.Ticket
 	for i := range 16 {
 		tickets = append(tickets, a.Send(cam, lampFrame(fmt.Sprint("L", i), byte(i))))

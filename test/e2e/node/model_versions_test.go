@@ -28,11 +28,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// shippedFiles are the files of the built-in model, its golden set included. note makes it another version.
+// shippedFiles are the files of the built-in model, with its golden set but without its int8 variant, which would
+// double the time of each activation. note makes it another version.
 func shippedFiles(t testing.TB, note string) map[string][]byte {
 	t.Helper()
 	dir := testutil.RepoPath("models/pcb-pair/1")
-	manifest := testutil.ReadFile(t, filepath.Join(dir, "model.yaml"))
+	manifest := models.WithoutSections(testutil.ReadFile(t, filepath.Join(dir, "model.yaml")), "variants")
 	m, err := models.ParseManifest("model.yaml", manifest)
 	testutil.NoError(t, err)
 	out := map[string][]byte{}

@@ -19,7 +19,7 @@ import (
 // The board model finds no defect in a white frame or on a product of low contrast, so these must be refused.
 func TestOutOfDomainImagesDoNotPass(t *testing.T) {
 	t.Parallel()
-	n := testutil.NewNode(t)
+	n := testutil.NewNode(t, testutil.WithBoardModel(t))
 	text := strings.Replace(testutil.BoardRecipe(testutil.Boards), ", align: translation, max_shift_px: 6", "", 1)
 	n.WriteRecipe("boards.yaml", text)
 	_, dull, err := n.Series.Template(0)
@@ -76,7 +76,7 @@ func TestDisplacedBoardIsDistinguishedFromAnotherProduct(t *testing.T) {
 		testutil.NoError(t, err)
 		return data
 	}
-	n := testutil.NewNode(t)
+	n := testutil.NewNode(t, testutil.WithBoardModel(t))
 	n.WriteRecipe("boards.yaml",
 		strings.Replace(testutil.BoardRecipe(testutil.Boards), ", align: translation, max_shift_px: 6", "", 1))
 	n.WriteRecipe("templates/dense.png", string(traces(20, 10, 0)))

@@ -125,7 +125,7 @@ func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			n := testutil.StartNode(t)
+			n := testutil.StartNode(t, testutil.WithBoardModel(t))
 			n.WriteRecipe("boards.yaml", c.text)
 			testutil.Eventually(t, "the recipe says what is wrong", func() error {
 				if r := n.Recipe(testutil.Boards); !testutil.ContainsAll(r.GetMessage(), c.says...) {
@@ -162,7 +162,7 @@ func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
 // A node that starts beside a broken file judges by the store's revision, with the templates that it had.
 func TestInvalidRecipeKeepsThePreviousRevisionAcrossARestart(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.StartNode(t, testutil.WithBoardModel(t))
 	n.WriteRecipe("boards.yaml", editedRecipe("0.48"))
 	before := waitRevisionActive(n, 2)
 	n.Restart(func(c *config.Config) {
@@ -211,7 +211,7 @@ func waitWarning(n *testutil.Node, texts ...string) {
 
 func TestFileRulesHoldAcrossRestarts(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.StartNode(t, testutil.WithBoardModel(t))
 	restartWith := func(text string, wantRevision int32, wantReject float64) {
 		t.Helper()
 		n.Restart(func(*config.Config) {

@@ -56,7 +56,7 @@ func streamBoards(t *testing.T, n *testutil.Node, count int) []sentFrame {
 
 func TestStreamedFramesBecomeQueryableResults(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	n := testutil.StartNode(t, testutil.WithBoardModel(t))
 	all := streamBoards(t, n, 24)
 	t.Run("the model sees what was planted", func(t *testing.T) { checkTruth(t, all) })
 	t.Run("every frame is one result", func(t *testing.T) { checkRecorded(t, n, all) })

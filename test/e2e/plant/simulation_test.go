@@ -23,7 +23,7 @@ var (
 	keepLogs   = flag.Bool("plant.keep", false, "keep the logs of a seed that passes, too")
 )
 
-// fixedSeeds are those of `make test`.
+// fixedSeeds are those of `make check`.
 var fixedSeeds = []uint64{3, 32}
 
 // canMount says whether a disk can be filled.
