@@ -42,7 +42,10 @@ func (e *Engine) PrepareOn(ctx context.Context, r *inspection.Recipe, version st
 
 // Retain loads, warms and checks a model version as Prepare does, for no recipe, and keeps it until release is called,
 // once. Errors are those of Prepare.
-func (e *Engine) Retain(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error) {
+func (e *Engine) Retain(
+	ctx context.Context,
+	name, version string,
+) (ref inspection.ModelRef, release func(), err error) {
 	m, err := e.models.Get(name, version)
 	if err != nil {
 		return ref, nil, err

@@ -90,7 +90,9 @@ func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
 		}
 		run := &trace.Run{Serial: c.serial, Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		got, why := new(trace.ChallengeRule{Recipe: r}).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
+		got, why := new(
+			trace.ChallengeRule{Recipe: r},
+		).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
 		if got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
@@ -119,7 +121,9 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 		}
 		run := &trace.Run{Serial: "NG", Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		if got, why := new(trace.ChallengeRule{Recipe: r}).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
+		if got, why := new(
+			trace.ChallengeRule{Recipe: r},
+		).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
 	}

@@ -85,7 +85,8 @@ func refuseNestedLabels(root string) error {
 		switch {
 		case strings.HasPrefix(e.Name(), "."):
 			return fs.SkipDir
-		case isUnnamedDefect(e.Name()), !models.IsGoodLabel(e.Name()) && containsEntry(filepath.Dir(dir), models.IsGoodLabel):
+		case isUnnamedDefect(e.Name()),
+			!models.IsGoodLabel(e.Name()) && containsEntry(filepath.Dir(dir), models.IsGoodLabel):
 			return fmt.Errorf("%w: %s would be learned as good, and seems to hold bad parts: name %s itself",
 				usage.Err, dir, filepath.Dir(dir))
 		}

@@ -86,9 +86,10 @@ func (h CheckMarks) EndOf(m CheckMark) (first CheckMark) {
 // stop too, because a job order ends those without the history.
 func (h CheckMarks) Newest() CheckMarks {
 	return slices.DeleteFunc(slices.Clone(h), func(m CheckMark) bool {
-		return (m.Kind != inspection.ChallengeOverdue || !m.Stop.Open()) && slices.ContainsFunc(h, func(o CheckMark) bool {
-			return o.Kind == m.Kind && o.Serial == m.Serial && compareMarks(o, m) > 0
-		})
+		return (m.Kind != inspection.ChallengeOverdue || !m.Stop.Open()) &&
+			slices.ContainsFunc(h, func(o CheckMark) bool {
+				return o.Kind == m.Kind && o.Serial == m.Serial && compareMarks(o, m) > 0
+			})
 	})
 }
 

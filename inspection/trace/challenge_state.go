@@ -32,7 +32,11 @@ func (r *ChallengeRule) IsCurrent(j inspection.Judgement) bool {
 }
 
 // JudgeRun is JudgeMaster of the revision that has inspected a run. After a release, only the new one proves a station.
-func (r *ChallengeRule) JudgeRun(by *inspection.Recipe, run *Run, frames []inspection.Result) (outcome inspection.ChallengeEventKind, why string) {
+func (r *ChallengeRule) JudgeRun(
+	by *inspection.Recipe,
+	run *Run,
+	frames []inspection.Result,
+) (outcome inspection.ChallengeEventKind, why string) {
 	outcome, why = by.JudgeMaster(run.Serial, frames, doubtOnMaster(by, run, frames))
 	replaced := slices.ContainsFunc(frames, func(f inspection.Result) bool { return !r.IsCurrent(f.Primary()) })
 	if outcome == inspection.ChallengeRight && r.Challenge.AfterRelease && replaced && run.Order.Latest >= r.Released {
@@ -262,7 +266,12 @@ func (s *ChallengeState) add(marks ...CheckMark) {
 // NoteRight notes a run in which a master was right, and the good check that it completes. A stop ends with the check's
 // last run, although a journal or a spool may deliver that much later.
 func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.Instant) {
-	right := CheckMark{Kind: inspection.ChallengeRight, Serial: run.Serial, Start: run.Start(), Latest: run.Order.Latest}
+	right := CheckMark{
+		Kind:   inspection.ChallengeRight,
+		Serial: run.Serial,
+		Start:  run.Start(),
+		Latest: run.Order.Latest,
+	}
 	right.Earliest, _ = run.Order.StartTimes()
 	s.add(right)
 	for _, last := range s.Marks[slices.IndexFunc(s.Marks, right.Same):] { // the check's later runs may have come first
@@ -273,7 +282,11 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.In
 		then.Marks = slices.DeleteFunc(slices.Clone(s.Marks), func(m CheckMark) bool {
 			return m.Start.Taken > last.Start.Taken
 		})
-		if good, awaited := then.nextCheck(r, last.Latest); last.Kind == inspection.ChallengeRight && len(awaited) == 0 {
+		if good, awaited := then.nextCheck(
+			r,
+			last.Latest,
+		); last.Kind == inspection.ChallengeRight &&
+			len(awaited) == 0 {
 			s.add(good)
 			s.FollowRule(r, now)
 			return
@@ -297,7 +310,11 @@ func (s *ChallengeState) NoteMove(at inspection.Instant, node string) {
 
 // Waive ends the stops without a good check. The next check is due as if there had been one now.
 func (s *ChallengeState) Waive(now RunStart, detail string) {
-	at := max(now.Taken, s.Doubted()+1, s.Marks.Last(inspection.ChallengeOverdue).Latest+1) // another node's clock may be ahead
+	at := max(
+		now.Taken,
+		s.Doubted()+1,
+		s.Marks.Last(inspection.ChallengeOverdue).Latest+1,
+	) // another node's clock may be ahead
 	s.add(CheckMark{Kind: inspection.ChallengeResumed, Detail: detail, Start: now, Earliest: at, Latest: at})
 }
 
@@ -432,9 +449,17 @@ func (w ChallengeWaiver) Validate() error {
 	case w.Line == "" || w.Station == "":
 		return fmt.Errorf("%w: line is %q and station %q: name both", inspection.ErrInvalid, w.Line, w.Station)
 	case w.By == "" || strings.TrimSpace(w.Reason) == "":
-		return fmt.Errorf("%w: a name or the reason is missing: say who overrides the check, and why", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: a name or the reason is missing: say who overrides the check, and why",
+			inspection.ErrInvalid,
+		)
 	case len(w.Reason) > inspection.MaxReason:
-		return fmt.Errorf("%w: the reason has %d bytes: at most %d are allowed", inspection.ErrInvalid, len(w.Reason), inspection.MaxReason)
+		return fmt.Errorf(
+			"%w: the reason has %d bytes: at most %d are allowed",
+			inspection.ErrInvalid,
+			len(w.Reason),
+			inspection.MaxReason,
+		)
 	}
 	return inspection.ValidName("by", w.By)
 }

@@ -37,7 +37,8 @@ func (policy FindingPolicy) SamePart(a, b *Run) bool {
 
 // reaches reports whether a finding of old counts against run.
 func (policy FindingPolicy) reaches(run, old *Run, f StandingFinding) bool {
-	return policy.SamePart(run, old) && (f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
+	return policy.SamePart(run, old) &&
+		(f.Kind != inspection.FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
 }
 
 // MarkRepaired marks the findings that a repair concerns. at is the run that it was recorded with, and runs are as for

@@ -229,9 +229,12 @@ const RepeatWindow = 10 * time.Minute
 // TrackRepeats updates the sliding window of run starts from the previous run. It reports whether the serial now has
 // more than limit runs within RepeatWindow.
 func (o *RunOrder) TrackRepeats(previous RunOrder, limit int) (tooMany bool) {
-	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start inspection.Instant) bool {
-		return o.Start.Sub(start).Abs() > RepeatWindow
-	})
+	recent := slices.DeleteFunc(
+		append(slices.Clone(previous.Recent), previous.Start),
+		func(start inspection.Instant) bool {
+			return o.Start.Sub(start).Abs() > RepeatWindow
+		},
+	)
 	o.Recent = recent[max(0, len(recent)-limit):]
 	return len(recent) >= limit
 }

@@ -43,7 +43,12 @@ func (r Repair) Validate() error {
 	case r.By == "":
 		return fmt.Errorf("%w: by is empty: say who repaired the part", inspection.ErrInvalid)
 	case len(r.Note) > inspection.MaxComment:
-		return fmt.Errorf("%w: note has %d bytes: write at most %d", inspection.ErrInvalid, len(r.Note), inspection.MaxComment)
+		return fmt.Errorf(
+			"%w: note has %d bytes: write at most %d",
+			inspection.ErrInvalid,
+			len(r.Note),
+			inspection.MaxComment,
+		)
 	}
 	return cmp.Or(
 		inspection.ValidName("serial", r.Serial),

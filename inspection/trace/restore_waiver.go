@@ -22,7 +22,10 @@ type RestoreWaiver struct {
 func (r RestoreWaiver) Validate() error {
 	switch {
 	case r.All == (len(r.Serials) > 0):
-		return fmt.Errorf("%w: it is not clear which parts are meant: give either serials or all", inspection.ErrInvalid)
+		return fmt.Errorf(
+			"%w: it is not clear which parts are meant: give either serials or all",
+			inspection.ErrInvalid,
+		)
 	case len(r.Serials) > maxFreed:
 		return fmt.Errorf("%w: there are %d serials: give at most %d at a time",
 			inspection.ErrInvalid, len(r.Serials), maxFreed)

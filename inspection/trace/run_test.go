@@ -30,7 +30,9 @@ func partFromFrames(spec inspection.PartSpec, frames []ViewTally) *Run {
 
 func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		spec := inspection.PartSpec{Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec")}
+		spec := inspection.PartSpec{
+			Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec"),
+		}
 		frames := genFrames().Draw(t, "frames")
 		p := partFromFrames(spec, frames)
 		all := []inspection.Verdict{}
@@ -85,5 +87,7 @@ func TestPartBoundsItsViews(t *testing.T) {
 }
 
 func anyVerdict() *rapid.Generator[inspection.Verdict] {
-	return rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined})
+	return rapid.SampledFrom(
+		[]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined},
+	)
 }

@@ -11,7 +11,12 @@ var wrongRecipe = rule{
 		case e.Run.Recipe != want:
 			return objectf("the part was judged by recipe %q, not by %q: %s", e.Run.Recipe, want, remedy)
 		case e.Run.OtherRecipe != "":
-			return objectf("a frame of the part was judged by recipe %q, not by %q: %s", e.Run.OtherRecipe, want, remedy)
+			return objectf(
+				"a frame of the part was judged by recipe %q, not by %q: %s",
+				e.Run.OtherRecipe,
+				want,
+				remedy,
+			)
 		}
 		return Clear()
 	}),

@@ -46,8 +46,14 @@ func alarmFeature(t *testing.T, st *store.Store) api.Feature {
 	raiseAlarm(t, st, "nine", alarm.Key{Kind: alarm.NoFrames, Line: "L9", Station: "aoi"})
 	raiseAlarm(t, st, "disk", alarm.Key{Kind: alarm.DiskSpace, Node: "node-1"})
 	sources := monitor.Sources{Version: func() string { return "" }}
-	monitor, err := monitor.New(t.Context(), monitor.Config{Node: "node-1"}, unrecordedDisk{monitor.SQLStore{Store: st}},
-		sources, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	monitor, err := monitor.New(
+		t.Context(),
+		monitor.Config{Node: "node-1"},
+		unrecordedDisk{monitor.SQLStore{Store: st}},
+		sources,
+		slog.New(slog.DiscardHandler),
+		prometheus.NewRegistry(),
+	)
 	noError(t, err)
 	return monitor.Feature(st, fakeRules{}, cameras.NewRegistry(nil, time.Now))
 }

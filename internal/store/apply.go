@@ -276,7 +276,11 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	im := it.Image
 	state := imageState(it.Image)
 	m := t.describeFrame(it, f, now)
-	columns := append(t.frameColumns(f, im, imageRef(it, now)), Column{"stub", false}, Column{"taken", int64(m.at.Latest)})
+	columns := append(
+		t.frameColumns(f, im, imageRef(it, now)),
+		Column{"stub", false},
+		Column{"taken", int64(m.at.Latest)},
+	)
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err
 	}

@@ -290,7 +290,11 @@ func selectStop(p *trace.Run, orOpen bool) Query[storedStop] {
 
 // readCheckFacts returns the reads that tell the interlock whether a run is stopped or suspect, and of a serial
 // that has become a master's. done must be called after them.
-func (s *Store) readCheckFacts(q Querier, p *partRow, f *interlock.Facts) (reads readBatch, done func(context.Context) error) {
+func (s *Store) readCheckFacts(
+	q Querier,
+	p *partRow,
+	f *interlock.Facts,
+) (reads readBatch, done func(context.Context) error) {
 	suspect, suspectDone := s.readSuspect(q, p, &f.Suspect)
 	reads = readBatch{suspect, selectStop(&p.Run, true).then(func(found []storedStop) {
 		f.Stopped = interlock.Objection(firstOrZero(found).reason())

@@ -341,6 +341,9 @@ func (im *importer) markIfRestored(ctx context.Context) error {
 	return errors.Join(
 		im.target.queue(insertHistory, newHistoryID()),
 		im.target.insert("restores", restoreColumns(revision, server.clock, server.now(), evidence)),
-		im.target.queue("UPDATE revision_counter SET revision = $1", int64(revisionAfterRestore(revision, server.clock))),
+		im.target.queue(
+			"UPDATE revision_counter SET revision = $1",
+			int64(revisionAfterRestore(revision, server.clock)),
+		),
 	)
 }

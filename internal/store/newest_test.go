@@ -37,7 +37,13 @@ func TestNewestResultGoesByCaptureTime(t *testing.T) {
 		noError(t, s.Commit(t.Context(), []inspection.Entry{e}))
 		got, err := s.NewestResult(t.Context(), "L1", "S1", nil)
 		if err != nil || (got.ID == e.Key.ID()) != step.isNewest {
-			t.Errorf("%s: got frame %d, %v; want it to be the newest: %v", step.name, got.Frame.Key.Seq, err, step.isNewest)
+			t.Errorf(
+				"%s: got frame %d, %v; want it to be the newest: %v",
+				step.name,
+				got.Frame.Key.Seq,
+				err,
+				step.isNewest,
+			)
 		}
 	}
 }

@@ -116,7 +116,12 @@ func (s *Store) retainedResults(ctx context.Context, bound int64) (retained []in
 	retained, upTo = []int64{}, bound
 	for last := false; !last; {
 		from := upTo
-		upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= $1 ORDER BY n LIMIT 1 OFFSET $2", from, retainedBatch)
+		upTo, err = s.queryInt(
+			ctx,
+			"SELECT n FROM results WHERE n >= $1 ORDER BY n LIMIT 1 OFFSET $2",
+			from,
+			retainedBatch,
+		)
 		if err == nil && upTo == 0 {
 			last = true
 			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM revision_counter WHERE one = 1")

@@ -98,7 +98,11 @@ func (t *Tx) narrowSuspects(c *checkState, m trace.CheckMark) error {
 // readSuspect returns the read that tells the interlock whether a run is suspect. done must be called after it.
 //
 // A containment records its holds in the background. So a run of a held range stays suspect until it has its own.
-func (s *Store) readSuspect(q Querier, p *partRow, fact *interlock.Fact) (_ batchedRead, done func(context.Context) error) {
+func (s *Store) readSuspect(
+	q Querier,
+	p *partRow,
+	fact *interlock.Fact,
+) (_ batchedRead, done func(context.Context) error) {
 	const openOrIncluding = `suspect_ranges
 		WHERE line = $1 AND station = $2 AND (until > $3 OR containment = '') AND since <= $4 AND freed = 0`
 	type suspects struct {

@@ -21,7 +21,10 @@ func TestIntegrationEveryCommitIsSynced(t *testing.T) {
 	}
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		testenv.Need(t, errors.New("strace is not installed: apt-get install strace to see the system calls of a commit"))
+		testenv.Need(
+			t,
+			errors.New("strace is not installed: apt-get install strace to see the system calls of a commit"),
+		)
 	}
 	dir := t.TempDir()
 	trace := filepath.Join(t.TempDir(), "trace")

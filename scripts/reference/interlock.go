@@ -9,9 +9,11 @@ import (
 
 func writeInterlock(p *page) {
 	p.paragraph("# What stops a part")
-	p.paragraph("The interlock applies these rules from top to bottom, and answers with the code of the first rule that " +
-		"objects. A part may pass only if no rule objects. [When a part may pass](../explanation/interlock.md) " +
-		"explains the idea with examples.")
+	p.paragraph(
+		"The interlock applies these rules from top to bottom, and answers with the code of the first rule that " +
+			"objects. A part may pass only if no rule objects. [When a part may pass](../explanation/interlock.md) " +
+			"explains the idea with examples.",
+	)
 	p.paragraph("The last column marks the rules that can also keep a camera from getting PASS for a good image.")
 	rows := []string{"| code | the part is refused if | remedy | camera too |", "|---|---|---|---|"}
 	for _, rule := range interlock.Describe() {

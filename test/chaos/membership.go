@@ -87,7 +87,12 @@ func (t secureTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // that the node has set.
 func (n *node) browse(method, path, content string, session *http.Cookie) (status int, set *http.Cookie) {
 	p := n.plant
-	r, err := http.NewRequestWithContext(p.ctx, method, "https://"+n.Addr(testbed.HTTPPort)+path, strings.NewReader(content))
+	r, err := http.NewRequestWithContext(
+		p.ctx,
+		method,
+		"https://"+n.Addr(testbed.HTTPPort)+path,
+		strings.NewReader(content),
+	)
 	p.must(err)
 	r.Header.Set("Content-Type", "application/json")
 	if session != nil {

@@ -40,7 +40,12 @@ func (n *node) get(path string, timeout time.Duration) reply {
 func (n *node) call(method, path, content string, timeout time.Duration) reply {
 	ctx, cancel := context.WithTimeout(n.plant.ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.Addr(testbed.HTTPPort)+path, strings.NewReader(content))
+	request, err := http.NewRequestWithContext(
+		ctx,
+		method,
+		"http://"+n.Addr(testbed.HTTPPort)+path,
+		strings.NewReader(content),
+	)
 	n.plant.must(err)
 	response, err := n.plant.client.Do(request)
 	if err != nil {

@@ -101,7 +101,12 @@ func (l *laneFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&l.Upstream, "upstream", "", "host:port of the machine that boards come from (required)")
 	f.StringVar(&l.Listen, "listen", l.Listen, "where the downstream machine connects")
 	f.StringSliceVar(&l.Allow, "allow", nil, "IP addresses or CIDR ranges that may connect (required)")
-	f.DurationVar(&l.DecisionTimeout, "hold", l.DecisionTimeout, "how long an undecided board waits before --on-timeout applies")
+	f.DurationVar(
+		&l.DecisionTimeout,
+		"hold",
+		l.DecisionTimeout,
+		"how long an undecided board waits before --on-timeout applies",
+	)
 	f.StringVar(&l.onTimeout, "on-timeout", "wait", "wait, or reject: offer the board as failed")
 	f.StringArrayVar(&l.triggers, "trigger", nil, "URL to POST to when the station is armed; one for each camera")
 	f.StringSliceVar(&l.NoRead, "no-read", nil, "texts that stand for an unread barcode, besides NOREAD and the like")

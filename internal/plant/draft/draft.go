@@ -203,7 +203,13 @@ type GateError struct {
 
 func (e *GateError) Error() string {
 	objections := strings.Join(e.Objections, "; ")
-	return fmt.Sprintf("%v: the change is kept as draft %s: %s: %s", inspection.ErrRefused, e.Draft, objections, e.Remedy)
+	return fmt.Sprintf(
+		"%v: the change is kept as draft %s: %s: %s",
+		inspection.ErrRefused,
+		e.Draft,
+		objections,
+		e.Remedy,
+	)
 }
 
 // Why returns the objections and the remedy. It names no part, because every line may read drafts and recipes.

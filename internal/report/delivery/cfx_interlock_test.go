@@ -46,7 +46,11 @@ func TestDelayedCFXMessageWithholdsPassedAtAStoppedStation(t *testing.T) {
 			}
 
 			o, _ := run(t, s, broker)
-			waitForStatus(t, o, func(d delivery.Status) bool { return strings.Contains(d.LastError, "127.0.0.1:1") || d.Behind == 0 })
+			waitForStatus(
+				t,
+				o,
+				func(d delivery.Status) bool { return strings.Contains(d.LastError, "127.0.0.1:1") || d.Behind == 0 },
+			)
 			_, withheld, err := s.DeadLetters(t.Context(), "mes")
 			if err != nil || !strings.Contains(fmt.Sprint(withheld), "the interlock says STOPPED") {
 				t.Errorf("got the dead letters %v, %v; want the part to be withheld as STOPPED", withheld, err)

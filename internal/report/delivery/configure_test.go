@@ -50,7 +50,13 @@ func TestConsumersChangeWhileTheOutboxRuns(t *testing.T) {
 	atAdded.waitForExactly("3 PASS")
 	waitForAcks(t, o)
 
-	if err := o.Configure(t.Context(), []destination.Destination{moved, moved}); !errors.Is(err, inspection.ErrInvalid) {
+	if err := o.Configure(
+		t.Context(),
+		[]destination.Destination{moved, moved},
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 	configure(moved)
@@ -79,7 +85,12 @@ func TestEventsWaitForAnUnavailableConsumer(t *testing.T) {
 func TestIntegrationNodeWithoutSecretOrFolderTakesNoLease(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openShared(t, db, "a")
-	lacking, _ := runAs(t, "a", a, destination.Unavailable{Subscription: subscription(), Reason: errors.New("no secret")})
+	lacking, _ := runAs(
+		t,
+		"a",
+		a,
+		destination.Unavailable{Subscription: subscription(), Reason: errors.New("no secret")},
+	)
 	missing := destination.Files{Subscription: subscription(), Folder: filepath.Join(t.TempDir(), "missing")}
 	unmounted, _ := runAs(t, "b", openShared(t, db, "b"), missing)
 	record(t, a, "1", inspection.Fail)

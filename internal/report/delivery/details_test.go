@@ -261,7 +261,11 @@ func TestWebhookHasTheDetails(t *testing.T) {
 		}
 	}))
 	t.Cleanup(srv.Close)
-	testMessagesHaveDetails(t, destination.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}, bodies)
+	testMessagesHaveDetails(
+		t,
+		destination.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets},
+		bodies,
+	)
 }
 
 func TestIntegrationMQTTHasTheDetails(t *testing.T) {

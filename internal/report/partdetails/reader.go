@@ -129,7 +129,12 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.
 			if !slices.Contains(views[id], view.View) {
 				continue
 			}
-			if err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Ordinal) }); err != nil {
+			if err := r.eachFrame(
+				ctx,
+				c,
+				view,
+				func(f *inspection.Result) { c.addStanding(f, run.Ordinal) },
+			); err != nil {
 				return err
 			}
 		}

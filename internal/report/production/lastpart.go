@@ -64,7 +64,11 @@ type lastPart struct {
 	decision interlock.Decision // the zero value if the result belongs to no run, as a lost frame may
 }
 
-func (s handlers) readLastPart(ctx context.Context, line, station string, cameras []inspection.CameraConn) (last lastPart, _ error) {
+func (s handlers) readLastPart(
+	ctx context.Context,
+	line, station string,
+	cameras []inspection.CameraConn,
+) (last lastPart, _ error) {
 	newest, err := s.store.NewestResult(ctx, line, station, cameras)
 	if err != nil {
 		return last, ignoreNotFound(err)

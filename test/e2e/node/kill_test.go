@@ -27,7 +27,13 @@ func TestKilledNodeLosesNoResult(t *testing.T) {
 		isGood := len(testutil.RenderBoard(t, n.Series, i).Defects) == 0
 		recorded := n.Result(o.Answer.ID).Effective.Verdict
 		if recorded != o.Verdict || (recorded == inspection.Pass) != isGood {
-			t.Errorf("%s (good: %v): the camera got %v, and the record has %v", o.Frame.Serial, isGood, o.Verdict, recorded)
+			t.Errorf(
+				"%s (good: %v): the camera got %v, and the record has %v",
+				o.Frame.Serial,
+				isGood,
+				o.Verdict,
+				recorded,
+			)
 		}
 		want := http.StatusConflict
 		if isGood {

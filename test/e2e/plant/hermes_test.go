@@ -42,9 +42,27 @@ func (c *cell) startHop() *hop {
 	testutil.NoError(t, err)
 	defer listener.Close()
 	addr := testutil.PrivateAddr(t)
-	process := testutil.StartProcess(t, exec.Command(program("assay"), "hermes", "hop",
-		"--line", s.line, "--station", s.name, "--upstream", listener.Addr().String(), "--listen", addr,
-		"--allow", "127.0.0.0/8", "--trigger", agent.URL, "--resume", "0", "--addr", c.plant.nodes[c.home].Addr(testbed.GRPCPort)))
+	process := testutil.StartProcess(t, exec.Command(
+		program("assay"),
+		"hermes",
+		"hop",
+		"--line",
+		s.line,
+		"--station",
+		s.name,
+		"--upstream",
+		listener.Addr().String(),
+		"--listen",
+		addr,
+		"--allow",
+		"127.0.0.0/8",
+		"--trigger",
+		agent.URL,
+		"--resume",
+		"0",
+		"--addr",
+		c.plant.nodes[c.home].Addr(testbed.GRPCPort),
+	))
 
 	var downstream net.Conn
 	process.Eventually("the hop listens", func() error {

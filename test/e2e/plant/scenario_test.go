@@ -143,7 +143,8 @@ type operation struct {
 
 func (op operation) String() string {
 	text := strings.NewReplacer("{node}", "node "+testbed.NodeName(op.node), "{station}", stationNames[op.station], "{part}",
-		fmt.Sprint("part ", op.part), "{look}", op.look.String()).Replace(op.text)
+		fmt.Sprint("part ", op.part), "{look}", op.look.String()).
+		Replace(op.text)
 	if op.fault != nil {
 		return strings.ToUpper(text)
 	}

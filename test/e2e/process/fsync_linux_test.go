@@ -31,7 +31,10 @@ func TestRecordedAnswerIsSentAfterFsync(t *testing.T) {
 	const frames = 30
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		testenv.Need(t, errors.New("strace is not installed: apt-get install strace to see the system calls of an answer"))
+		testenv.Need(
+			t,
+			errors.New("strace is not installed: apt-get install strace to see the system calls of an answer"),
+		)
 	}
 	if out, err := exec.Command(strace, "-f", "-o", os.DevNull, "true").CombinedOutput(); err != nil {
 		t.Skipf("strace cannot trace here (is ptrace forbidden?): %v: %s", err, out)

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"strings"
 
-
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/report/alarm"

@@ -64,11 +64,18 @@ func Validate(destinations []Destination) error {
 			return err
 		}
 		if d.subscription().Name == "" {
-			return fmt.Errorf("%w: a consumer has no name: set one, it identifies the saved cursor", inspection.ErrInvalid)
+			return fmt.Errorf(
+				"%w: a consumer has no name: set one, it identifies the saved cursor",
+				inspection.ErrInvalid,
+			)
 		}
 		for _, name := range d.subscription().CursorNames() {
 			if used[name] {
-				return fmt.Errorf("%w: two consumers are called %q: give each its own name", inspection.ErrInvalid, name)
+				return fmt.Errorf(
+					"%w: two consumers are called %q: give each its own name",
+					inspection.ErrInvalid,
+					name,
+				)
 			}
 			used[name] = true
 			if err := inspection.ValidName("name", name); err != nil {
