@@ -98,6 +98,8 @@ linters:
             - pkg: github.com/assay-vision/assay/inference
             - pkg: github.com/assay-vision/assay/internal/server
             - pkg: github.com/assay-vision/assay/internal/store
+            - pkg: github.com/assay-vision/assay/internal/postgres
+            - pkg: github.com/assay-vision/assay/internal/bucket
         # The handlers get their dependencies as interfaces. Features mount themselves.
         server:
           files:
@@ -112,6 +114,8 @@ linters:
             - pkg: github.com/assay-vision/assay/internal/report
             - pkg: github.com/assay-vision/assay/internal/teach
             - pkg: github.com/assay-vision/assay/internal/store
+            - pkg: github.com/assay-vision/assay/internal/postgres
+            - pkg: github.com/assay-vision/assay/internal/bucket
         # The camera side needs no C library, and sees a node only through its API.
         camera:
           files:
@@ -130,6 +134,8 @@ linters:
             - pkg: github.com/assay-vision/assay/internal/node
             - pkg: github.com/assay-vision/assay/internal/server
             - pkg: github.com/assay-vision/assay/internal/store
+            - pkg: github.com/assay-vision/assay/internal/postgres
+            - pkg: github.com/assay-vision/assay/internal/bucket
         # The interlock gets its facts from others, and knows no store and no protocol.
         interlock:
           files:
@@ -270,7 +276,7 @@ linters:
         linters: [staticcheck]
         text: 'ST1003.* _+cgo'
       # A transaction carries its context.
-      - path: ^internal/(quality|report)/.*/store\w*\.go
+      - path: ^internal/(plant|quality|report)/.*/store\w*\.go
         linters: [contextcheck]
       # A plant carries its context, as a test does.
       - path: ^test/chaos/

@@ -14,5 +14,5 @@ fi
 # A cache that several clones share would report a finding under the path of another clone.
 export GOLANGCI_LINT_CACHE=$ASSAY_ROOT/.tools/golangci-lint/cache
 # The linter spends much of its time collecting garbage.
-export GOGC=400 GOMEMLIMIT=4GiB
+export GOGC=400 GOMEMLIMIT=6GiB
 exec scripts/go-tool.sh github.com/golangci/golangci-lint/v2/cmd/golangci-lint 2.12.2 "$@"

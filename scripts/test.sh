@@ -107,6 +107,7 @@ packages_without() {
 
 # Reads folders, and prints "FOLDER NAME" for each of their tests whose source matches a pattern.
 tests_matching() { # PATTERN
+  # shellcheck disable=SC2016 # these are awk's variables
   xargs -d '\n' -I '{}' find '{}' -maxdepth 1 -name '*_test.go' -print0 | PATTERN=$1 xargs -0 awk '
     /^func / { name = /^func Test/ ? substr($2, 1, index($2, "(") - 1) : "" }
     name && $0 ~ ENVIRON["PATTERN"] { folder = FILENAME; sub(/\/[^\/]*$/, "", folder); print folder "\t" name; name = "" }'

@@ -173,9 +173,15 @@ classes:
 func (n *Node) ProfileAtStart() *Node {
 	n.T.Helper()
 	WithBoardModel(n.T)(&n.Config)
-	path := filepath.Join(n.Config.Models.Dir, "pcb-pair", "1", models.ManifestFile)
-	manifest := models.WithoutSections(ReadFile(n.T, path), "batch_sizes")
-	WriteFile(n.T, path, append(manifest, "\nbatch_sizes: [1]\n"...))
+	n.SetBatchSize(1)
 	n.Config.Inference.Measure = Timeout
 	return n
+}
+
+// SetBatchSize leaves the board model of a node that has not started only one batch size.
+func (n *Node) SetBatchSize(size int) {
+	n.T.Helper()
+	path := filepath.Join(n.Config.Models.Dir, "pcb-pair", "1", models.ManifestFile)
+	manifest := models.WithoutSections(ReadFile(n.T, path), "batch_sizes")
+	WriteFile(n.T, path, fmt.Appendf(manifest, "\nbatch_sizes: [%d]\n", size))
 }

@@ -13,12 +13,15 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// A CPU runs frames in batches only when many of them wait. Each board is first judged alone, and must then get the
-// same defects in a burst from several cameras.
+// Each board is first judged alone, and must then get the same defects in a burst from several cameras. Whether a batch
+// pays depends on the processor, so the model gets only the batch size 2, which leaves the scheduler no choice.
 func TestBatchedFramesGetTheirOwnDefects(t *testing.T) {
 	t.Parallel()
 	const boards, cameras = 7, 4
-	n := testutil.StartNode(t, testutil.WithBoardModel(t), func(c *config.Config) { c.Inference.Threads = 1 })
+	n := testutil.NewNode(t, testutil.WithBoardModel(t), func(c *config.Config) { c.Inference.Threads = 1 })
+	n.SetBatchSize(2)
+	n.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+	n.Start().WaitReady()
 	var streams []*camera.Stream
 	for i := range cameras {
 		streams = append(streams, n.NewCamera(fmt.Sprint("cam-", i)))

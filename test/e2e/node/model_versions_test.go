@@ -28,12 +28,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// shippedFiles are the files of the built-in model, with its golden set but without its int8 variant, which would
-// double the time of each activation. note makes it another version.
-func shippedFiles(t testing.TB, note string) map[string][]byte {
+// shippedFiles are the files of the built-in model, its golden set included. note makes it another version. without
+// names sections of the manifest to leave out, such as the variants, which double the time of an activation.
+func shippedFiles(t testing.TB, note string, without ...string) map[string][]byte {
 	t.Helper()
 	dir := testutil.RepoPath("models/pcb-pair/1")
-	manifest := models.WithoutSections(testutil.ReadFile(t, filepath.Join(dir, "model.yaml")), "variants")
+	manifest := models.WithoutSections(testutil.ReadFile(t, filepath.Join(dir, "model.yaml")), without...)
 	m, err := models.ParseManifest("model.yaml", manifest)
 	testutil.NoError(t, err)
 	out := map[string][]byte{}
@@ -77,7 +77,7 @@ func push(n *testutil.Node, version string, files map[string][]byte) (*assayv1.P
 
 func mustPush(n *testutil.Node, version, note string) *assayv1.ModelRef {
 	n.T.Helper()
-	resp, err := push(n, version, shippedFiles(n.T, note))
+	resp, err := push(n, version, shippedFiles(n.T, note, "variants"))
 	testutil.NoError(n.T, err)
 	return resp.GetModel()
 }
@@ -170,7 +170,7 @@ func TestFailedActivationChangesNothing(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t, withoutModelsDir)
 	s := n.NewCamera("cam-1")
-	off := shippedFiles(t, "off")
+	off := shippedFiles(t, "off", "variants")
 	text := string(off["model.yaml"])
 	at := strings.Index(text, "{class:")
 	// 0.8929 becomes 0.58929
@@ -178,7 +178,7 @@ func TestFailedActivationChangesNothing(t *testing.T) {
 	if _, err := push(n, "2", off); err != nil {
 		t.Fatal(err)
 	}
-	narrow := shippedFiles(t, "narrow")
+	narrow := shippedFiles(t, "narrow", "variants")
 	narrow["model.yaml"] = bytes.Replace(models.WithoutSections(narrow["model.yaml"], "golden"), []byte("height: 640"),
 		[]byte("height: 320"), 1)
 	for name := range narrow {
@@ -189,7 +189,7 @@ func TestFailedActivationChangesNothing(t *testing.T) {
 	if _, err := push(n, "3", narrow); err != nil {
 		t.Fatal(err)
 	}
-	fewer := shippedFiles(t, "another class")
+	fewer := shippedFiles(t, "another class", "variants")
 	for name := range fewer {
 		if strings.HasPrefix(name, "golden/") {
 			delete(fewer, name)

@@ -24,13 +24,13 @@ interface CocoFile {
 
 /**
  * Hides the built-in model behind a copy that gives the same answers, as Go's modeltest.Dir does.
- * Without the int8 variant, the golden set and large batches, a node starts much sooner.
+ * Without the int8 variant and large batches, each start of a node runs 8 samples instead of 26.
  */
 function writeQuickModel(node: AssayNode): void {
   const folder = node.path(modelsDir, 'pcb-pair/1')
   cpSync(join(import.meta.dirname, '../../../models/pcb-pair/1'), folder, { recursive: true })
   const manifest = readFileSync(join(folder, 'model.yaml'), 'utf8')
-    .replace(/^(variants|golden):\n( .*\n)+/gm, '')
+    .replace(/^variants:\n( .*\n)+/m, '')
     .replace(/^batch_sizes:.*/m, 'batch_sizes: [1, 2]')
   writeFileSync(join(folder, 'model.yaml'), manifest)
 }
