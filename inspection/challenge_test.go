@@ -90,9 +90,7 @@ func TestWhatACodeFaultProvesOfAMaster(t *testing.T) {
 		}
 		run := &trace.Run{Serial: c.serial, Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		got, why := new(
-			trace.ChallengeRule{Recipe: r},
-		).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
+		got, why := judgeMaster(r, run, j)
 		if got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
@@ -121,10 +119,13 @@ func TestToolWithoutAModelHidesNoBlindModel(t *testing.T) {
 		}
 		run := &trace.Run{Serial: "NG", Complete: true}
 		run.Order.AddSource(trace.RunSource{Earliest: 1})
-		if got, why := new(
-			trace.ChallengeRule{Recipe: r},
-		).JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}}); got != c.want {
+		if got, why := judgeMaster(r, run, j); got != c.want {
 			t.Errorf("%+v: got %s: %s", c, got, why)
 		}
 	}
+}
+
+func judgeMaster(r *inspection.Recipe, run *trace.Run, j inspection.Judgement) (inspection.ChallengeEventKind, string) {
+	rule := trace.ChallengeRule{Recipe: r}
+	return rule.JudgeRun(r, run, []inspection.Result{{Judgements: []inspection.Judgement{j}}})
 }

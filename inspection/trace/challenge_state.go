@@ -282,11 +282,8 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Run, now inspection.In
 		then.Marks = slices.DeleteFunc(slices.Clone(s.Marks), func(m CheckMark) bool {
 			return m.Start.Taken > last.Start.Taken
 		})
-		if good, awaited := then.nextCheck(
-			r,
-			last.Latest,
-		); last.Kind == inspection.ChallengeRight &&
-			len(awaited) == 0 {
+		good, awaited := then.nextCheck(r, last.Latest)
+		if last.Kind == inspection.ChallengeRight && len(awaited) == 0 {
 			s.add(good)
 			s.FollowRule(r, now)
 			return

@@ -74,11 +74,8 @@ func TestOutageOfASourceIsAnError(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sources := clearSources()
 			change(&sources)
-			if d, err := sources.Check(
-				t.Context(),
-				Question{},
-			); d.Allowed() ||
-				!errors.Is(err, inspection.ErrNotReady) {
+			d, err := sources.Check(t.Context(), Question{})
+			if d.Allowed() || !errors.Is(err, inspection.ErrNotReady) {
 				t.Errorf("got %+v, %v; want a no and ErrNotReady", d, err)
 			}
 		})

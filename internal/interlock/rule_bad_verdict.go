@@ -12,7 +12,7 @@ var badVerdict = rule{
 	when: "A frame of the run is not PASS, although the part has no finding. For example, the frame was lost, " +
 		"late or blurred, showed [a neighbour](../how-to/recipes.md#neighbours), or had another code than " +
 		"the announced one.",
-	remedy: "Remove the cause, and inspect the part again. No repair is needed.",
+	remedy: "Remove the cause, and inspect the part in a new run. No repair is needed.",
 	check: withRun(func(e evidence) Fact {
 		if views := describeBadViews(e.Run); len(views) > 0 {
 			return objectf("the part is %s: %s: measure it again", e.Run.Verdict, strings.Join(views, ", "))

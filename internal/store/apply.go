@@ -176,7 +176,7 @@ func (t *Tx) insertResult(
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
 		{"received", m.received},
-		{"taken", int64(m.at.Latest)},
+		{"taken", m.captureOrder()},
 		{"recorded", now.UnixMicro()},
 		{"revision", n},
 		{"part", part},
@@ -279,7 +279,7 @@ func (t *Tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	columns := append(
 		t.frameColumns(f, im, imageRef(it, now)),
 		Column{"stub", false},
-		Column{"taken", int64(m.at.Latest)},
+		Column{"taken", m.captureOrder()},
 	)
 	if err := t.Update("results", columns, Column{"n", r.n}); err != nil {
 		return err

@@ -130,14 +130,8 @@ func TestInterlockRefusesWhileTheDiskIsFull(t *testing.T) {
 		t.Errorf("on a full disk: got %v and %v, want ErrNotReady", bySerial, byRunID)
 	}
 	noError(t, os.Remove(filler))
-	if p, err := interlocktest.DecidingRun(
-		t.Context(),
-		s,
-		"L1",
-		"S1",
-		"SN0001",
-	); err != nil ||
-		p.Verdict != inspection.Pass {
+	p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", "SN0001")
+	if err != nil || p.Verdict != inspection.Pass {
 		t.Errorf("with space again: got %s, %v; want PASS", p.Verdict, err)
 	}
 }

@@ -12,6 +12,16 @@ import (
 // recentPerCamera is how many of each camera's last received results NewestResult compares.
 const recentPerCamera = 64
 
+// captureOrder returns the value of the column results.taken. The capture time of a frame that has waited through a
+// restart of the node is uncertain. If the order is in doubt the worse result must count (ADR 0027), so only a frame
+// that is not PASS gets the latest time that is possible.
+func (m frameInfo) captureOrder() int64 {
+	if m.judged != nil && m.judged.Verdict == inspection.Pass {
+		return int64(m.at.Taken)
+	}
+	return int64(m.at.Latest)
+}
+
 // NewestResult returns the result of the frame that a station captured last, whatever became of that frame: it may
 // be lost, unjudged, or a copy of an earlier image. Simulated frames do not count. connected are the station's cameras.
 // The error wraps inspection.ErrNotFound if the station has no result.

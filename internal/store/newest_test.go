@@ -62,3 +62,18 @@ func TestNewestResultIsFoundAfterTheClockWasSetFarBack(t *testing.T) {
 		t.Errorf("got frame %d, %v; want frame 101", got.Frame.Key.Seq, err)
 	}
 }
+
+func TestOldGoodImageIsNotTheNewestResultAfterARestart(t *testing.T) {
+	dir := t.TempDir()
+	s := storetest.Open(t, dir)
+	failed := storetest.RunEntry(2, "B", "", inspection.Fail)
+	noError(t, errors.Join(s.Commit(t.Context(), []inspection.Entry{failed}), s.Close()))
+
+	s = storetest.Open(t, dir)
+	spooled := storetest.RunEntry(1, "A", "", inspection.Pass)
+	spooled.Frame.Capture.Age = time.Hour
+	noError(t, s.Commit(t.Context(), []inspection.Entry{spooled}))
+	if got, err := s.NewestResult(t.Context(), "L1", "S1", nil); err != nil || got.ID != failed.Key.ID() {
+		t.Errorf("got part %q, %v; want B", got.Frame.Serial, err)
+	}
+}

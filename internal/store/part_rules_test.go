@@ -53,16 +53,8 @@ func TestIntegrationInterlockAndCommitUseTheDatabasesPartRules(t *testing.T) {
 	must(err)
 
 	listNoRead(0, "KEIN CODE")
-	if _, err := interlocktest.DecidingRun(
-		ctx,
-		s,
-		at.Line,
-		at.Station,
-		"KEIN CODE",
-	); !errors.Is(
-		err,
-		inspection.ErrNotFound,
-	) {
+	_, err = interlocktest.DecidingRun(ctx, s, at.Line, at.Station, "KEIN CODE")
+	if !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("got %v, want ErrNotFound", err)
 	}
 

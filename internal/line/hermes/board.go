@@ -187,11 +187,8 @@ func (l *Lane) decide() {
 	v := l.board
 	v.Seen = l.now
 	v.decision = l.cfg.Decide(v.Available, v.fromNode, l.now.Sub(v.undecidedSince))
-	if l.cfg.Decide(
-		v.Available,
-		v.fromNode,
-		-1,
-	).Quality != Unknown { // if the verdict is lost, DecisionTimeout starts again
+	// If the verdict is lost, DecisionTimeout starts again.
+	if l.cfg.Decide(v.Available, v.fromNode, -1).Quality != Unknown {
 		v.undecidedSince = l.now
 	}
 }

@@ -89,7 +89,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p trace.Run, l chainLink) error 
 }
 
 // errNoDecision stands for an error of the interlock, which must not appear in the status because it has the serial.
-var errNoDecision = errors.New("the interlock cannot answer for the part: check the database")
+var errNoDecision = errors.New("the interlock cannot answer for the part now: if this lasts, see assay status")
 
 // checkAndSend sends a run that the interlock does not find by a serial.
 func (s *cfxSink) checkAndSend(ctx context.Context, p trace.Run) error {
@@ -102,7 +102,7 @@ func (s *cfxSink) checkAndSend(ctx context.Context, p trace.Run) error {
 
 // sendRun sends a run with the interlock's decision about that run.
 func (s *cfxSink) sendRun(ctx context.Context, p trace.Run, d interlock.Decision) error {
-	// These refusals end without an event. Refuse the part, so that it is retried as a dead letter until then.
+	// These refusals can end without an event. Refuse the part, so that it is retried as a dead letter until then.
 	refusal := d.Refusal()
 	withheld := slices.Contains([]interlock.Refusal{
 		interlock.RefusalRestored,

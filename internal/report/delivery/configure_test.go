@@ -50,13 +50,8 @@ func TestConsumersChangeWhileTheOutboxRuns(t *testing.T) {
 	atAdded.waitForExactly("3 PASS")
 	waitForAcks(t, o)
 
-	if err := o.Configure(
-		t.Context(),
-		[]destination.Destination{moved, moved},
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	err := o.Configure(t.Context(), []destination.Destination{moved, moved})
+	if !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 	configure(moved)

@@ -129,12 +129,8 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []trace.
 			if !slices.Contains(views[id], view.View) {
 				continue
 			}
-			if err := r.eachFrame(
-				ctx,
-				c,
-				view,
-				func(f *inspection.Result) { c.addStanding(f, run.Ordinal) },
-			); err != nil {
+			err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Ordinal) })
+			if err != nil {
 				return err
 			}
 		}

@@ -19,7 +19,7 @@ import (
 // The codes that the run screen has in addition to the interlock's refusals and the station's problems.
 const (
 	codeHandshake = "HANDSHAKE"  // the PLC was not told OK for a part, whatever its images show
-	codeNotJudged = "NOT_JUDGED" // the newest frame is lost, late or unusable
+	codeNotJudged = "NOT_JUDGED" // a frame of the part is lost, late or unusable
 )
 
 func (s handlers) GetLastPart(ctx context.Context, r *assayv1.GetLastPartRequest) (*assayv1.LastPart, error) {
@@ -133,6 +133,8 @@ func answer(station readiness.StationInfo, last lastPart, h *assayv1.Handshake) 
 	case !isJudged(last.newest.Effective):
 		const text = "the newest image could not be judged (%s): inspect the part again"
 		return fault(codeNotJudged, fmt.Sprintf(text, last.newest.Effective.Reason))
+	case lacksOnlyAJudgement(d):
+		return fault(codeNotJudged, d.Why())
 	case !d.Allowed():
 		return notGood(d.Refusal(), d.Why())
 	case last.newest.Effective.Verdict != inspection.Pass: // its run does not count a copy of an earlier image
@@ -151,6 +153,14 @@ func answer(station readiness.StationInfo, last lastPart, h *assayv1.Handshake) 
 // isJudged reports whether a verdict says something about the part. A recipe's fallback verdict does not.
 func isJudged(e inspection.Effect) bool {
 	return e.Verdict != inspection.Undetermined && e.Source != inspection.SourceFallback
+}
+
+// lacksOnlyAJudgement reports whether a part without a finding is refused because one of its frames was not judged.
+func lacksOnlyAJudgement(d interlock.Decision) bool {
+	if d.Refusal() != interlock.RefusalVerdict {
+		return false
+	}
+	return d.Run().Verdict == inspection.Undetermined && len(d.Run().StandingFindings()) == 0
 }
 
 // lastRequest leaves out the parts that are announced, and have not arrived.

@@ -39,6 +39,7 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"the next one is announced": {part: good, plc: told(&request{}, ok)},
 		"the newest frame is lost":  {part: good, newest: &inspection.Effect{}, want: "NOT_JUDGED", fault: true},
 		"the newest frame was late": {part: good, newest: late, want: "NOT_JUDGED", fault: true},
+		"another view is unusable":  {part: &trace.Run{Complete: true}, want: "NOT_JUDGED", fault: true},
 		"a copy has failed":         {part: good, newest: failed, want: "VERDICT"},
 		"no part":                   {want: "NOT_INSPECTED"},
 		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},

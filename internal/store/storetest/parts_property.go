@@ -30,14 +30,8 @@ func partsAgree(t *testing.T, s Store) {
 			checkFramesOfPart(t.Context(), rt, s, p, of)
 			if !p.Replaced && p.Serial != "" {
 				counts[p.Station+p.Serial]++
-				if got, err := interlocktest.DecidingRun(
-					t.Context(),
-					s,
-					p.Line,
-					p.Station,
-					p.Serial,
-				); err != nil ||
-					got.ID != p.ID {
+				got, err := interlocktest.DecidingRun(t.Context(), s, p.Line, p.Station, p.Serial)
+				if err != nil || got.ID != p.ID {
 					rt.Fatalf("the latest run is %s, %v; want %s, which none replaced", got.ID, err, p.ID)
 				}
 			}

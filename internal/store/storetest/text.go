@@ -24,14 +24,8 @@ func anyText(t *testing.T, s Store) {
 		if len(rs) != 1 || len(rs[0].Judgements) != 1 || rs[0].Judgements[0].Detail != text {
 			t.Errorf("%q: got %+v, want one result with one judgement that has this text", text, rs)
 		}
-		if p, err := interlocktest.DecidingRun(
-			t.Context(),
-			s,
-			"L1",
-			"S1",
-			text,
-		); err != nil || p.Serial != text ||
-			p.Frames() != 1 {
+		p, err := interlocktest.DecidingRun(t.Context(), s, "L1", "S1", text)
+		if err != nil || p.Serial != text || p.Frames() != 1 {
 			t.Errorf("%q: got %+v, %v; want a part of its own", text, p, err)
 		}
 	}
