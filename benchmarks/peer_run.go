@@ -182,7 +182,7 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 		err = startKeeping(keepsNoneColumn, r.Program, "none")
 	}
 	if r.Before != "" && err == nil {
-		err = startKeeping("ours before", r.Before, "1MB/s") // what teaching wrote before there were reduced images
+		_, err = r.startNode(ctx, "ours before", nodeConfig{program: r.Before})
 	}
 	return err
 }
