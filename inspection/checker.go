@@ -86,7 +86,7 @@ func (p *Pixels) RGB(x, y int) (r, g, b uint8) {
 type ToolResult struct {
 	// Values are recorded with the region. A number outside its limits fails it.
 	Values []Value
-	// Defects concern the whole region.
+	// Defects are called as they are, without a class rule.
 	Defects []RegionDefect
 	// Scored has candidates with scores, on which Tool.Classes decide.
 	Scored *Observation
@@ -112,6 +112,7 @@ type RegionDefect struct {
 	Class  string
 	Detail string // explains it to a person
 	Review bool   // an operator decides; otherwise it is FAIL
+	Place  Box    // in px of the frame; the zero value stands for the whole region
 }
 
 func (r ToolResult) isEmpty() bool {

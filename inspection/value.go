@@ -15,6 +15,9 @@ type Value struct {
 	Min    *float64 `json:"min,omitempty"`  // the lowest number that passes; nil: no limit
 	Max    *float64 `json:"max,omitempty"`  // the highest
 	Text   string   `json:"text,omitempty"`
+	// Place is where in the frame the value was found, in px, for example around the worst edge point or the smallest
+	// object. A defect for this value is marked there. The zero value stands for the whole region.
+	Place Box `json:"-"`
 }
 
 // Rounded returns a number or a limit for a Value, with so many decimals.

@@ -1,0 +1,112 @@
+package tooltest
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Ground is what a part lies on. It returns how many grey levels the texture adds at a point of the frame.
+type Ground func(x, y float64) float64
+
+// grounds are a plain table, a ribbed belt, and a coarse surface with grains of 2 px.
+var grounds = []struct {
+	name    string
+	texture Ground
+}{
+	{"plain", func(_, _ float64) float64 { return 0 }},
+	{"ribbed", func(x, y float64) float64 { return 12 * math.Sin((x+0.2*y)*2*math.Pi/11) }},
+	{"grainy", func(x, y float64) float64 {
+		var grain rand.PCG
+		grain.Seed(uint64(int64(x/2)), uint64(int64(y/2)))
+		return float64(grain.Uint64()%21) - 10
+	}},
+}
+
+// Step is one image of a sweep.
+type Step struct {
+	Size   float64 // of the fault, in the sweep's own unit; 0 is the part without a fault
+	Shade  float64 // of the fault, usually as a grey level
+	Ground Ground
+}
+
+// Sweep grows one fault step by step, from none to gross. It checks that a worse part never gets a better verdict,
+// which a test with one slightly bad part cannot show: a gauge may find a chip of 0.2 mm, and miss a chip of 1.5 mm.
+type Sweep struct {
+	Fault  string    // names the subtest, for example "burr"
+	Sizes  []float64 // in ascending order, without 0
+	Beyond float64   // the smallest size that is clearly beyond the limit; smaller faults may get any verdict
+	Shades []float64 // at least two
+	Draw   func(Step) inspection.Pixels
+}
+
+// Subject is a recipe that expects an object.
+type Subject struct {
+	Judge func(testing.TB, inspection.Pixels) Ruling // applies the recipe to a frame
+	Empty func(Ground) inspection.Pixels             // draws the scene without the object
+}
+
+// RunSweeps tries each sweep in all its shades, on plain and on textured grounds. The part without a fault must pass,
+// and no step from Sweep.Beyond on may pass. Nor may the empty scene, or a black, a white or a noisy image.
+// Every kind of tool must call RunSweeps in its tests.
+func RunSweeps(t *testing.T, subject Subject, sweeps ...Sweep) {
+	t.Helper()
+	if len(sweeps) == 0 {
+		t.Fatal("there is no sweep: describe at least one fault")
+	}
+	t.Run("no object", subject.refusesImagesWithoutObject)
+	for _, sweep := range sweeps {
+		t.Run(sweep.Fault, func(t *testing.T) { sweep.run(t, subject) })
+	}
+}
+
+func (s Sweep) run(t *testing.T, subject Subject) {
+	if len(s.Shades) < 2 || len(s.Sizes) < 3 || !slices.IsSorted(s.Sizes) || s.Sizes[len(s.Sizes)-2] < s.Beyond {
+		t.Fatal("the sweep is too small: give two shades, and three ascending sizes, of which two reach Beyond")
+	}
+	for _, ground := range grounds {
+		good := subject.Judge(t, s.Draw(Step{Shade: s.Shades[0], Ground: ground.texture}))
+		if good.Verdict != inspection.Pass {
+			t.Errorf("the good part on a %s ground: got %v (%s), want PASS", ground.name, good.Verdict, good.Detail)
+		}
+		for _, shade := range s.Shades {
+			for _, size := range s.Sizes {
+				got := subject.Judge(t, s.Draw(Step{Size: size, Shade: shade, Ground: ground.texture}))
+				if size >= s.Beyond {
+					got.wantNoPass(t, fmt.Sprintf("size %g in shade %g on a %s ground", size, shade, ground.name))
+				}
+			}
+		}
+	}
+}
+
+func (s Subject) refusesImagesWithoutObject(t *testing.T) {
+	var frame inspection.Pixels
+	for _, ground := range grounds {
+		frame = s.Empty(ground.texture)
+		s.Judge(t, frame).wantNoPass(t, "the empty scene on a "+ground.name+" ground")
+	}
+	noise := rand.NewPCG(1, 2)
+	for name, level := range map[string]func() uint8{
+		"a black image": func() uint8 { return 0 },
+		"a white image": func() uint8 { return math.MaxUint8 },
+		"a noisy image": func() uint8 { return uint8(noise.Uint64()) },
+	} {
+		frame.Bytes = make([]byte, len(frame.Bytes))
+		for i := range frame.Bytes {
+			frame.Bytes[i] = level()
+		}
+		s.Judge(t, frame).wantNoPass(t, name)
+	}
+}
+
+func (r Ruling) wantNoPass(t testing.TB, what string) {
+	t.Helper()
+	if r.Verdict == inspection.Pass {
+		t.Errorf("%s: got PASS with %+v, want any other verdict", what, r.Regions)
+	}
+}
