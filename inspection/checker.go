@@ -10,6 +10,7 @@ import (
 type Checker interface {
 	// Load makes the kind ready on this node, before its recipe gets frames. It may be called often. The error wraps
 	// ErrNotReady or ErrUnavailable, and says what to install. The runtime is nil where none can open a network.
+	// The error wraps ErrInvalid if what was loaded cannot check these settings.
 	Load(NetworkRuntime) error
 	// Run works on the pixels of one region, on an inference thread. Its output must not refer to them. An error gives
 	// the frame its fallback.

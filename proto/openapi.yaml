@@ -13370,6 +13370,7 @@ components:
         - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
         - `OBJECTION_CAUSE_TOO_SLOW`: The median time of an image exceeds the recipe's budget, and a busy node does not explain that.
         - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would no longer inherit the rule and the test sets of one that it replaces.
+        - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -13385,6 +13386,7 @@ components:
         - OBJECTION_CAUSE_NO_SECOND_PERSON
         - OBJECTION_CAUSE_TOO_SLOW
         - OBJECTION_CAUSE_DROPS_TEST_SETS
+        - OBJECTION_CAUSE_UNSAFE_TOOL
       type: string
     Optics:
       type: object

@@ -5886,9 +5886,10 @@ export interface components {
          *     - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
          *     - `OBJECTION_CAUSE_TOO_SLOW`: The median time of an image exceeds the recipe's budget, and a busy node does not explain that.
          *     - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would no longer inherit the rule and the test sets of one that it replaces.
+         *     - `OBJECTION_CAUSE_UNSAFE_TOOL`: The settings of a tool could let a defective part pass. The text names the tool and the remedy.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS" | "OBJECTION_CAUSE_UNSAFE_TOOL";
         /** @description What decides the size of things in an image. */
         Optics: {
             /** @description LINE/STATION/CAMERA. */

@@ -61,6 +61,19 @@ func (r *release) activates(ref inspection.ModelRef) bool {
 	return base.To != ref.Version || base.Digest != ref.Digest
 }
 
+// answersForRisks reports whether the gate objects to a recipe's unsafe tools, which it does whenever the recipe is
+// edited. A rollback is exempt because it is urgent. So is the first revision from a file, because the line would
+// otherwise have no recipe at all. The status warns in every case.
+func (r *release) answersForRisks(recipe string) bool {
+	if r.rollback || r.undoes != nil {
+		return false
+	}
+	return slices.ContainsFunc(r.draft.Recipes, func(proposed draft.Recipe) bool {
+		firstFromFile := r.Unattended && proposed.Base == 0
+		return proposed.Name == recipe && !firstFromFile
+	})
+}
+
 func (r *release) beginWaiting() {
 	if r.waits != nil {
 		r.waits()
@@ -261,6 +274,9 @@ func (c *Catalog) toCheck(r *release, effects []draft.Effect) (checked []draft.E
 		if returns {
 			e.Rule = nil
 			e.Drops = nil
+		}
+		if r.answersForRisks(e.Draft.Recipe.Name) {
+			e.Risks = e.Draft.Recipe.Risks()
 		}
 		if !e.Draft.Same(e.Active) && (!returns || r.redoes) {
 			checked = append(checked, e)

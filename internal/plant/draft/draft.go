@@ -126,6 +126,8 @@ type Effect struct {
 	// Replaces names the recipes whose test sets it inherits, now or with the draft. Drops are those of them that it
 	// would no longer inherit from.
 	Replaces, Drops []string
+	// Risks are the draft's inspection.Recipe.Risks to which the gate must object. The catalog sets them only for the gate.
+	Risks []string
 }
 
 // ReleaseRequest asks for the release of a draft.
@@ -155,6 +157,7 @@ const (
 	ObjectionNoSecondPerson ObjectionCause = "no_second_person"
 	ObjectionTooSlow        ObjectionCause = "too_slow"
 	ObjectionDropsTestSets  ObjectionCause = "drops_test_sets"
+	ObjectionUnsafeTool     ObjectionCause = "unsafe_tool"
 )
 
 // Objection is one reason why the gate refuses a draft.

@@ -90,6 +90,9 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 		c.object(k, draft.ObjectionDropsTestSets, evidence{},
 			"would no longer replace %s, and so lose the inherited test sets", strings.Join(e.Drops, ", "))
 	}
+	for _, risk := range e.Risks {
+		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{}, "has the unsafe %s", risk)
+	}
 	if e.Rule != nil && c.release.Unattended {
 		c.object(needsReport, draft.ObjectionNoReport, evidence{},
 			"has a release rule, so a person must release the change")

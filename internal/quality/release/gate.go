@@ -40,10 +40,11 @@ type Gate struct {
 // New returns a gate. It starts nothing.
 func New(sets TestSets, replays Replays) *Gate { return &Gate{sets: sets, replays: replays} }
 
-// Applies reports whether Check has anything to do: a rule is in force, or a recipe has a confirmed defect.
+// Applies reports whether Check has anything to do: a rule is in force, a tool is unsafe, or a recipe has a confirmed
+// defect.
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
-		if e.Rule != nil {
+		if e.Rule != nil || len(e.Risks) > 0 {
 			return true, nil
 		}
 		own, _, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)

@@ -105,6 +105,8 @@ const (
 	ObjectionCause_OBJECTION_CAUSE_TOO_SLOW ObjectionCause = 12
 	// The recipe would no longer inherit the rule and the test sets of one that it replaces.
 	ObjectionCause_OBJECTION_CAUSE_DROPS_TEST_SETS ObjectionCause = 13
+	// The settings of a tool could let a defective part pass. The text names the tool and the remedy.
+	ObjectionCause_OBJECTION_CAUSE_UNSAFE_TOOL ObjectionCause = 14
 )
 
 // Enum value maps for ObjectionCause.
@@ -124,6 +126,7 @@ var (
 		11: "OBJECTION_CAUSE_NO_SECOND_PERSON",
 		12: "OBJECTION_CAUSE_TOO_SLOW",
 		13: "OBJECTION_CAUSE_DROPS_TEST_SETS",
+		14: "OBJECTION_CAUSE_UNSAFE_TOOL",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":      0,
@@ -140,6 +143,7 @@ var (
 		"OBJECTION_CAUSE_NO_SECOND_PERSON": 11,
 		"OBJECTION_CAUSE_TOO_SLOW":         12,
 		"OBJECTION_CAUSE_DROPS_TEST_SETS":  13,
+		"OBJECTION_CAUSE_UNSAFE_TOOL":      14,
 	}
 )
 
@@ -1438,7 +1442,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xe9\x03\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\x8a\x04\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1454,7 +1458,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x12$\n" +
 	" OBJECTION_CAUSE_NO_SECOND_PERSON\x10\v\x12\x1c\n" +
 	"\x18OBJECTION_CAUSE_TOO_SLOW\x10\f\x12#\n" +
-	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r2\x89\x05\n" +
+	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r\x12\x1f\n" +
+	"\x1bOBJECTION_CAUSE_UNSAFE_TOOL\x10\x0e2\x89\x05\n" +
 	"\fDraftService\x12N\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12c\n" +
 	"\n" +
