@@ -5,10 +5,10 @@ package count
 import (
 	"cmp"
 	"fmt"
-	"image"
 	"math"
 	"slices"
 
+	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -19,20 +19,29 @@ func init() {
 
 type toolKeys struct {
 	// The tool gives the `count` of objects in each region, with their `smallest_area` and `largest_area`. Only the
-	// area within the region counts, so leave room around the objects. Required.
+	// area within the region counts, so leave room around the objects. `darkest_grey` and `brightest_grey` are the
+	// lowest and the highest quartile of any object's grey levels. Required.
 	Count countKeys `yaml:"count"`
 }
 
 type countKeys struct {
 	// How the objects look against their background. Values: `dark`, `bright`. Required.
 	Object string `yaml:"object"`
+	// The grey levels of a good part's objects, with a margin for changes of the light. Whatever is darker or brighter,
+	// such as an empty pocket, is not counted. The page fills this key from the template. Without `grey` or `threshold`
+	// the gate objects, and the status warns. Values: `[low, high]`, 0 to 255. Default: any grey level.
+	Grey []float64 `yaml:"grey"`
 	// Fewer objects are FAIL. Values: 0 to 10000. Required without `max`.
 	Min float64 `yaml:"min"`
 	// More objects are FAIL. Values: 0 to 10000. Required without `min`.
 	Max float64 `yaml:"max"`
-	// The objects are round, and this is the smallest diameter. They may then touch, and round holes count as part of
-	// them. A blob that holds no such object is the defect `unknown_object`. Values: px, 8 to 10000. Default: any shape.
+	// The objects are round, and this is the smallest diameter. They may then touch. A blob that holds no such
+	// object, or is more than half hollow, is the defect `unknown_object`.
+	// Values: px, 8 to 10000. Default: any shape.
 	DiameterPx float64 `yaml:"diameter_px"`
+	// The holes in an object count towards its area, as suits washers. With `diameter_px`, only round holes do. A crater
+	// or a shining rim can then pass. `smallest_net_area` gives the area without the holes.
+	FillHoles bool `yaml:"fill_holes"`
 	// A smaller object is FAIL. A blob below a fifth of this is ignored as dust. Values: square px. Default: 80 % of the
 	// circle of `diameter_px`, and required without it.
 	MinAreaPx float64 `yaml:"min_area_px"`
@@ -44,13 +53,15 @@ type countKeys struct {
 	Threshold float64 `yaml:"threshold"`
 }
 
-// ClassUnknownObject is the defect of a blob that is too large for dust, and holds no round object.
+// ClassUnknownObject is the defect of a blob that is too large for dust, and does not look like an object.
 const ClassUnknownObject = "unknown_object"
 
 const (
 	maxCount  = 10_000
 	maxArea   = 1e8
 	dustShare = 0.2 // of the smallest object's area
+	// minSolidShare is how much of a round object must be material and not holes. A shining rim has less.
+	minSolidShare = 0.5
 	// minContrast is the least difference of the mean grey values of objects and background. Otsu's method also splits
 	// the noise of an empty region.
 	minContrast = 20
@@ -62,7 +73,16 @@ type checker struct {
 	radius           float64 // px; 0: any shape
 	minArea, maxArea float64
 	threshold        uint8 // 0: by Otsu's method
+	grey             levels
+	fillHoles        bool
 }
+
+// levels is a range of grey levels, both ends included.
+type levels struct{ low, high float64 }
+
+var anyGrey = levels{0, math.MaxUint8}
+
+func (l levels) contains(v uint8) bool { return l.low <= float64(v) && float64(v) <= l.high }
 
 func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("count", countKeys{})
@@ -71,7 +91,9 @@ func parse(tool recipe.Settings) inspection.Tool {
 		bright:    s.Choice("object", "dark", "bright") == "bright",
 		radius:    s.Number("diameter_px", 8, 10_000) / 2,
 		threshold: uint8(s.Number("threshold", 1, 254)),
+		fillHoles: s.Flag("fill_holes"),
 	}
+	c.grey = parseGrey(s, c.bright)
 	c.min, c.max = s.Limits(0, maxCount)
 	if c.min == nil || *c.min == 0 {
 		s.Require("threshold", "state it, or set min: otherwise a full region looks like an empty one")
@@ -90,8 +112,51 @@ func parse(tool recipe.Settings) inspection.Tool {
 	return inspection.Tool{Checker: c}
 }
 
-// census has areas in square px.
-type census struct{ objects, unknown []int }
+func parseGrey(s recipe.Settings, bright bool) levels {
+	if !s.Has("grey") {
+		return anyGrey
+	}
+	ends := s.Numbers("grey", 2, anyGrey.low, anyGrey.high)
+	grey := levels{ends[0], ends[1]}
+	switch {
+	case grey.low >= grey.high:
+		s.Fail("grey", "write [low, high], with a margin for the light", "it is no range of grey levels")
+	case bright && grey.low == anyGrey.low, !bright && grey.high == anyGrey.high:
+		s.Fail("grey", "narrow it to the objects of a good part", "it includes every background")
+	}
+	return grey
+}
+
+// Risk implements inspection.RiskReporter.
+func (c checker) Risk() string {
+	if c.threshold != 0 || c.grey != anyGrey {
+		return ""
+	}
+	return "its automatic threshold can count an empty pocket as an object: " +
+		"add the objects' grey levels as grey: [low, high], which the product's page takes from the template"
+}
+
+// blob is an object, or something else that stands out from the background.
+type blob struct {
+	area    int // in square px; it includes holes only if the recipe fills them
+	netArea int // without holes
+	place   inspection.Box
+	// The quartiles of its grey levels.
+	lower, median, upper uint8
+	// fault says why the blob is no object, as the end of a sentence. It is empty for an object.
+	fault string
+}
+
+const (
+	notRound  = "holds no round object"
+	otherGrey = "does not have the grey levels of an object"
+)
+
+// census is what a region holds, apart from dust.
+type census struct {
+	objects, unknown []blob
+	onlyNoise        bool
+}
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
 
@@ -101,82 +166,104 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := c.segment(grey, crop.Region())
+	frame, pose := crop.Frame()
+	if noise.Fills(frame) {
+		return census{onlyNoise: true}, nil
+	}
+	s := c.segment(grey, crop.Region())
 	var found census
+	add := func(pixels []int, material mask, fault string) {
+		if float64(len(pixels)) < dustShare*c.minArea {
+			return
+		}
+		b := s.measure(pixels, material)
+		b.place = pose.BoxToFrame(inspection.BoxOf(material.bounds(pixels).Add(crop.Region().Rect().Min)))
+		if c.fillHoles {
+			b.area = len(pixels)
+		}
+		if b.fault = cmp.Or(fault, c.faultOf(b, len(pixels))); b.fault == "" {
+			found.objects = append(found.objects, b)
+		} else {
+			found.unknown = append(found.unknown, b)
+		}
+	}
+	candidates, rest := c.separate(s.material.clone())
+	for _, pixels := range candidates {
+		add(pixels, s.material, "")
+	}
+	for _, pixels := range rest {
+		add(pixels, s.material, notRound)
+	}
+	if c.grey != anyGrey {
+		for pixels := range s.foreignBlobs(candidates, math.Sqrt(c.minArea/math.Pi)) {
+			add(pixels, s.foreground, otherGrey)
+		}
+	}
+	return found, nil
+}
+
+// separate returns the pixels of each candidate for an object, and of each blob that holds no round object. It
+// changes m.
+func (c checker) separate(m mask) (candidates, rest [][]int) {
 	if c.radius > 0 {
-		found = m.roundObjects(c.radius)
-	} else {
-		for blob := range m.components(true) {
-			found.objects = append(found.objects, len(blob))
-		}
+		return m.roundObjects(c.radius)
 	}
-	isDust := func(area int) bool { return float64(area) < dustShare*c.minArea }
-	return census{slices.DeleteFunc(found.objects, isDust), slices.DeleteFunc(found.unknown, isDust)}, nil
+	if c.fillHoles {
+		m.fillEnclosedHoles()
+	}
+	return m.blobs(), nil
 }
 
-// segment marks the pixels of objects.
-func (c checker) segment(grey *image.Gray, region inspection.Region) mask {
-	area := region.Rect()
-	m := mask{width: area.Dx(), set: make([]bool, area.Dx()*area.Dy())}
-	pixels := func(visit func(at int, v uint8)) {
-		for span := range (inspection.Area{Polygon: region.Polygon}).Spans(area) {
-			from := span.Min.Sub(area.Min)
-			for i, v := range grey.Pix[grey.PixOffset(from.X, from.Y):][:span.Dx()] {
-				visit(from.Y*m.width+from.X+i, v)
-			}
-		}
+// faultOf says why a candidate is no object, or returns "". outlined is the area within its outline.
+func (c checker) faultOf(b blob, outlined int) string {
+	switch {
+	case float64(b.area) < minSolidShare*float64(outlined):
+		return "is hollow: if the objects are rings, set fill_holes"
+	case !c.grey.contains(b.median):
+		return otherGrey
 	}
-	threshold := c.threshold
-	if threshold == 0 {
-		var histogram [256]float64
-		pixels(func(_ int, v uint8) { histogram[v]++ })
-		var contrast float64
-		if threshold, contrast = otsu(&histogram); contrast < minContrast {
-			return m
-		}
-	}
-	pixels(func(at int, v uint8) { m.set[at] = (v > threshold) == c.bright })
-	return m
+	return ""
 }
 
-// otsu returns the highest grey value of the darker class, and the difference of the classes' means (Otsu 1979).
-func otsu(histogram *[256]float64) (threshold uint8, contrast float64) {
-	var all, sum float64
-	for v, n := range histogram {
-		all += n
-		sum += n * float64(v)
-	}
-	var dark, darkSum, best float64
-	for v, n := range histogram {
-		dark += n
-		darkSum += n * float64(v)
-		gap := (sum-darkSum)/(all-dark) - darkSum/dark // NaN while a class is empty
-		if variance := dark * (all - dark) * gap * gap; variance > best {
-			best = variance
-			threshold = uint8(v)
-			contrast = gap
-		}
-	}
-	return threshold, contrast
-}
+func byArea(a, b blob) int { return cmp.Compare(a.area, b.area) }
 
-// Judge gives the count, and the extreme areas if there is an object.
+// Judge gives the count, and the extreme areas and grey levels if there is an object.
 func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	found, ran := o.Output.(census)
 	if !ran {
 		return r
 	}
+	if found.onlyNoise {
+		return inspection.ToolResult{Undetermined: noise.Refusal}
+	}
 	r.Values = []inspection.Value{{Name: "count", Number: new(float64(len(found.objects))), Min: c.min, Max: c.max}}
 	if len(found.objects) > 0 {
-		smallest := float64(slices.Min(found.objects))
-		largest := float64(slices.Max(found.objects))
-		r.Values = append(r.Values,
-			inspection.Value{Name: "smallest_area", Number: &smallest, Unit: "px²", Min: &c.minArea},
-			inspection.Value{Name: "largest_area", Number: &largest, Unit: "px²", Max: &c.maxArea})
+		r.Values = append(r.Values, c.extremes(found.objects)...)
 	}
 	if len(found.unknown) > 0 {
-		detail := fmt.Sprintf("a blob of %d px² holds no round object", slices.Max(found.unknown))
-		r.Defects = []inspection.RegionDefect{{Class: ClassUnknownObject, Detail: detail}}
+		b := slices.MaxFunc(found.unknown, byArea)
+		detail := fmt.Sprintf("a blob of %d px² with the grey level %d %s", b.area, b.median, b.fault)
+		r.Defects = []inspection.RegionDefect{{Class: ClassUnknownObject, Detail: detail, Place: b.place}}
 	}
 	return r
+}
+
+// extremes returns the values that describe at least one object.
+func (c checker) extremes(objects []blob) []inspection.Value {
+	small := slices.MinFunc(objects, byArea)
+	large := slices.MaxFunc(objects, byArea)
+	dark := slices.MinFunc(objects, func(a, b blob) int { return cmp.Compare(a.lower, b.lower) })
+	bright := slices.MaxFunc(objects, func(a, b blob) int { return cmp.Compare(a.upper, b.upper) })
+	values := []inspection.Value{
+		{Name: "smallest_area", Number: new(float64(small.area)), Unit: "px²", Min: &c.minArea, Place: small.place},
+		{Name: "largest_area", Number: new(float64(large.area)), Unit: "px²", Max: &c.maxArea, Place: large.place},
+		{Name: "darkest_grey", Number: new(float64(dark.lower)), Place: dark.place},
+		{Name: "brightest_grey", Number: new(float64(bright.upper)), Place: bright.place},
+	}
+	if c.fillHoles {
+		b := slices.MinFunc(objects, func(a, b blob) int { return cmp.Compare(a.netArea, b.netArea) })
+		values = append(values,
+			inspection.Value{Name: "smallest_net_area", Number: new(float64(b.netArea)), Unit: "px²", Place: b.place})
+	}
+	return values
 }

@@ -49,7 +49,6 @@ func TestRoundObjects(t *testing.T) {
 	}{
 		"three touch":              {[]shape{a, b, c}, inspection.Pass, ""},
 		"shadows narrow their gap": {[]shape{disc(40, 40, 22.1), disc(80, 40, 22.1), disc(60, 74.6, 22.1)}, inspection.Pass, ""},
-		"washers touch":            {[]shape{washer(40, 40), washer(80, 40), washer(60, 74.6)}, inspection.Pass, ""},
 		"dust":                     {[]shape{a, b, c, disc(150, 50, 4)}, inspection.Pass, ""},
 		"one is missing":           {[]shape{a, b}, inspection.Fail, "count 2 "},
 		"empty":                    {nil, inspection.Fail, "count 0 "},
@@ -63,6 +62,34 @@ func TestRoundObjects(t *testing.T) {
 			got := tray(test.shapes...).Judge(t, whole, "count: {object: dark, diameter_px: 40, min: 3, max: 3}")
 			got.Want(t, test.verdict, test.detail)
 		})
+	}
+}
+
+func TestHolesAreFilledOnlyOnRequest(t *testing.T) {
+	const three = "count: {object: dark, grey: [10, 60], min: 3, max: 3, "
+	touching := tray(washer(40, 40), washer(80, 40), washer(60, 74.6))
+	apart := tray(washer(40, 40), washer(90, 40), washer(140, 40))
+	for size, f := range map[string]tooltest.Frame{"diameter_px: 40": touching, "min_area_px: 1100": apart} {
+		open := f.Judge(t, whole, three+size+"}")
+		open.Want(t, inspection.Fail, "smallest_area")
+		open.WantNear(t, "smallest_area", math.Pi*300, 25)
+		filled := f.Judge(t, whole, three+size+", fill_holes: true}")
+		filled.Want(t, inspection.Pass, "")
+		filled.WantNear(t, "smallest_area", math.Pi*400, 25)
+		filled.WantNear(t, "smallest_net_area", math.Pi*300, 25)
+	}
+	rim := tray(func(x, y float64) float64 { return math.Abs(disc(60, 60, 19)(x, y)) - 2 })
+	got := rim.Judge(t, whole, "count: {object: dark, min: 1, diameter_px: 40, min_area_px: 400}")
+	got.Want(t, inspection.Fail, "is hollow")
+	got.WantNear(t, "count", 0, 0)
+}
+
+func TestSmallestAreaIsPlacedAtItsObjectInTheFrame(t *testing.T) {
+	f := tray(disc(40, 40, 20), disc(150, 50, 17))
+	f.Pose.X = 10
+	got := f.Judge(t, whole, "count: {object: dark, diameter_px: 40, min: 2}").Regions[0].Values[1].Place
+	if want := (inspection.Box{X1: 143, Y1: 33, X2: 177, Y2: 67}); got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
@@ -103,6 +130,8 @@ func TestErosionIsEuclidean(t *testing.T) {
 
 func TestSettingsThatCouldPassAWrongCountAreRefused(t *testing.T) {
 	for settings, want := range map[string]string{
+		"min: 1, diameter_px: 20, grey: [60, 20]":  "no range",
+		"min: 1, diameter_px: 20, grey: [20, 255]": "every background",
 		"min: 1":                  "smallest area",
 		"max: 3, diameter_px: 20": "full region",
 		"min: 1, min_area_px: 50, max_area_px: 100": "would pass as one",

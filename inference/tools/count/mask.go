@@ -1,6 +1,7 @@
 package count
 
 import (
+	"image"
 	"iter"
 	"math"
 	"math/cmplx"
@@ -11,6 +12,33 @@ import (
 type mask struct {
 	width int
 	set   []bool
+}
+
+func (m mask) has(at int) bool { return m.set[at] }
+
+func (m mask) clone() mask { return mask{width: m.width, set: slices.Clone(m.set)} }
+
+func (m mask) fill(pixels []int) {
+	for _, at := range pixels {
+		m.set[at] = true
+	}
+}
+
+// without returns the pixels of m that are not in other.
+func (m mask) without(other mask) mask {
+	rest := m.clone()
+	for at, v := range other.set {
+		rest.set[at] = rest.set[at] && !v
+	}
+	return rest
+}
+
+// bounds returns the smallest rectangle around pixels.
+func (m mask) bounds(pixels []int) (r image.Rectangle) {
+	for _, at := range pixels {
+		r = r.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(at%m.width, at/m.width)))
+	}
+	return r
 }
 
 // neighbours returns the four pixels beside one. At the border, the pixel itself stands for a missing one.
@@ -44,6 +72,14 @@ func (m mask) components(value bool) iter.Seq[[]int] {
 			}
 		}
 	}
+}
+
+// blobs returns the pixels of each 4-connected area that is set.
+func (m mask) blobs() (all [][]int) {
+	for pixels := range m.components(true) {
+		all = append(all, slices.Clone(pixels))
+	}
+	return all
 }
 
 // fartherThan returns the pixels that have no pixel of a value within a radius. Beyond the border there is none.
@@ -121,9 +157,17 @@ func (m mask) fillRoundHoles(radius float64) {
 			continue
 		}
 		if _, ellipticity := m.moments(hole); ellipticity >= minEllipticity {
-			for _, at := range hole {
-				m.set[at] = true
-			}
+			m.fill(hole)
+		}
+	}
+}
+
+// fillEnclosedHoles fills the background that does not reach the border.
+func (m mask) fillEnclosedHoles() {
+	inner := image.Rect(0, 0, m.width, len(m.set)/m.width).Inset(1)
+	for hole := range m.components(false) {
+		if m.bounds(hole).In(inner) {
+			m.fill(hole)
 		}
 	}
 }
@@ -159,8 +203,9 @@ func (c core) split(parts []core, radius float64) (apart []core) {
 }
 
 // roundObjects erodes the blobs to the cores of their objects. Each pixel of a blob belongs to its nearest core, so a
-// fragment that touches an object makes that one too large. It changes m.
-func (m mask) roundObjects(radius float64) (found census) {
+// fragment that touches an object makes that one too large. The pixels of an object include its round holes and its
+// cracks, because a highlight would otherwise erode its core. rest has the blobs without a core. It changes m.
+func (m mask) roundObjects(radius float64) (objects, rest [][]int) {
 	beforeClosing := m.cores(radius)
 	m.fillRoundHoles(radius)
 	crack := crackRadius * radius
@@ -191,15 +236,12 @@ func (m mask) roundObjects(radius float64) (found census) {
 			}
 		}
 	}
-	found.objects = make([]int, len(centres))
+	objects = make([][]int, len(centres))
 	for at, object := range owner {
 		if object >= 0 {
-			found.objects[object]++
+			objects[object] = append(objects[object], at)
 			m.set[at] = false
 		}
 	}
-	for blob := range m.components(true) {
-		found.unknown = append(found.unknown, len(blob))
-	}
-	return found
+	return objects, m.blobs()
 }

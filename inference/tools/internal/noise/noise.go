@@ -1,0 +1,57 @@
+// Package noise recognises a frame that shows only noise, as from a broken sensor or cable. Tools that average or
+// count pixels need this check, because noise has the mean of a grey part.
+package noise
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Refusal is the inspection.ToolResult.Undetermined of such a frame.
+const Refusal = "the frame shows only noise: check the camera, its gain and its cable"
+
+const (
+	samples = 1024
+	// minDeviation is a standard deviation in grey levels. It is far above the noise of a usable image.
+	minDeviation = 20
+	// maxCorrelation is six standard errors of a correlation that is estimated from so many samples.
+	maxCorrelation = 0.19
+)
+
+// Fills reports whether a frame's pixels vary widely, and are independent of their neighbours in every direction. In a
+// real scene the lens and the objects make neighbours correlate, even on a fine texture. Fills reads a fixed sample of
+// the green channel, so its cost does not grow with the frame.
+func Fills(frame inspection.Pixels) bool {
+	if frame.Width < 2 || frame.Height < 2 {
+		return false
+	}
+	green := func(x, y int) float64 {
+		_, g, _ := frame.RGB(x, y)
+		return float64(g)
+	}
+	var mean, meanSquare float64
+	var semivariances [3]float64 // towards the right, lower and diagonal neighbour
+	places := rand.New(rand.NewPCG(1, 1))
+	for range samples {
+		x := places.IntN(frame.Width - 1)
+		y := places.IntN(frame.Height - 1)
+		v := green(x, y)
+		for i, neighbour := range [...]float64{green(x+1, y), green(x, y+1), green(x+1, y+1)} {
+			semivariances[i] += (v - neighbour) * (v - neighbour) / (2 * samples)
+			mean += (v + neighbour) / (6 * samples)
+			meanSquare += (v*v + neighbour*neighbour) / (6 * samples)
+		}
+	}
+	variance := meanSquare - mean*mean
+	if variance < minDeviation*minDeviation {
+		return false
+	}
+	for _, semivariance := range semivariances {
+		if correlation := 1 - semivariance/variance; math.Abs(correlation) > maxCorrelation {
+			return false
+		}
+	}
+	return true
+}
