@@ -95,6 +95,11 @@ func (s Settings) Mappings(key string, keys any) (all []Settings) {
 // Has reports whether a key is present.
 func (s Settings) Has(key string) bool { return s.object.has(key) }
 
+// IsText reports whether a key is present and holds text. It is for a key that takes either a word or a number.
+func (s Settings) IsText(key string) bool {
+	return s.Has(key) && s.object.at(key).ShortTag() == "!!str"
+}
+
 // Require is Has, and reports a missing key as a fault.
 func (s Settings) Require(key, remedy string) bool { return s.object.require(key, remedy) }
 

@@ -3,8 +3,10 @@
 package brightness
 
 import (
+	"image"
 	"math"
 
+	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -14,7 +16,8 @@ func init() {
 }
 
 type toolKeys struct {
-	// The tool measures the mean grey value within each of its regions. Required.
+	// The tool measures the mean grey value within each of its regions. A frame that shows only noise never passes. Nor
+	// does a wholly black frame unless `min` is stated, or a wholly white frame unless `max` is stated. Required.
 	Brightness limitKeys `yaml:"brightness"`
 }
 
@@ -34,12 +37,15 @@ func parse(s recipe.Settings) inspection.Tool {
 type checker struct{ min, max *float64 }
 
 // total is the sum of the grey values of a region, and their number.
-type total struct{ sum, pixels int64 }
+type total struct {
+	sum, pixels int64
+	refusal     string // why the frame must not pass, whatever the mean is
+}
 
 func (checker) Load(inspection.NetworkRuntime) error { return nil }
 
 // Run adds up the pixels whose centres lie in the region.
-func (checker) Run(crop inspection.Crop) (any, error) {
+func (c checker) Run(crop inspection.Crop) (any, error) {
 	grey, err := crop.Grey()
 	if err != nil {
 		return nil, err
@@ -54,7 +60,40 @@ func (checker) Run(crop inspection.Crop) (any, error) {
 		}
 		t.pixels += int64(span.Dx())
 	}
+	t.refusal = c.checkFrame(crop, t.sum/max(t.pixels, 1))
 	return t, nil
+}
+
+// Grey values up to black and from white are clipped, apart from noise and JPEG's rounding.
+const black, white = 4, 251
+
+// checkFrame refuses a frame that shows nothing. With only an upper limit, for example, a failed light would pass for
+// a dark part. mean is the region's mean grey value.
+func (c checker) checkFrame(crop inspection.Crop, mean int64) (refusal string) {
+	frame, _ := crop.Frame()
+	switch {
+	case c.min == nil && mean <= black && isBlank(crop, 0):
+		return "the whole frame is black: check the light, or state min: 0 if a good part looks like that"
+	case c.max == nil && mean >= white && isBlank(crop, math.MaxUint8):
+		return "the whole frame is white: shorten the exposure, or state max: 255 if a good part looks like that"
+	case noise.Fills(frame):
+		return noise.Refusal
+	}
+	return ""
+}
+
+// isBlank reports whether no pixel of the frame differs from a grey value by more than a sensor's noise.
+func isBlank(crop inspection.Crop, grey int) bool {
+	const tolerance = 16
+	frame, _ := crop.Frame()
+	for i, v := range frame.Bytes {
+		if max(int(v)-grey, grey-int(v)) > tolerance {
+			at := i / frame.Channels
+			crop.Uses(image.Rect(0, 0, 1, 1).Add(image.Pt(at%frame.Width, at/frame.Width)))
+			return false
+		}
+	}
+	return true
 }
 
 // Judge gives the value "brightness", rounded to a tenth of a grey value.
@@ -64,7 +103,9 @@ func (c checker) Judge(o inspection.Observation) inspection.ToolResult {
 		return inspection.ToolResult{Undetermined: "it is too thin to hold a pixel: draw it larger"}
 	}
 	mean := inspection.Rounded(float64(t.sum)/float64(t.pixels), 1)
-	return inspection.ToolResult{
-		Values: []inspection.Value{{Name: "brightness", Number: mean, Min: c.min, Max: c.max}},
+	value := inspection.Value{Name: "brightness", Number: mean, Min: c.min, Max: c.max}
+	if t.refusal != "" && value.Fault() == "" {
+		return inspection.ToolResult{Undetermined: t.refusal}
 	}
+	return inspection.ToolResult{Values: []inspection.Value{value}}
 }

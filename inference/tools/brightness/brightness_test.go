@@ -2,9 +2,11 @@ package brightness
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
 )
 
 // The mean of a ramp is its value at the centroid, which is x + y - 1 in the coordinates of regions.
@@ -35,5 +37,54 @@ func TestLimitsMustDecideSomething(t *testing.T) {
 		"100":                "want a mapping",
 	} {
 		tooltest.WantRefused(t, "brightness: "+limits, want)
+	}
+}
+
+// The label has the mean grey value of noise.
+func TestSweeps(t *testing.T) {
+	torn := func(s tooltest.Step) inspection.Pixels {
+		return tooltest.Render(40, 40, func(x, y float64) float64 {
+			if x < s.Size {
+				return s.Shade + s.Ground(x, y)
+			}
+			return 128 + s.Ground(x, y)
+		})
+	}
+	for limits, shades := range map[string][]float64{
+		"{min: 110, max: 145}": {60, 0, 200, 255},
+		"{min: 110}":           {60, 0},
+		"{max: 145}":           {200, 255},
+	} {
+		t.Run(limits, func(t *testing.T) {
+			subject := tooltest.Subject{
+				Judge: func(t testing.TB, p inspection.Pixels) tooltest.Ruling {
+					return tooltest.Frame{Pixels: p}.Judge(t, "box: [0, 0, 40, 40]", "brightness: "+limits)
+				},
+				Empty: func(ground tooltest.Ground) inspection.Pixels {
+					return torn(tooltest.Step{Size: 40, Shade: shades[0], Ground: ground})
+				},
+			}
+			tooltest.RunSweeps(t, subject,
+				tooltest.Sweep{Fault: "torn label", Sizes: []float64{3, 15, 25, 40}, Beyond: 15, Shades: shades, Draw: torn})
+		})
+	}
+}
+
+func TestUnusualGoodImagesPass(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, c := range map[string]struct {
+		limits string
+		shade  func(x, y float64) float64
+	}{
+		"a clipped lamp":   {"{min: 100}", func(x, _ float64) float64 { return 600 - 15*x }},
+		"white, as stated": {"{min: 100, max: 255}", func(_, _ float64) float64 { return 255 }},
+		"black, as stated": {"{min: 0, max: 50}", func(_, _ float64) float64 { return 0 }},
+		"a high gain":      {"{min: 100}", func(_, _ float64) float64 { return 128 + 15*random.NormFloat64() }},
+		"a fine mesh":      {"{min: 100}", func(x, y float64) float64 { return float64(40 + int(x)%2*80 + int(y)%2*80) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := tooltest.Frame{Pixels: tooltest.Render(40, 40, c.shade)}
+			f.Judge(t, "box: [0, 0, 20, 20]", "brightness: "+c.limits).Want(t, inspection.Pass, "")
+		})
 	}
 }

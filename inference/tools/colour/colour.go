@@ -1,14 +1,16 @@
-// Package colour is the kind of tool that compares the mean colour of a region with a taught one, by CIEDE2000. It
-// takes the camera's pixels as sRGB.
+// Package colour is the kind of tool that compares the mean colour of a region with a taught one, by CIEDE2000. The
+// recipe states the camera's tone curve. The primaries are taken to be those of sRGB.
 package colour
 
 import (
+	"fmt"
 	"image"
 	"math"
 	"slices"
 
 	"github.com/lucasb-eyer/go-colorful"
 
+	"github.com/assay-vision/assay/inference/tools/internal/noise"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 )
@@ -19,7 +21,8 @@ func init() {
 
 type toolKeys struct {
 	// The tool gives the mean colour of each region as `L`, `a` and `b`, and its difference from the taught one as
-	// `delta_e`. A grey frame, or a region that is mostly overexposed, is UNDETERMINED. Required.
+	// `delta_e`. A grey frame, a frame of noise, or a region that is mostly overexposed, is UNDETERMINED.
+	// Required.
 	Colour colourKeys `yaml:"colour"`
 }
 
@@ -29,6 +32,11 @@ type colourKeys struct {
 	// A larger difference is FAIL. Without a white patch, 10 % more light gives about 2. Values: CIEDE2000, 0.1 to 50.
 	// Required.
 	MaxDeltaE float64 `yaml:"max_delta_e"`
+	// The camera's tone curve. Industrial cameras and raw Bayer formats are usually `linear`, and webcams `srgb`. A number
+	// is the exponent that turns a pixel into light, so write 2.2 for a camera whose GenICam Gamma is 0.45. With the
+	// wrong curve, a difference of 4.3 can read as 1.0. Teach the colour again after changing the curve. Values: `srgb`,
+	// `linear`, or 1 to 4. Default: `srgb`.
+	Gamma any `yaml:"gamma"`
 	// A white patch on the machine, which cancels changes of the light. It does not follow the part. Teach the colour
 	// again after setting it. Values: `[left, top, right, bottom]` in px of the frame. Default: none.
 	White []float64 `yaml:"white"`
@@ -42,7 +50,34 @@ func parse(tool recipe.Settings) inspection.Tool {
 		taught: lab(s.Numbers("lab", 3, -400, 400)),
 		limit:  s.Number("max_delta_e", 0.1, 50),
 		white:  s.Box("white"),
+		curve:  parseCurve(s),
 	}}
+}
+
+// curve has the linear light, from 0 to 1, for each value of a channel.
+type curve [256]float64
+
+func parseCurve(s recipe.Settings) *curve {
+	exponent := 0.0 // stands for sRGB, which is no pure power
+	if !s.IsText("gamma") {
+		exponent = s.Number("gamma", 0.25, 4)
+	} else if s.Choice("gamma", "srgb", "linear") == "linear" {
+		exponent = 1
+	}
+	if 0 < exponent && exponent < 1 {
+		s.Fail("gamma", fmt.Sprintf("write its reciprocal, %.2f", 1/exponent),
+			"%g is the exponent with which a camera encodes light", exponent)
+	}
+	var c curve
+	for value := range c {
+		encoded := float64(value) / math.MaxUint8
+		if exponent == 0 {
+			c[value], _, _ = colorful.Color{R: encoded}.LinearRgb()
+		} else {
+			c[value] = math.Pow(encoded, exponent)
+		}
+	}
+	return &c
 }
 
 // lab is a colour in CIELAB, with L = 100 for white.
@@ -59,6 +94,7 @@ type checker struct {
 	taught lab
 	limit  float64
 	white  inspection.Box // zero: none
+	curve  *curve
 }
 
 type measurement struct {
@@ -70,7 +106,7 @@ const (
 	// A region may have highlights. The patch may not: it must follow the light.
 	maxClippedOfRegion = 0.5
 	maxClippedOfWhite  = 0.05
-	// minWhite is the least linear value of each channel of the patch. It is a grey value of 100.
+	// minWhite is the least linear value of each channel of the patch. In sRGB it is a grey value of 100.
 	minWhite = 0.127
 )
 
@@ -79,7 +115,7 @@ func (checker) Load(inspection.NetworkRuntime) error { return nil }
 // Run averages in linear RGB, as a lens that is out of focus does.
 func (c checker) Run(crop inspection.Crop) (any, error) {
 	frame, pose := crop.Frame()
-	rgb, clipped := average(&frame, pose.AreaToFrame(crop.Region().Polygon))
+	rgb, clipped := c.curve.average(&frame, pose.AreaToFrame(crop.Region().Polygon))
 	var m measurement
 	switch {
 	case math.IsNaN(clipped):
@@ -88,6 +124,8 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 		m.refusal = "it is overexposed, which changes its colour: shorten the exposure"
 	case isGrey(crop, &frame):
 		m.refusal = "the frame has no colour: set the camera to a colour or Bayer pixel format"
+	case noise.Fills(frame):
+		m.refusal = noise.Refusal
 	case c.white != inspection.Box{}:
 		crop.Uses(inspection.Region{Polygon: inspection.BoxArea(c.white).Polygon}.Rect())
 		m.refusal = c.balance(&frame, &rgb)
@@ -99,7 +137,7 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 
 // balance divides each channel by that of the white patch, or says why it cannot.
 func (c checker) balance(frame *inspection.Pixels, rgb *[3]float64) (refusal string) {
-	white, clipped := average(frame, inspection.BoxArea(c.white))
+	white, clipped := c.curve.average(frame, inspection.BoxArea(c.white))
 	switch {
 	case math.IsNaN(clipped), c.white.X2 > float64(frame.Width), c.white.Y2 > float64(frame.Height):
 		return "the frame does not show the white patch: correct its box"
@@ -116,7 +154,7 @@ func (c checker) balance(frame *inspection.Pixels, rgb *[3]float64) (refusal str
 
 // average returns the mean linear RGB of an area, and the share of its pixels with a clipped channel. All are NaN if
 // it has no pixel.
-func average(frame *inspection.Pixels, area inspection.Area) (rgb [3]float64, clipped float64) {
+func (c *curve) average(frame *inspection.Pixels, area inspection.Area) (rgb [3]float64, clipped float64) {
 	const clippedFrom = 254 // JPEG rounds
 	var histogram [256][3]int
 	pixels := 0.0
@@ -133,9 +171,8 @@ func average(frame *inspection.Pixels, area inspection.Area) (rgb [3]float64, cl
 		}
 	}
 	for value, counts := range histogram {
-		linear, _, _ := colorful.Color{R: float64(value) / math.MaxUint8}.LinearRgb()
 		for i, n := range counts {
-			rgb[i] += linear * float64(n) / pixels
+			rgb[i] += c[value] * float64(n) / pixels
 		}
 	}
 	return rgb, clipped / pixels

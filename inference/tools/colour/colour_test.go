@@ -1,6 +1,7 @@
 package colour
 
 import (
+	"fmt"
 	"math"
 	"testing"
 
@@ -76,8 +77,83 @@ func TestIncompleteSettingsAreRefused(t *testing.T) {
 		"{max_delta_e: 5}":               "try a good part",
 		"{lab: [50, 0, 0]}":              "largest difference",
 		"{lab: [50, 0], max_delta_e: 5}": "write 3 numbers",
+		"{gamma: 0.45}":                  "its reciprocal, 2.22",
+		"{gamma: raw}":                   "not allowed",
 		"{white: [5, 0, 4, 1]}":          "it is empty",
 	} {
 		tooltest.WantRefused(t, "colour: "+settings, want)
 	}
+}
+
+// photograph returns a frame of 40 x 40 px with the red, green and blue of a scene.
+func photograph(scene func(x, y float64, channel int) float64) inspection.Pixels {
+	p := tooltest.Render(3*40, 40, func(x, y float64) float64 { return scene(math.Floor(x/3), y, int(x)%3) })
+	p.Width = 40
+	p.Channels = 3
+	return p
+}
+
+func TestDifferenceIsTheSameThroughEveryToneCurve(t *testing.T) {
+	for gamma, encode := range map[string]func(float64) float64{
+		"srgb":   func(v float64) float64 { return 1.055*math.Pow(v, 1/2.4) - 0.055 },
+		"linear": func(v float64) float64 { return v },
+		"1.6":    func(v float64) float64 { return math.Pow(v, 1/1.6) },
+	} {
+		t.Run(gamma, func(t *testing.T) {
+			var taught lab
+			judge := func(paint [3]float64, light float64) tooltest.Ruling {
+				f := tooltest.Frame{Pixels: photograph(func(x, y float64, channel int) float64 {
+					dither := y/40 - 0.5
+					if x >= 20 {
+						return 255*encode(0.85*light) + dither
+					}
+					return 255*encode(paint[channel]*light) + dither
+				})}
+				const tool = "colour: {lab: [%g, %g, %g], max_delta_e: 2, white: [20, 0, 40, 40], gamma: %s}"
+				return f.Judge(t, "box: [0, 0, 20, 40]", fmt.Sprintf(tool, taught[0], taught[1], taught[2], gamma))
+			}
+			red := [3]float64{0.45, 0.03, 0.03}
+			good := judge(red, 1)
+			taught = lab{good.Number("L"), good.Number("a"), good.Number("b")}
+			judge(red, 0.7).WantNear(t, "delta_e", 0, 0.1)
+			judge([3]float64{0.45, 0.055, 0.03}, 1).WantNear(t, "delta_e", 5.1, 0.1)
+		})
+	}
+}
+
+// The part is grey, and has the mean colour of noise.
+func TestSweeps(t *testing.T) {
+	paint := [3]float64{152, 151, 150}
+	subject := tooltest.Subject{
+		Judge: func(t testing.TB, p inspection.Pixels) tooltest.Ruling {
+			return tooltest.Frame{Pixels: p}.Judge(t, "box: [0, 0, 40, 40]", "colour: {lab: [62, 0, 0], max_delta_e: 4}")
+		},
+		Empty: func(ground tooltest.Ground) inspection.Pixels {
+			return photograph(func(x, y float64, channel int) float64 { return paint[channel]/2 + ground(x, y) })
+		},
+	}
+	tooltest.RunSweeps(t, subject, tooltest.Sweep{
+		Fault:  "tint",
+		Sizes:  []float64{3, 20, 50, 100, 200},
+		Beyond: 20,
+		Shades: []float64{0, 1, 2}, // the channel that rises
+		Draw: func(s tooltest.Step) inspection.Pixels {
+			tinted := paint
+			tinted[int(s.Shade)] += s.Size
+			return photograph(func(x, y float64, channel int) float64 { return tinted[channel] + s.Ground(x, y) })
+		},
+	}, tooltest.Sweep{
+		Fault:  "missing paint",
+		Sizes:  []float64{2, 16, 25, 40},
+		Beyond: 16,
+		Shades: []float64{0, 70, 220, 255},
+		Draw: func(s tooltest.Step) inspection.Pixels {
+			return photograph(func(x, y float64, channel int) float64 {
+				if x < s.Size {
+					return s.Shade
+				}
+				return paint[channel] + s.Ground(x, y)
+			})
+		},
+	})
 }
