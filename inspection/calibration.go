@@ -25,7 +25,7 @@ func (o Optics) String() string {
 	return fmt.Sprintf("camera: %q, sensor: %q, calibration: %d", o.Camera, o.Sensor, o.Calibration)
 }
 
-// Calibration removes lens distortion and perspective from points in the plane of a dot grid. It is read-only. See
+// Calibration removes lens distortion and perspective from points in the plane of a target. It is read-only. See
 // ADR 0097.
 type Calibration struct {
 	Sensor  string  `json:"sensor"` // of the frames for which it holds, as is Size
@@ -35,6 +35,10 @@ type Calibration struct {
 	// Terms are x and y of the centre of distortion, k1, k2, and by rows the difference of a homography from the
 	// identity. Lengths count from the middle of the image, in half its diagonal.
 	Terms [12]float64 `json:"terms"`
+	// Oblong adapts the distortion to pixels that are not square. Its first term is added to the weight of y² in the
+	// squared radius, and its second to the weight of the distortion along y. Both are 0 for square pixels, and -1 for
+	// a line-scan camera, whose lens distorts only along x.
+	Oblong [2]float64 `json:"oblong,omitzero"`
 }
 
 // Rectify maps px of the frame to px of an ideal camera with about the same view.
@@ -44,10 +48,10 @@ func (c *Calibration) Rectify(p Point) Point {
 	t := &c.Terms
 	dx := (p.X-middle.X)/unit - t[0]
 	dy := (p.Y-middle.Y)/unit - t[1]
-	r2 := dx*dx + dy*dy
+	r2 := dx*dx + dy*dy*(1+c.Oblong[0])
 	stretch := 1 + r2*(t[2]+r2*t[3])
 	x := t[0] + dx*stretch
-	y := t[1] + dy*stretch
+	y := t[1] + dy*(stretch+(stretch-1)*c.Oblong[1])
 	scale := unit / (1 + t[10]*x + t[11]*y)
 	return Point{
 		X: middle.X + scale*(x+t[4]*x+t[5]*y+t[6]),

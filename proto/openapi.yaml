@@ -8979,11 +8979,14 @@ components:
       properties:
         result:
           type: string
-          description: The id of a result whose image shows at least 100 dark dots of a square grid. It names the camera.
+          description: The id of a result whose image shows at least 100 dark or bright dots of a square grid, or 40 inner corners of a chessboard. It names the camera.
         pitchMm:
           type: number
-          description: From one dot's centre to the next, as measured on the print.
+          description: From one dot's centre to the next, or the side of a square, as measured on the print.
           format: double
+        showOutliers:
+          type: boolean
+          description: If a dry run refuses the target for inner outliers, answer with refusal and outliers instead of an error.
         dryRun:
           type: boolean
           description: Only fit, in any mode.
@@ -9033,6 +9036,7 @@ components:
           format: double
         dots:
           type: integer
+          description: The number of dots, or of chessboard corners, that were fitted.
           format: int32
         errorPx:
           type: number
@@ -9047,6 +9051,25 @@ components:
           items:
             $ref: '#/components/schemas/Point'
           description: Around the dots, in px. An edge outside is not measured.
+        chessboard:
+          type: boolean
+          description: The target was a chessboard, and not a grid of dots.
+        widthMm:
+          type: number
+          description: The width of the field of view. With oblong pixels, it does not follow from px_per_mm.
+          format: double
+        heightMm:
+          type: number
+          description: The height of the field of view.
+          format: double
+        outliers:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: The points of the target that are more than 1.5 px off, in px. Only CalibrateCamera returns them. They lie at the rim and outside area, unless refusal is set.
+        refusal:
+          type: string
+          description: Why the target is refused; see show_outliers. Only width, height and outliers are then set.
       description: One revision of a camera's calibration.
       required:
         - line
@@ -9066,6 +9089,11 @@ components:
         - errorPx
         - worstPx
         - area
+        - chessboard
+        - widthMm
+        - heightMm
+        - outliers
+        - refusal
     CameraActionRequest:
       type: object
       properties:

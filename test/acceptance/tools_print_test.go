@@ -38,6 +38,20 @@ func dotGrids(t *testing.T, dir string) {
 	testutil.NoError(t, err)
 	t.Logf("dots6: %s", refusal.Body)
 	testutil.WantText(t, refusal.Body, "at most 0.5 px is accepted")
+
+	boards, err := filepath.Glob(filepath.Join(dir, "../chessboards/*.jpg"))
+	if err != nil || len(boards) == 0 {
+		t.Fatalf("no chessboards beside %s: %v", dir, err)
+	}
+	worst := 0.0
+	for _, file := range boards {
+		n.MustCall("POST", "/v1/calibrations", request("../chessboards/"+filepath.Base(file)), &c)
+		if !c.Chessboard || c.Dots != 9*6 {
+			t.Errorf("%s: got %d points, want the 54 corners of a chessboard", file, c.Dots)
+		}
+		worst = max(worst, c.ErrorPx)
+	}
+	atMost(t, fmt.Sprintf("%d chessboards: the largest error, px", len(boards)), worst, 0.3)
 }
 
 // printedLines expects each line as its frame's lot. Each digit is then changed to each other one, or to the next.

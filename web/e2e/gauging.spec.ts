@@ -77,15 +77,25 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     expect((await download).suggestedFilename()).toBe('dot-grid-2mm.pdf')
     await take([await part(16)], notJudged)
     await review.button('Check this image').click()
-    await expect(review.dialog.getByRole('alert')).toContainText('show at least 100 dark dots')
+    await expect(review.dialog.getByRole('alert')).toContainText('show at least 100 dots')
 
     const image = review.dialog.getByRole('img')
-    const before = (await image.getAttribute('src'))!
+    let before = (await image.getAttribute('src'))!
     const dots = Array.from({ length: 16 * 12 }, (_, i) => [
       1 + 2 * (i % 16),
       1 + 2 * (i >> 4),
       0.8,
     ])
+    const bumped = dots.map(([x, y, size]) => [x === 13 && y === 11 ? x + 0.3 : x, y, size])
+    await take([await draw(bumped)], notJudged)
+    await expect(image).not.toHaveAttribute('src', before)
+    await review.button('Check this image').click()
+    await expect(review.dialog.getByRole('alert')).toContainText('circled in red (1)')
+    await expect(review.dialog.locator('.outlier')).toHaveAttribute('cx', /^13[23]/)
+    await expect(review.button('Save the calibration')).toBeDisabled()
+    await review.button('Try again').click()
+
+    before = (await image.getAttribute('src'))!
     await take([await draw(dots)], notJudged)
     await expect(image).not.toHaveAttribute('src', before)
     await review.button('Check this image').click()

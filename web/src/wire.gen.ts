@@ -3621,13 +3621,15 @@ export interface components {
             shown?: boolean;
         };
         CalibrateCameraRequest: {
-            /** @description The id of a result whose image shows at least 100 dark dots of a square grid. It names the camera. */
+            /** @description The id of a result whose image shows at least 100 dark or bright dots of a square grid, or 40 inner corners of a chessboard. It names the camera. */
             result?: string;
             /**
              * Format: double
-             * @description From one dot's centre to the next, as measured on the print.
+             * @description From one dot's centre to the next, or the side of a square, as measured on the print.
              */
             pitchMm?: number;
+            /** @description If a dry run refuses the target for inner outliers, answer with refusal and outliers instead of an error. */
+            showOutliers?: boolean;
             /** @description Only fit, in any mode. */
             dryRun?: boolean;
             /** @description The name of the caller's credential takes its place. */
@@ -3663,7 +3665,10 @@ export interface components {
              * @description The mean over the grid.
              */
             pxPerMm: number;
-            /** Format: int32 */
+            /**
+             * Format: int32
+             * @description The number of dots, or of chessboard corners, that were fitted.
+             */
             dots: number;
             /**
              * Format: double
@@ -3677,6 +3682,22 @@ export interface components {
             worstPx: number;
             /** @description Around the dots, in px. An edge outside is not measured. */
             area: components["schemas"]["Point"][];
+            /** @description The target was a chessboard, and not a grid of dots. */
+            chessboard: boolean;
+            /**
+             * Format: double
+             * @description The width of the field of view. With oblong pixels, it does not follow from px_per_mm.
+             */
+            widthMm: number;
+            /**
+             * Format: double
+             * @description The height of the field of view.
+             */
+            heightMm: number;
+            /** @description The points of the target that are more than 1.5 px off, in px. Only CalibrateCamera returns them. They lie at the rim and outside area, unless refusal is set. */
+            outliers: components["schemas"]["Point"][];
+            /** @description Why the target is refused; see show_outliers. Only width, height and outliers are then set. */
+            refusal: string;
         };
         CameraActionRequest: {
             /** @description Required unless the station is in setup mode. It confirms that the image counts as a part, or that parts are no longer seen by this camera. */

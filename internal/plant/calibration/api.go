@@ -2,6 +2,7 @@ package calibration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -56,13 +57,27 @@ func (s handlers) CalibrateCamera(
 	}
 	b := body{Camera: result.Frame.Key.CameraName()}
 	if b.Fit, err = s.fit(ctx, id, r.GetPitchMm()); err != nil {
-		return nil, err
+		return refusal(r, err)
 	}
 	b.Fit.Sensor = result.Frame.Sensor
 	if r.GetDryRun() {
 		return b.message(inspection.Revision{}), nil
 	}
-	return s.save(ctx, b, r.GetBy(), fmt.Sprintf("%d dots fit within %.2f px", b.Fit.Count, b.Fit.ErrorPx))
+	return s.save(ctx, b, r.GetBy(), fmt.Sprintf("%d points fit within %.2f px", b.Fit.Count, b.Fit.ErrorPx))
+}
+
+// refusal returns the error of a fit, or the places of its inner outliers if a dry run has asked for them.
+func refusal(r *assayv1.CalibrateCameraRequest, err error) (*assayv1.Calibration, error) {
+	outliers, ok := errors.AsType[*dotgrid.OutlierError](err)
+	if !ok || !r.GetDryRun() || !r.GetShowOutliers() {
+		return nil, err
+	}
+	return &assayv1.Calibration{
+		Refusal:  err.Error(),
+		Width:    int32(outliers.Size.Width),
+		Height:   int32(outliers.Size.Height),
+		Outliers: proto.MapSlice(outliers.Places, proto.FromPoint),
+	}, nil
 }
 
 func (s handlers) fit(ctx context.Context, id inspection.ResultID, pitchMM float64) (*dotgrid.Fit, error) {
@@ -162,6 +177,9 @@ func (b body) message(r inspection.Revision) *assayv1.Calibration {
 		m.Dots = int32(f.Count)
 		m.ErrorPx = f.ErrorPx
 		m.WorstPx = f.WorstPx
+		m.Chessboard = f.Chessboard
+		m.WidthMm, m.HeightMm = f.FieldOfView()
+		m.Outliers = proto.MapSlice(f.Dropped, proto.FromPoint)
 		m.Area = proto.MapSlice(f.Dots.Polygon, proto.FromPoint)
 	}
 	return m

@@ -107,13 +107,25 @@ type Calibration struct {
 	PitchMm float64 `protobuf:"fixed64,12,opt,name=pitch_mm,json=pitchMm,proto3" json:"pitch_mm,omitempty"`
 	// The mean over the grid.
 	PxPerMm float64 `protobuf:"fixed64,13,opt,name=px_per_mm,json=pxPerMm,proto3" json:"px_per_mm,omitempty"`
-	Dots    int32   `protobuf:"varint,14,opt,name=dots,proto3" json:"dots,omitempty"`
+	// The number of dots, or of chessboard corners, that were fitted.
+	Dots int32 `protobuf:"varint,14,opt,name=dots,proto3" json:"dots,omitempty"`
 	// The root mean square of the errors of every second dot, when only the others are fitted.
 	ErrorPx float64 `protobuf:"fixed64,15,opt,name=error_px,json=errorPx,proto3" json:"error_px,omitempty"`
 	// The largest of those errors.
 	WorstPx float64 `protobuf:"fixed64,16,opt,name=worst_px,json=worstPx,proto3" json:"worst_px,omitempty"`
 	// Around the dots, in px. An edge outside is not measured.
-	Area          []*Point `protobuf:"bytes,17,rep,name=area,proto3" json:"area,omitempty"`
+	Area []*Point `protobuf:"bytes,17,rep,name=area,proto3" json:"area,omitempty"`
+	// The target was a chessboard, and not a grid of dots.
+	Chessboard bool `protobuf:"varint,18,opt,name=chessboard,proto3" json:"chessboard,omitempty"`
+	// The width of the field of view. With oblong pixels, it does not follow from px_per_mm.
+	WidthMm float64 `protobuf:"fixed64,19,opt,name=width_mm,json=widthMm,proto3" json:"width_mm,omitempty"`
+	// The height of the field of view.
+	HeightMm float64 `protobuf:"fixed64,20,opt,name=height_mm,json=heightMm,proto3" json:"height_mm,omitempty"`
+	// The points of the target that are more than 1.5 px off, in px. Only CalibrateCamera returns them.
+	// They lie at the rim and outside area, unless refusal is set.
+	Outliers []*Point `protobuf:"bytes,21,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	// Why the target is refused; see show_outliers. Only width, height and outliers are then set.
+	Refusal       string `protobuf:"bytes,22,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -267,6 +279,41 @@ func (x *Calibration) GetArea() []*Point {
 	return nil
 }
 
+func (x *Calibration) GetChessboard() bool {
+	if x != nil {
+		return x.Chessboard
+	}
+	return false
+}
+
+func (x *Calibration) GetWidthMm() float64 {
+	if x != nil {
+		return x.WidthMm
+	}
+	return 0
+}
+
+func (x *Calibration) GetHeightMm() float64 {
+	if x != nil {
+		return x.HeightMm
+	}
+	return 0
+}
+
+func (x *Calibration) GetOutliers() []*Point {
+	if x != nil {
+		return x.Outliers
+	}
+	return nil
+}
+
+func (x *Calibration) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
 type GetDotGridRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// From one dot's centre to the next: 1 to 15.
@@ -359,10 +406,13 @@ func (x *DotGrid) GetPdf() []byte {
 
 type CalibrateCameraRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The id of a result whose image shows at least 100 dark dots of a square grid. It names the camera.
+	// The id of a result whose image shows at least 100 dark or bright dots of a square grid, or 40 inner corners of
+	// a chessboard. It names the camera.
 	Result string `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	// From one dot's centre to the next, as measured on the print.
+	// From one dot's centre to the next, or the side of a square, as measured on the print.
 	PitchMm float64 `protobuf:"fixed64,2,opt,name=pitch_mm,json=pitchMm,proto3" json:"pitch_mm,omitempty"`
+	// If a dry run refuses the target for inner outliers, answer with refusal and outliers instead of an error.
+	ShowOutliers bool `protobuf:"varint,5,opt,name=show_outliers,json=showOutliers,proto3" json:"show_outliers,omitempty"`
 	// Only fit, in any mode.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// The name of the caller's credential takes its place.
@@ -413,6 +463,13 @@ func (x *CalibrateCameraRequest) GetPitchMm() float64 {
 		return x.PitchMm
 	}
 	return 0
+}
+
+func (x *CalibrateCameraRequest) GetShowOutliers() bool {
+	if x != nil {
+		return x.ShowOutliers
+	}
+	return false
 }
 
 func (x *CalibrateCameraRequest) GetDryRun() bool {
@@ -610,7 +667,7 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\x06Optics\x12\x16\n" +
 	"\x06camera\x18\x01 \x01(\tR\x06camera\x12\x16\n" +
 	"\x06sensor\x18\x02 \x01(\tR\x06sensor\x12 \n" +
-	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xcb\x03\n" +
+	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xea\x04\n" +
 	"\vCalibration\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
@@ -629,14 +686,22 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\x04dots\x18\x0e \x01(\x05R\x04dots\x12\x19\n" +
 	"\berror_px\x18\x0f \x01(\x01R\aerrorPx\x12\x19\n" +
 	"\bworst_px\x18\x10 \x01(\x01R\aworstPx\x12#\n" +
-	"\x04area\x18\x11 \x03(\v2\x0f.assay.v1.PointR\x04area\".\n" +
+	"\x04area\x18\x11 \x03(\v2\x0f.assay.v1.PointR\x04area\x12\x1e\n" +
+	"\n" +
+	"chessboard\x18\x12 \x01(\bR\n" +
+	"chessboard\x12\x19\n" +
+	"\bwidth_mm\x18\x13 \x01(\x01R\awidthMm\x12\x1b\n" +
+	"\theight_mm\x18\x14 \x01(\x01R\bheightMm\x12+\n" +
+	"\boutliers\x18\x15 \x03(\v2\x0f.assay.v1.PointR\boutliers\x12\x18\n" +
+	"\arefusal\x18\x16 \x01(\tR\arefusal\".\n" +
 	"\x11GetDotGridRequest\x12\x19\n" +
 	"\bpitch_mm\x18\x01 \x01(\x01R\apitchMm\"\x1b\n" +
 	"\aDotGrid\x12\x10\n" +
-	"\x03pdf\x18\x01 \x01(\fR\x03pdf\"t\n" +
+	"\x03pdf\x18\x01 \x01(\fR\x03pdf\"\x99\x01\n" +
 	"\x16CalibrateCameraRequest\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x19\n" +
-	"\bpitch_mm\x18\x02 \x01(\x01R\apitchMm\x12\x17\n" +
+	"\bpitch_mm\x18\x02 \x01(\x01R\apitchMm\x12#\n" +
+	"\rshow_outliers\x18\x05 \x01(\bR\fshowOutliers\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\"\x88\x01\n" +
 	"\x18RemoveCalibrationRequest\x12\x12\n" +
@@ -685,20 +750,21 @@ var file_assay_v1_calibrations_proto_goTypes = []any{
 var file_assay_v1_calibrations_proto_depIdxs = []int32{
 	8, // 0: assay.v1.Calibration.at:type_name -> google.protobuf.Timestamp
 	9, // 1: assay.v1.Calibration.area:type_name -> assay.v1.Point
-	1, // 2: assay.v1.ListCalibrationsResponse.calibrations:type_name -> assay.v1.Calibration
-	2, // 3: assay.v1.CameraCalibrationService.GetDotGrid:input_type -> assay.v1.GetDotGridRequest
-	4, // 4: assay.v1.CameraCalibrationService.CalibrateCamera:input_type -> assay.v1.CalibrateCameraRequest
-	5, // 5: assay.v1.CameraCalibrationService.RemoveCalibration:input_type -> assay.v1.RemoveCalibrationRequest
-	6, // 6: assay.v1.CameraCalibrationService.ListCalibrations:input_type -> assay.v1.ListCalibrationsRequest
-	3, // 7: assay.v1.CameraCalibrationService.GetDotGrid:output_type -> assay.v1.DotGrid
-	1, // 8: assay.v1.CameraCalibrationService.CalibrateCamera:output_type -> assay.v1.Calibration
-	1, // 9: assay.v1.CameraCalibrationService.RemoveCalibration:output_type -> assay.v1.Calibration
-	7, // 10: assay.v1.CameraCalibrationService.ListCalibrations:output_type -> assay.v1.ListCalibrationsResponse
-	7, // [7:11] is the sub-list for method output_type
-	3, // [3:7] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	9, // 2: assay.v1.Calibration.outliers:type_name -> assay.v1.Point
+	1, // 3: assay.v1.ListCalibrationsResponse.calibrations:type_name -> assay.v1.Calibration
+	2, // 4: assay.v1.CameraCalibrationService.GetDotGrid:input_type -> assay.v1.GetDotGridRequest
+	4, // 5: assay.v1.CameraCalibrationService.CalibrateCamera:input_type -> assay.v1.CalibrateCameraRequest
+	5, // 6: assay.v1.CameraCalibrationService.RemoveCalibration:input_type -> assay.v1.RemoveCalibrationRequest
+	6, // 7: assay.v1.CameraCalibrationService.ListCalibrations:input_type -> assay.v1.ListCalibrationsRequest
+	3, // 8: assay.v1.CameraCalibrationService.GetDotGrid:output_type -> assay.v1.DotGrid
+	1, // 9: assay.v1.CameraCalibrationService.CalibrateCamera:output_type -> assay.v1.Calibration
+	1, // 10: assay.v1.CameraCalibrationService.RemoveCalibration:output_type -> assay.v1.Calibration
+	7, // 11: assay.v1.CameraCalibrationService.ListCalibrations:output_type -> assay.v1.ListCalibrationsResponse
+	8, // [8:12] is the sub-list for method output_type
+	4, // [4:8] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_calibrations_proto_init() }

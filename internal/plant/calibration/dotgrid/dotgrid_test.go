@@ -23,7 +23,7 @@ func TestDistancesHoldAcrossTheImage(t *testing.T) {
 	for _, at := range []inspection.Point{{X: -18}, {}, {X: 12, Y: 12}} {
 		two := findDots(tooltest.ThroughLens(func(x, y float64) float64 {
 			return math.Hypot(math.Abs(x-at.X)-3, y-at.Y) - 0.5
-		}))
+		}), false)
 		a := fit.Rectify(pointOf(two[0].at))
 		b := fit.Rectify(pointOf(two[1].at))
 		if mm := math.Hypot(a.X-b.X, a.Y-b.Y) / fit.PxPerMM; math.Abs(mm-6) > 0.005 {
@@ -39,7 +39,7 @@ func TestPoorGridsAreRefused(t *testing.T) {
 		want    string
 	}{
 		"wavy paper": {func(x, y float64) float64 { return tooltest.DotGrid(x+0.12*math.Sin(y/2), y) }, "flat plate"},
-		"a bump":     {func(x, y float64) float64 { return tooltest.DotGrid(x+0.3*math.Exp(-(x*x+y*y)/12), y) }, "dots are"},
+		"a bump":     {func(x, y float64) float64 { return tooltest.DotGrid(x+0.3*math.Exp(-(x*x+y*y)/12), y) }, "inner points"},
 		"few dots":   {func(x, y float64) float64 { return tooltest.DotGrid(x/3, y/3) }, "at least 100"},
 		"white":      {func(_, _ float64) float64 { return 9 }, "only 0 dots"},
 		"noise":      {func(_, _ float64) float64 { return noise.Float64() - 0.4 }, "at least 100"},

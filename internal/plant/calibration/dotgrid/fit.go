@@ -1,8 +1,8 @@
-// Package dotgrid draws a grid of dots, and calibrates a camera from one image of it. See ADR 0097.
+// Package dotgrid draws a grid of dots, and calibrates a camera from one image of such a grid or of a chessboard. See
+// ADR 0097 and ADR 0115.
 package dotgrid
 
 import (
-	"cmp"
 	"fmt"
 	"image"
 	"math"
@@ -12,83 +12,115 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-const (
-	minDots = 100
-	// MaxErrorPx is the largest Fit.ErrorPx of a calibration that is accepted.
-	MaxErrorPx = 0.5
-	// outlierPx catches a curled corner, which hardly moves the mean. One outlier is a speck on a dot, and does no harm.
-	outlierPx = 3 * MaxErrorPx
-)
+// MaxErrorPx is the largest Fit.ErrorPx of a calibration that is accepted.
+const MaxErrorPx = 0.5
 
-// Fit is a calibration with its evidence.
+// Fit is a calibration with its evidence. Its points are the centres of dots, or the inner corners of a chessboard.
 type Fit struct {
 	inspection.Calibration
-	PitchMM float64 `json:"pitch_mm"`
-	Count   int     `json:"count"` // of dots
-	// ErrorPx and WorstPx are the root mean square and the largest error of every second dot, if only the others are
+	PitchMM    float64 `json:"pitch_mm"`
+	Chessboard bool    `json:"chessboard,omitempty"`
+	Count      int     `json:"count"` // of the points that were fitted
+	// ErrorPx and WorstPx are the root mean square and the largest error of every second point, if only the others are
 	// fitted. The calibration itself uses all.
 	ErrorPx float64 `json:"error_px"`
 	WorstPx float64 `json:"worst_px"`
+	// Dropped holds the outliers at the target's rim, in px of the image. The calibrated area excludes them.
+	Dropped []inspection.Point `json:"-"`
 }
 
-// Calibrate fits a square grid of dark dots, which may overfill the image. The image's origin must be (0, 0). The
-// error wraps inspection.ErrInvalid: there is no grid, or it fits poorly.
+// FieldOfView returns the width and the height of the image in mm, at the scale in the middle of the calibrated area.
+// With oblong pixels, they do not follow from PxPerMM.
+func (f *Fit) FieldOfView() (width, height float64) {
+	box := f.Dots.Bounds()
+	middle := complex(box.X1+box.X2, box.Y1+box.Y2) / 2
+	mmPerPx := func(step complex128) float64 {
+		a := f.Rectify(pointOf(middle))
+		b := f.Rectify(pointOf(middle + step))
+		return math.Hypot(a.X-b.X, a.Y-b.Y) / f.PxPerMM
+	}
+	return float64(f.Size.Width) * mmPerPx(1), float64(f.Size.Height) * mmPerPx(1i)
+}
+
+// Calibrate fits a square grid of dark or bright dots, or a chessboard. The target may overfill the image, whose origin
+// must be (0, 0). pitchMM is the distance between the centres of two nearest dots, or the side of a square.
+//
+// The error wraps inspection.ErrInvalid if there is no such target, or if it fits poorly. It is an *OutlierError if
+// only some inner points do not fit.
 func Calibrate(im *image.Gray, pitchMM float64) (*Fit, error) {
 	if !(pitchMM >= 0.001 && pitchMM <= 1000) {
-		return nil, fmt.Errorf("%w: the pitch is %g mm: give the distance between the centres of two dots",
-			inspection.ErrInvalid, pitchMM)
+		return nil, fmt.Errorf("%w: the pitch is %g mm: give the distance between the centres of two dots, "+
+			"or the side of a square", inspection.ErrInvalid, pitchMM)
 	}
-	grid := numberDots(findDots(im))
-	if len(grid) < minDots {
-		return nil, fmt.Errorf(
-			"%w: a grid of only %d dots was found: show at least %d dark dots, each 5 px wide or more",
-			inspection.ErrInvalid,
-			len(grid),
-			minDots,
-		)
+	grid, isChessboard, err := findTarget(im)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	}
-	origin, pitch := similarity(grid)
-	var all []pair
-	var halves [2][]pair // as the colours of a chessboard
-	for _, d := range grid {
-		p := pair{seen: pointOf(d.at), ideal: pointOf(origin + pitch*d.place)}
+	size := inspection.Size{Width: im.Rect.Dx(), Height: im.Rect.Dy()}
+	inliers, outliers := newModel(grid, size).splitOutliers(grid)
+	kept, inner := trimRim(inliers, outliers)
+	if 3*len(outliers) > len(grid) || 2*len(kept) < len(grid) { // the fault is not confined to the rim
+		kept = grid
+		inner = outliers
+	}
+	f := &Fit{PitchMM: pitchMM, Chessboard: isChessboard, Count: len(kept), Dropped: positionsOf(outliers)}
+	var halves [2][]mark // as the colours of a chessboard
+	for _, d := range kept {
 		half := int(real(d.place)+imag(d.place)) & 1
-		halves[half] = append(halves[half], p)
-		all = append(all, p)
+		halves[half] = append(halves[half], d)
 	}
-	f := &Fit{PitchMM: pitchMM, Count: len(grid)}
-	f.Size = inspection.Size{Width: im.Rect.Dx(), Height: im.Rect.Dy()}
-	f.PxPerMM = cmplx.Abs(pitch) / pitchMM
-	f.Dots = convexHull(grid)
-	f.Calibration = minimise(f.Calibration, halves[0])
-	errs := residuals(f.Calibration, halves[1])
-	outliers := 0
-	for e := range slices.Chunk(errs, 2) {
-		off := math.Hypot(e[0], e[1])
-		f.WorstPx = max(f.WorstPx, off)
-		if off > outlierPx {
-			outliers++
-		}
-	}
-	if f.ErrorPx = math.Sqrt(product(errs, errs) / float64(len(halves[1]))); !(f.ErrorPx <= MaxErrorPx) {
-		return nil, fmt.Errorf("%w: the error on dots left out of the fit is %.2f px, and at most %g px is accepted: "+
-			"glue the grid to a flat plate and focus on it, or use a lens with less distortion",
+	m := newModel(kept, size).fitted(halves[0])
+	errs := m.distances(halves[1])
+	if f.ErrorPx = math.Sqrt(product(errs, errs) / float64(len(errs))); !(f.ErrorPx <= MaxErrorPx) {
+		return nil, fmt.Errorf("%w: the error on points left out of the fit is %.2f px, and at most %g px is accepted: "+
+			"glue the target to a flat plate and focus on it, or use a lens with less distortion",
 			inspection.ErrInvalid, f.ErrorPx, MaxErrorPx)
 	}
-	if outliers > 1 {
-		return nil, fmt.Errorf("%w: %d dots are more than %g px off: clean the grid, and flatten it",
-			inspection.ErrInvalid, outliers, outlierPx)
+	if !isChessboard {
+		if err := checkSquare(grid); err != nil {
+			return nil, fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+		}
 	}
-	f.Calibration = minimise(f.Calibration, all)
+	if len(inner) > 0 {
+		return nil, &OutlierError{Size: size, Places: positionsOf(inner)}
+	}
+	f.WorstPx = slices.Max(errs)
+	f.Calibration = m.fitted(kept).Calibration
+	f.PxPerMM = cmplx.Abs(m.pitch) / pitchMM
+	f.Dots.Polygon = hullOf(kept, func(d mark) complex128 { return d.at })
 	return f, nil
 }
 
-type pair struct{ seen, ideal inspection.Point }
+// model is a calibration that is being fitted, and the perfect grid onto which it should map the marks.
+type model struct {
+	inspection.Calibration
+	origin, pitch complex128 // of the perfect grid, px
+	isOblong      bool       // Calibration.Oblong is fitted too
+}
+
+func newModel(grid []mark, size inspection.Size) (m model) {
+	const minOblong = 0.05
+	m.Size = size
+	m.origin, m.pitch = similarity(grid)
+	// Oblong pixels stretch the cells along an axis of the image, which is the real part of the stretch.
+	cell, _ := cellOf(grid)
+	m.isOblong = stretch(complex(real(cell), 0)).beyond(0) > minOblong
+	return m
+}
+
+// move adds to the unknown with the index i.
+func (m *model) move(i int, by float64) {
+	if i < len(m.Terms) {
+		m.Terms[i] += by
+	} else if m.isOblong {
+		m.Oblong[i-len(m.Terms)] += by
+	}
+}
 
 func pointOf(p complex128) inspection.Point { return inspection.Point{X: real(p), Y: imag(p)} }
 
-// similarity returns the perfect grid that lies nearest to the dots, by least squares.
-func similarity(grid []dot) (origin, pitch complex128) {
+// similarity returns the perfect grid that lies nearest to the marks, by least squares.
+func similarity(grid []mark) (origin, pitch complex128) {
 	n := complex(float64(len(grid)), 0)
 	var at, place, covariance, variance complex128
 	for _, d := range grid {
@@ -103,14 +135,23 @@ func similarity(grid []dot) (origin, pitch complex128) {
 	return at - pitch*place, pitch
 }
 
-// residuals returns x and y of each pair's error.
-func residuals(c inspection.Calibration, pairs []pair) []float64 {
-	errs := make([]float64, 0, 2*len(pairs))
-	for _, p := range pairs {
-		got := c.Rectify(p.seen)
-		errs = append(errs, got.X-p.ideal.X, got.Y-p.ideal.Y)
+// residuals returns x and y of each mark's error, in px.
+func (m model) residuals(marks []mark) []float64 {
+	errs := make([]float64, 0, 2*len(marks))
+	for _, d := range marks {
+		got := m.Rectify(pointOf(d.at))
+		want := m.origin + m.pitch*d.place
+		errs = append(errs, got.X-real(want), got.Y-imag(want))
 	}
 	return errs
+}
+
+// distances returns the length of each mark's error, in px.
+func (m model) distances(marks []mark) (lengths []float64) {
+	for e := range slices.Chunk(m.residuals(marks), 2) {
+		lengths = append(lengths, math.Hypot(e[0], e[1]))
+	}
+	return lengths
 }
 
 func product(a, b []float64) (sum float64) {
@@ -120,86 +161,65 @@ func product(a, b []float64) (sum float64) {
 	return sum
 }
 
-const terms = len(inspection.Calibration{}.Terms)
+const terms = len(model{}.Terms) + len(model{}.Oblong)
 
-// minimise is Levenberg's method. Its damping also holds the centre of a lens that has no distortion.
-func minimise(c inspection.Calibration, pairs []pair) inspection.Calibration {
+// fitted minimises the errors by Levenberg's method, whose damping also holds the centre of a lens without distortion.
+func (m model) fitted(marks []mark) model {
 	const (
 		rounds = 60
 		nudge  = 1e-7
 	)
-	errs := residuals(c, pairs)
-	damping := 1e-3 * float64(len(pairs)*c.Size.Width*c.Size.Height)
+	errs := m.residuals(marks)
+	damping := 1e-3 * float64(len(marks)*m.Size.Width*m.Size.Height)
 	for range rounds {
 		var slopes [terms][]float64
 		for i := range slopes {
-			nudged := c
-			nudged.Terms[i] += nudge
-			slopes[i] = residuals(nudged, pairs)
+			nudged := m
+			nudged.move(i, nudge)
+			slopes[i] = nudged.residuals(marks)
 			for k, e := range errs {
 				slopes[i][k] = (slopes[i][k] - e) / nudge
 			}
 		}
-		var normal [terms][terms + 1]float64
-		for i := range slopes {
-			for j := range slopes {
-				normal[i][j] = product(slopes[i], slopes[j])
-			}
-			normal[i][i] += damping
-			normal[i][terms] = product(slopes[i], errs)
+		next := m
+		for i, step := range leastSquares(slopes[:], errs, damping) {
+			next.move(i, -step)
 		}
-		next := c
-		for i, step := range solve(normal) {
-			next.Terms[i] -= step
-		}
-		if after := residuals(next, pairs); product(after, after) < product(errs, errs) {
-			c = next
+		if after := next.residuals(marks); product(after, after) < product(errs, errs) {
+			m = next
 			errs = after
 			damping /= 4
 		} else {
 			damping *= 8
 		}
 	}
-	return c
+	return m
 }
 
-// solve is Gauss-Jordan elimination. A positive definite matrix needs no pivoting.
-func solve(m [terms][terms + 1]float64) (x [terms]float64) {
-	for i := range terms {
-		for j := range terms {
+// leastSquares returns the combination of the columns that comes nearest to want. It solves the damped normal equations
+// by Gauss-Jordan elimination, which needs no pivoting because their matrix is positive definite.
+func leastSquares(columns [][]float64, want []float64, damping float64) []float64 {
+	var m [terms][terms + 1]float64
+	n := len(columns)
+	for i := range n {
+		for j := range i + 1 {
+			m[i][j] = product(columns[i], columns[j])
+			m[j][i] = m[i][j]
+		}
+		m[i][i] += damping
+		m[i][n] = product(columns[i], want)
+	}
+	for i := range n {
+		for j := range n {
 			factor := m[j][i] / m[i][i]
-			for k := i; j != i && k <= terms; k++ {
+			for k := i; j != i && k <= n; k++ {
 				m[j][k] -= factor * m[i][k]
 			}
 		}
 	}
+	x := make([]float64, n)
 	for i := range x {
-		x[i] = m[i][terms] / m[i][i]
+		x[i] = m[i][n] / m[i][i]
 	}
 	return x
-}
-
-// convexHull is Andrew's monotone chain, on whole pixels.
-func convexHull(grid []dot) (hull inspection.Area) {
-	var points []complex128
-	for _, d := range grid {
-		points = append(points, complex(math.Round(real(d.at)), math.Round(imag(d.at))))
-	}
-	slices.SortFunc(points, func(a, b complex128) int {
-		return cmp.Or(cmp.Compare(real(a), real(b)), cmp.Compare(imag(a), imag(b)))
-	})
-	for range 2 {
-		var chain []complex128
-		for _, p := range points {
-			for n := len(chain); n >= 2 && imag((p-chain[n-2])*cmplx.Conj(chain[n-1]-chain[n-2])) <= 0; n-- {
-				chain = chain[:n-1]
-			}
-			chain = append(chain, p)
-		}
-		for _, p := range chain[1:] {
-			hull.Polygon = append(hull.Polygon, pointOf(p))
-		}
-		slices.Reverse(points)
-	}
-	return hull
 }

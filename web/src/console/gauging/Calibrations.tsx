@@ -9,12 +9,13 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { Calibration, Station } from '../../wire.gen.ts'
 import { inSetup, nameOf } from '../stations/api.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, ErrorText, Field, Note, Status } from '../ui/layout.tsx'
+import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import './style.css'
+import { FitOverlay, FitSummary } from './TargetFit.tsx'
 import { useChosenFrame } from './useChosenFrame.tsx'
 
 const previewWidth = 900
@@ -125,7 +126,7 @@ function CalibrateDialog(props: {
   const { busy, error, run } = useRequest()
   const fit = (result: string, dryRun: boolean) =>
     longCall('POST /v1/calibrations', {
-      body: { result, pitchMm: Number(pitch), dryRun, by: operator },
+      body: { result, pitchMm: Number(pitch), dryRun, showOutliers: true, by: operator },
     })
   const check = async () => setChecked({ result: frame!.id, fit: await fit(frame!.id, true) })
   const save = async () => {
@@ -170,14 +171,11 @@ function CalibrateDialog(props: {
       {shown && (
         <div className="gauging-image">
           <img src={previewURL(shown, previewWidth)} alt={latestImage} />
-          {checked && (
-            <svg viewBox={`0 0 ${checked.fit.width} ${checked.fit.height}`} aria-hidden="true">
-              <polygon points={checked.fit.area.map(({ x, y }) => `${x},${y}`).join(' ')} />
-            </svg>
-          )}
+          {checked && <FitOverlay fit={checked.fit} />}
         </div>
       )}
-      {checked && <Outcome fit={checked.fit} />}
+      {checked && <FitSummary fit={checked.fit} />}
+      {checked && !checked.fit.refusal && <p>{text.voids}</p>}
       <ErrorText error={error} />
       <div className="button-row end">
         <button className="button-secondary" onClick={props.onClose}>
@@ -190,24 +188,12 @@ function CalibrateDialog(props: {
         )}
         <button
           className="button-primary"
-          disabled={busy || !shown}
+          disabled={busy || !shown || Boolean(checked?.fit.refusal)}
           onClick={() => run(checked ? save : check)}
         >
           {checked ? text.save : text.check}
         </button>
       </div>
     </Dialog>
-  )
-}
-
-function Outcome({ fit }: { fit: Calibration }) {
-  const text = useTexts(texts).calibration
-  const inMM = (px: number) => (px / fit.pxPerMm).toFixed(1)
-  return (
-    <>
-      <Note tone="good">{text.fits(fit.dots, fit.errorPx.toFixed(2), fit.worstPx.toFixed(2))}</Note>
-      <p>{text.fieldOfView(inMM(fit.width), inMM(fit.height))}</p>
-      <p>{text.voids}</p>
-    </>
   )
 }

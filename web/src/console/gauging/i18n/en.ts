@@ -21,16 +21,22 @@ export const en = {
     voids:
       'The gauge masters of this camera become void, in all products. Take new images of them afterwards, and add them again.',
     steps: [
-      'Print a grid that shows at least 12 dots across the image. Check both of its lengths with a calliper.',
+      'Print a grid that shows at least 12 dots across the image, or use a chessboard of at least 8 × 8 squares. Check both of its lengths with a calliper.',
       'Glue it to a flat plate. Lay it at the height of the edges that you measure.',
       'Let it fill the image, and trigger the camera.',
     ],
-    pitch: 'Dot pitch, mm',
+    pitch: 'Dot pitch or side of a square, mm',
     download: 'Grid as PDF',
     check: 'Check this image',
     save: 'Save the calibration',
-    fits: (dots: number, error: string, worst: string) =>
-      `${dots} dots found. Error on those left out of the fit: ${error} px, at worst ${worst} px.`,
+    dots: (count: number) => `${count} dots`,
+    corners: (count: number) => `${count} chessboard corners`,
+    innerOutliers: (count: number) =>
+      `The target does not fit at the places that are circled in red (${count}). Clean it there, glue it to a flat plate, and take a new image.`,
+    rimOutliers: (count: number) =>
+      `The points at the rim that are circled in red (${count}) do not fit, so the calibrated area leaves them out.`,
+    fits: (points: string, error: string, worst: string) =>
+      `${points} found. Error on those left out of the fit: ${error} px, at worst ${worst} px.`,
     fieldOfView: (width: string, height: string) =>
       `The camera sees about ${width} × ${height} mm. If not, the pitch is wrong. Gauges measure only within the outline.`,
   },

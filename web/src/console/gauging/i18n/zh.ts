@@ -19,16 +19,21 @@ export const zh: typeof en = {
     removeOf: (camera) => `移除 ${camera} 的标定`,
     voids: '所有产品中此相机的测量标准件都将失效。之后请重新拍摄并添加。',
     steps: [
-      '打印点阵，图像每个方向应至少有 12 个点。请用卡尺核对两个方向的长度。',
+      '打印点阵，图像每个方向应至少有 12 个点；也可使用至少 8 × 8 格的棋盘格。请用卡尺核对两个方向的长度。',
       '将其贴在平板上，放在与被测边缘相同的高度。',
       '使其充满图像，然后触发相机。',
     ],
-    pitch: '点间距（毫米）',
+    pitch: '点间距或方格边长（毫米）',
     download: '点阵 PDF',
     check: '检查此图像',
     save: '保存标定',
-    fits: (dots, error, worst) =>
-      `找到 ${dots} 个点。未参与拟合的点的误差：${error} 像素，最大 ${worst} 像素。`,
+    dots: (count) => `${count} 个点`,
+    corners: (count) => `${count} 个棋盘格角点`,
+    innerOutliers: (count) =>
+      `标定板在红圈标出的 ${count} 处偏差过大。请清洁这些位置，将其贴在平板上，然后重新拍摄。`,
+    rimOutliers: (count) => `边缘有 ${count} 个点（红圈）偏差过大，已排除在标定区域之外。`,
+    fits: (points, error, worst) =>
+      `找到 ${points}。未参与拟合的点的误差：${error} 像素，最大 ${worst} 像素。`,
     fieldOfView: (width, height) =>
       `相机视野约为 ${width} × ${height} 毫米；如不符，则点间距有误。仅在轮廓线内测量。`,
   },

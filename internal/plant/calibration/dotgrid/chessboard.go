@@ -1,0 +1,148 @@
+package dotgrid
+
+import (
+	"image"
+	"math"
+	"math/cmplx"
+	"slices"
+)
+
+// ringRadius is the radius of the circle on which a corner is recognised, in px of a level of the image pyramid.
+const ringRadius = 4
+
+// findChessboard returns the numbered inner corners of the largest chessboard. Blurred or overexposed corners are
+// recognised only in a smaller copy of the image, so it searches a pyramid. Corners are always measured in full size.
+func findChessboard(im *image.Gray) (grid []mark) {
+	const minSide = 100 // px
+	level := im
+	for scale := 1.0; min(level.Rect.Dx(), level.Rect.Dy()) >= minSide; scale *= 2 {
+		c := candidates{adjacent: func(a, b mark) bool { return shareAnEdge(im, a, b) }}
+		for _, m := range findCorners(level) {
+			if at, found := centreOfSymmetry(im, m.at*complex(scale, 0), scale); found {
+				m.at = at
+				c.marks = append(c.marks, m)
+			}
+		}
+		if found := c.largestGrid(); len(found) > len(grid) {
+			grid = found
+		}
+		level = halved(level)
+	}
+	return grid
+}
+
+// findCorners returns the local maxima of a response like that of ChESS (Bennett and Lasenby, 2014). On a ring around
+// a corner the grey rises and falls twice, opposite points are alike, and the mean is the grey of the centre.
+func findCorners(im *image.Gray) (corners []mark) {
+	const (
+		pairs       = 8
+		minResponse = 6 // grey values
+	)
+	var offsets [pairs]int
+	var waves [pairs]complex128
+	for k := range pairs {
+		way := cmplx.Rect(1, math.Pi*float64(k)/pairs)
+		offsets[k] = int(math.Round(ringRadius*imag(way)))*im.Stride + int(math.Round(ringRadius*real(way)))
+		waves[k] = way * way
+	}
+	respond := func(i int) (response, contrast float64) {
+		var harmonic complex128
+		var sum, asymmetry float64
+		for k, offset := range offsets {
+			a := float64(im.Pix[i+offset])
+			b := float64(im.Pix[i-offset])
+			harmonic += complex(a+b, 0) * waves[k]
+			sum += a + b
+			asymmetry += math.Abs(a - b)
+		}
+		contrast = 2 * math.Sqrt(real(harmonic*cmplx.Conj(harmonic))) / pairs
+		return contrast - 2*asymmetry/pairs - 2*math.Abs(sum/(2*pairs)-float64(im.Pix[i])), contrast
+	}
+	inner := im.Rect.Inset(ringRadius + 2)
+	for y := inner.Min.Y; y < inner.Max.Y; y++ {
+		for x := inner.Min.X; x < inner.Max.X; x++ {
+			i := im.PixOffset(x, y)
+			response, contrast := respond(i)
+			isPeak := response >= minResponse
+			for k := 0; isPeak && k < 25; k++ {
+				j := im.PixOffset(x+k%5-2, y+k/5-2)
+				other, _ := respond(j)
+				isPeak = other < response || other == response && j >= i
+			}
+			if isPeak {
+				corners = append(corners, mark{at: complex(float64(x)+0.5, float64(y)+0.5), contrast: contrast})
+			}
+		}
+	}
+	return corners
+}
+
+// centreOfSymmetry moves a rough corner, by Gauss-Newton steps, to the point about which a half turn changes the image
+// least. Tilt, gamma and overexposure all keep that symmetry. Uneven light does not, so its slope is fitted too. scale
+// is the distance between samples in px. The result is false if there is no such point nearby.
+func centreOfSymmetry(im *image.Gray, rough complex128, scale float64) (at complex128, found bool) {
+	const steps = 6
+	unit := complex(scale, 0)
+	at = rough
+	for range steps {
+		var slopes [4][]float64 // by x and y of the point, and by x and y of the light's slope
+		var errs []float64
+		for y := 0.5; y < ringRadius; y++ {
+			for x := 0.5 - ringRadius; x < ringRadius; x++ {
+				arm := complex(x, y) * unit
+				asymmetry := func(p complex128) float64 { return greyAt(im, p+arm) - greyAt(im, p-arm) }
+				grey := greyAt(im, at+arm) + greyAt(im, at-arm)
+				errs = append(errs, asymmetry(at))
+				slopes[0] = append(slopes[0], asymmetry(at+unit/2)-asymmetry(at-unit/2))
+				slopes[1] = append(slopes[1], asymmetry(at+unit*0.5i)-asymmetry(at-unit*0.5i))
+				slopes[2] = append(slopes[2], x*grey)
+				slopes[3] = append(slopes[3], y*grey)
+			}
+		}
+		step := leastSquares(slopes[:], errs, 1)
+		if at -= unit * complex(step[0], step[1]); !(cmplx.Abs(at-rough) < 2*scale) {
+			return 0, false
+		}
+	}
+	return at, true
+}
+
+// shareAnEdge reports whether the side of one square joins two corners, so that the same side of the line between
+// them is darker all the way. It looks close to that line, because a ChArUco board has markers in its white squares.
+func shareAnEdge(im *image.Gray, a, b mark) bool {
+	const (
+		asideShare = 0.08 // of the side
+		minAsidePx = 2
+	)
+	side := b.at - a.at
+	aside := side * complex(0, max(asideShare, minAsidePx/cmplx.Abs(side)))
+	var steps [7]float64
+	for k := range steps {
+		p := a.at + side*complex(0.2+0.1*float64(k), 0)
+		steps[k] = greyAt(im, p+aside) - greyAt(im, p-aside)
+	}
+	least := max(a.contrast, b.contrast) / 4
+	return slices.Min(steps[:]) > least || slices.Max(steps[:]) < -least
+}
+
+// greyAt interpolates bilinearly. The border repeats outwards.
+func greyAt(im *image.Gray, p complex128) float64 {
+	x := min(max(real(p)-0.5, 0), float64(im.Rect.Dx())-1.001)
+	y := min(max(imag(p)-0.5, 0), float64(im.Rect.Dy())-1.001)
+	pix := im.Pix[im.PixOffset(int(x), int(y)):]
+	x -= math.Floor(x)
+	y -= math.Floor(y)
+	upper := (1-x)*float64(pix[0]) + x*float64(pix[1])
+	lower := (1-x)*float64(pix[im.Stride]) + x*float64(pix[im.Stride+1])
+	return (1-y)*upper + y*lower
+}
+
+// halved returns the means of the blocks of 2 x 2 px.
+func halved(im *image.Gray) *image.Gray {
+	half := image.NewGray(image.Rectangle{Max: im.Rect.Max.Div(2)})
+	for i := range half.Pix {
+		p := im.Pix[im.PixOffset(i%half.Stride*2, i/half.Stride*2):]
+		half.Pix[i] = uint8((int(p[0]) + int(p[1]) + int(p[im.Stride]) + int(p[im.Stride+1]) + 2) / 4)
+	}
+	return half
+}

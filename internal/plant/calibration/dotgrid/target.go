@@ -1,0 +1,117 @@
+package dotgrid
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"math/cmplx"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	minDots = 100
+	// minCorners admits the common chessboards of 8 x 6 and 9 x 6 inner corners.
+	minCorners = 40
+)
+
+// findTarget returns the numbered marks of a grid of round dots, or of a chessboard. Any other regular pattern
+// would fit just as well, but with a wrong scale, so it is refused here.
+func findTarget(im *image.Gray) (grid []mark, isChessboard bool, err error) {
+	var dots []mark
+	others := 0
+	for _, bright := range [...]bool{false, true} {
+		blobs := candidates{findDots(im, bright), haveOneSize}.largestGrid()
+		if !areRound(blobs) {
+			others = max(others, len(blobs))
+		} else if len(blobs) > len(dots) {
+			dots = blobs
+		}
+	}
+	// The gaps between large dots can resemble corners, and there are about two gaps for each dot.
+	corners := findChessboard(im)
+	switch {
+	case len(corners) >= max(minCorners, 4*len(dots)):
+		return corners, true, nil
+	case len(dots) >= minDots:
+		return dots, false, nil
+	case others >= minDots:
+		return nil, false, errors.New("the target has neither round dots nor the corners of a chessboard: " +
+			"use one of these two targets, in focus and not overexposed")
+	}
+	return nil, false, fmt.Errorf("a grid of only %d dots or %d chessboard corners was found: show at least %d dots, "+
+		"each 5 px wide or more, or %d corners between squares of 10 px or more",
+		len(dots), len(corners), minDots, minCorners)
+}
+
+func haveOneSize(a, b mark) bool { return 2*max(a.area, b.area) <= 3*min(a.area, b.area) }
+
+// meanDot returns a dot with the mean size and shape of a grid's dots.
+func meanDot(grid []mark) (mean mark) {
+	n := complex(float64(len(grid)), 0)
+	for _, m := range grid {
+		mean.area += m.area
+		mean.oval += m.oval / stretch(n)
+		mean.squareness += m.squareness / n
+	}
+	mean.area /= max(len(grid), 1)
+	return mean
+}
+
+// areRound tells dots from the squares of a chessboard, and from the cells of a line grid. Blur rounds a square, so
+// the limit is stricter for blobs that cover as much of the target as such squares do.
+func areRound(grid []mark) bool {
+	const crowded = 0.25 // of the target's area
+	dot := meanDot(grid)
+	limit := 0.2
+	if _, cell := cellOf(grid); float64(dot.area) > crowded*cell {
+		limit = 0.07
+	}
+	return cmplx.Abs(dot.squareness) < limit
+}
+
+// checkSquare returns an error unless the dots form a square grid on the target. Oblong pixels and a tilted camera
+// stretch the dots as much as the cells, whereas a target with two pitches or with shifted rows has other cells only.
+func checkSquare(grid []mark) error {
+	const (
+		maxStretch = 0.015
+		smearPx    = 1 // by which blur or motion may lengthen a dot
+	)
+	dot := meanDot(grid)
+	cell, _ := cellOf(grid)
+	smear := min(dot.oval.beyond(0), smearPx/math.Sqrt(float64(dot.area)))
+	if cell.beyond(0) < maxStretch { // the cells are square in the image, however the dots are smeared
+		smear = dot.oval.beyond(0)
+	}
+	if off := cell.beyond(dot.oval); !(off <= maxStretch+smear) {
+		return fmt.Errorf("the grid is staggered or has two pitches, because its cells are %.0f %% out of square: "+
+			"use a square grid of round dots, or a chessboard", 100*off)
+	}
+	if mayBeStaggered(grid) {
+		return errors.New("the grid is staggered or lies diagonally, so its pitch is ambiguous: " +
+			"use a square grid, and lay its rows along the sides of the image")
+	}
+	return nil
+}
+
+// mayBeStaggered recognises OpenCV's asymmetric circle grid. That pattern is a square grid turned by 45 degrees, but
+// its stated pitch is not the distance between nearest dots. The target's outline decides if the image shows it.
+// Otherwise the target is assumed to lie roughly along the sides of the image.
+func mayBeStaggered(grid []mark) bool {
+	const (
+		full    = 0.9 // of the enclosing rectangle
+		maxTurn = 32 * math.Pi / 180
+	)
+	filled := func(turn complex128) float64 {
+		var places inspection.Area
+		for _, m := range grid {
+			places.Polygon = append(places.Polygon, pointOf(m.place*turn))
+		}
+		box := places.Bounds()
+		return float64(len(grid)) * real(turn*cmplx.Conj(turn)) / ((box.W() + 1) * (box.H() + 1))
+	}
+	_, pitch := similarity(grid)
+	isTurned := math.Abs(math.Remainder(cmplx.Phase(pitch), math.Pi/2)) > maxTurn
+	return filled(1) < full && (filled(1+1i) >= full || isTurned)
+}
