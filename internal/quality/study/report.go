@@ -120,7 +120,9 @@ func anova(p *assayv1.StudyPlan, samples []*assayv1.StudySample, tolerance float
 	if math.IsNaN(share) {
 		share = f["grr_of_total"]
 	}
-	return f, rate(share <= 0.1, share <= 0.3)
+	// A gauge that looks at the fixture repeats perfectly, so a small share is not enough. AIAG asks for five distinct
+	// categories, and a gauge with only one tells no two parts apart.
+	return f, rate(share <= 0.1 && f["ndc"] >= 5, share <= 0.3 && f["ndc"] >= 2)
 }
 
 // agreement compares verdicts with the truth. Only PASS accepts a part.

@@ -73,3 +73,11 @@ func TestAttributeAgreement(t *testing.T) {
 	want = figures{"kappa": 1, "missed_parts_limit": 1 - math.Sqrt(0.025)}
 	wantReport(t, evaluate(plan, 1, 0, 1, 1, 1, 1, 1, 1, 0, 0, 0, 0), "ACCEPTABLE", 1e-6, want)
 }
+
+// In each study, GRR is below 1 % of the tolerance.
+func TestGaugeMustTellPartsApart(t *testing.T) {
+	plan := &assayv1.StudyPlan{Kind: gaugeRR, Trials: 2}
+	wantReport(t, evaluate(plan, 1, 1000, 0, 2, 2, 0), "UNACCEPTABLE", 0, figures{"ndc": 1})
+	wantReport(t, evaluate(plan, 1, 1000, 0, 2, 7, 9), "MARGINAL", 0, figures{"ndc": 4})
+	wantReport(t, evaluate(plan, 1, 1000, 0, 2, 8, 10), "ACCEPTABLE", 0, figures{"ndc": 5})
+}

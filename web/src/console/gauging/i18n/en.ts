@@ -99,7 +99,7 @@ export const en = {
       STUDY_KIND_TYPE1:
         'Cg and Cgk must be at least 1.33. They compare 20 % of the tolerance with 6 standard deviations.',
       STUDY_KIND_GRR:
-        'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, or without one of the total variation. Up to 30 % is marginal.',
+        'By ANOVA, as standard deviations; an interaction with p above 0.25 is pooled. GRR must be at most 10 % of the tolerance, or without one of the total variation, with at least 5 distinct categories. Up to 30 % with at least 2 categories is marginal. If there are too few categories, check that the gauge sees the part, and that the parts differ.',
       STUDY_KIND_ATTRIBUTE:
         'Only Pass accepts a part. The limits are: misses up to 2 %, false alarms up to 5 %, effectiveness from 90 %. The marginal limits are 5 %, 10 % and 80 %.',
     }),
