@@ -25,6 +25,7 @@ type Master struct {
 	Serial string
 	Bad    bool   // a model must call it, with FAIL or REVIEW; otherwise a model must pass it
 	Region string // of the recipe, in which a bad master must be called; empty: any but a code's
+	Value  string // of Region, which a bad master must have outside its limits; empty: any call there
 }
 
 // HasMaster reports whether a serial is that of one of the masters. c may be nil.
@@ -122,15 +123,15 @@ func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outc
 	proof := ""  // and the first one that a bad master is there for
 	seen := false
 	for _, f := range frames {
-		j := f.Primary()
+		j := f.Primary().WithValues()
 		calls := m.calls(j)
 		if len(calls) > 0 || len(j.Called()) == 0 {
 			verdict = Strictest(verdict, j.Verdict)
 		}
 		seen = seen || region.applies(f.Frame.View)
 		for _, d := range calls {
-			if region.containsDefect(f.Frame.View, d, &j) {
-				proof = cmp.Or(proof, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d)))
+			if region.containsDefect(f.Frame.View, d, &j) && m.isMadeFor(d) {
+				proof = cmp.Or(proof, m.describeProof(d, &j))
 			}
 			called = cmp.Or(called, describeCall(d))
 		}
@@ -147,13 +148,53 @@ func (r *Recipe) JudgeMaster(serial string, frames []Result, doubt string) (outc
 		return ChallengeRight, proof
 	case !seen:
 		return ChallengeUnproven, fmt.Sprintf("view %s, which has region %s, is missing", region.View, m.Region)
+	}
+	return m.explainMiss(frames, verdict, called)
+}
+
+func (m Master) isMadeFor(d Defect) bool { return m.Value == "" || m.Value == d.ValueName() }
+
+// describeProof describes the call that makes a bad master right, and says so if another value could have done that.
+func (m Master) describeProof(d Defect, j *Judgement) string {
+	text := fmt.Sprintf("%s: %s", d.Verdict, describeCall(d))
+	if names := j.limitedValues(d.Region); m.Value == "" && len(names) > 1 {
+		text += fmt.Sprintf("; any of %q would count: give the master its region and value", names)
+	}
+	return text
+}
+
+// explainMiss judges a run in which a bad master was not called for its defect. called describes the first other call.
+func (m Master) explainMiss(frames []Result, verdict Verdict, called string) (ChallengeEventKind, string) {
+	var names []string
+	for _, f := range frames {
+		names = append(names, new(f.Primary()).limitedValues(m.Region)...)
+	}
+	switch {
 	case verdict == Pass:
 		return ChallengeWrong, "the bad master got PASS"
 	case m.Region == "":
 		return ChallengeWrong, fmt.Sprintf("the bad master got %s, but no model called a defect: %s", verdict, called)
+	case m.Value == "":
+		return ChallengeWrong, fmt.Sprintf("the bad master got %s, but nothing was called in region %s: %s",
+			verdict, m.Region, called)
+	case !slices.Contains(names, m.Value): // a misspelt name must not make a shift's parts suspect
+		return ChallengeUnproven, fmt.Sprintf("region %s gave no value %q with limits, but %q: "+
+			"correct the master's value", m.Region, m.Value, names)
 	}
-	return ChallengeWrong, fmt.Sprintf("the bad master got %s, but nothing was called in region %s: %s",
-		verdict, m.Region, called)
+	return ChallengeWrong, fmt.Sprintf("the bad master got %s, but its %s in region %s is within the limits: %s",
+		verdict, m.Value, m.Region, called)
+}
+
+// limitedValues returns the names of a region's values that have a limit.
+func (j *Judgement) limitedValues(region string) (names []string) {
+	for _, g := range j.Regions {
+		for _, v := range g.Values {
+			if g.Name == region && (v.Min != nil || v.Max != nil) {
+				names = append(names, v.Name)
+			}
+		}
+	}
+	return names
 }
 
 // showsOtherPart reports whether a code outside the master's defect has another serial.
@@ -181,6 +222,9 @@ func (g Region) containsDefect(view string, d Defect, j *Judgement) bool {
 }
 
 func describeCall(d Defect) string {
+	if d.Value != nil {
+		return fmt.Sprintf("%v in region %s", d.Value, d.Region)
+	}
 	if d.Region != "" {
 		return fmt.Sprintf("%s (score %.2f) in region %s", d.Class, d.Score, d.Region)
 	}

@@ -19,10 +19,40 @@ func (d Disposition) OfContainment() bool {
 	return d.Kind == Contained || strings.HasPrefix(d.ID, holdPrefix) || strings.HasPrefix(d.Of, holdPrefix)
 }
 
-// Same reports whether two judgements of an image mean the same defect by d and o.
+// Same reports whether two judgements of an image mean the same defect by d and o: one tool has called it for the same
+// class, region and value, at the same place.
 func (d Defect) Same(o Defect) bool {
+	switch {
+	case d.Class != o.Class, d.Tool != o.Tool, d.Tool != "" && d.Characteristic() != o.Characteristic():
+		return false
+	case d.Count != nil && o.Count != nil && d.Count.Class != o.Count.Class:
+		return false
+	case d.Value != nil && (d.Box.encloses(o.Box.centre()) || o.Box.encloses(d.Box.centre())):
+		return true // one of the boxes may be the whole region
+	}
 	equal := d.Box == o.Box && slices.Equal(d.Polygon, o.Polygon)
-	return d.Class == o.Class && (equal || Shape{d.Box, d.Polygon}.Overlap(Shape{o.Box, o.Polygon}) >= SameDefectIoU)
+	return equal || Shape{d.Box, d.Polygon}.Overlap(Shape{o.Box, o.Polygon}) >= SameDefectIoU
+}
+
+// maxExcessRatio is how many times as far beyond the limit a value may be when it is measured again, and still be the
+// value that an operator saw. It allows for the small differences between two revisions of a recipe.
+const maxExcessRatio = 1.25
+
+// isCoveredBy reports whether a decision on the defect seen also holds for d. An operator who accepted 24.06 mm at a
+// limit of 24.05 has not accepted the 24.3 mm that a corrected scale gives.
+func (d Defect) isCoveredBy(seen Defect) bool {
+	if !d.Same(seen) {
+		return false
+	}
+	was := seen.Value
+	if was == nil || d.Value == nil || was.Fault() == "" || d.Value.Number == nil {
+		return true
+	}
+	limit := was.Max
+	if was.Fault() == ClassBelowLimit {
+		limit = was.Min
+	}
+	return d.Value.Unit == was.Unit && (*d.Value.Number-*limit)/(*was.Number-*limit) <= maxExcessRatio
 }
 
 // StandingHolds returns the Contained dispositions that are neither withdrawn nor decided. Only later dispositions
@@ -48,7 +78,7 @@ func heldDefects(js []Judgement, d Disposition) []Defect {
 	if d.Judgement < 0 || d.Judgement >= len(js) || js[d.Judgement].Role != RoleRejudge {
 		return nil
 	}
-	return js[d.Judgement].Called()
+	return js[d.Judgement].WithValues().Called()
 }
 
 func decidesHold(js []Judgement, defects []Defect, later []Disposition) bool {
@@ -70,7 +100,7 @@ func decidesHold(js []Judgement, defects []Defect, later []Disposition) bool {
 		}
 	}
 	return len(defects) > 0 && !slices.ContainsFunc(defects, func(d Defect) bool {
-		return !slices.ContainsFunc(decided, d.Same)
+		return !slices.ContainsFunc(decided, d.isCoveredBy)
 	})
 }
 
@@ -91,6 +121,7 @@ func holdNeedsReview(js []Judgement, active []Disposition) bool {
 // The record has a defect that an operator saw and decided, and one that was called on the line and still counts.
 // A bulk or blind decision does not show that anybody saw it.
 func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
+	j = j.WithValues()
 	j.Role = RoleRejudge
 	if len(j.Called()) == 0 {
 		return j, !slices.ContainsFunc(r.Judgements, func(k Judgement) bool {
@@ -99,7 +130,7 @@ func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 	}
 	var known []Defect
 	for i, k := range r.Judgements {
-		for _, d := range k.Defects {
+		for _, d := range k.WithValues().Defects {
 			if r.accountsFor(i, d) {
 				known = append(known, d)
 			}
@@ -107,9 +138,11 @@ func (r *Result) NewEvidence(j Judgement) (Judgement, bool) {
 	}
 	decisions := IndividualDispositions(r.Dispositions)
 	j.Defects = slices.DeleteFunc(slices.Clone(j.Called()), func(d Defect) bool {
-		return slices.ContainsFunc(known, d.Same) || slices.ContainsFunc(decisions, func(e Disposition) bool {
+		drawn := slices.ContainsFunc(decisions, func(e Disposition) bool {
 			return e.Kind == Escape && e.Box.Overlap(d.Box) >= SameDefectIoU
 		})
+		// A drawn box names no value, so it covers a failed value only while it fails the part.
+		return slices.ContainsFunc(known, d.isCoveredBy) || drawn && (d.Value == nil || r.Effective.Verdict == Fail)
 	})
 	return j, len(j.Defects) > 0
 }

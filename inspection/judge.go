@@ -26,7 +26,7 @@ import (
 //	a tool without a result, or with a NaN value        UNDETERMINED  MODEL_OUTPUT
 //	a tool that cannot judge its region                 UNDETERMINED  IMAGE_LIMITS
 //	a called defect                                     FAIL, REVIEW  DEFECT
-//	a wrong count or code; a value outside its limits   FAIL          DEFECT, with the region's box
+//	a wrong count or code; a value outside its limits   FAIL          DEFECT, at its place or its region's box
 //	a classifier's ignored classes score too little     REVIEW        DEFECT; the likeliest other class is called
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
@@ -440,6 +440,7 @@ func compareDefects(a, b Defect) int {
 		cmp.Compare(a.Box.Y1, b.Box.Y1), cmp.Compare(a.Box.X1, b.Box.X1),
 		cmp.Compare(a.Box.Y2, b.Box.Y2), cmp.Compare(a.Box.X2, b.Box.X2),
 		cmp.Compare(a.Region, b.Region),
+		cmp.Compare(a.ValueName(), b.ValueName()),
 	)
 }
 

@@ -185,13 +185,17 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)
 			continue
 		}
+		place := v.Place
+		v.Place = Box{} // the record has it as the defect's box
 		c.values = append(c.values, v)
 		if class := v.Fault(); class != "" {
-			c.call(c.regionDefect(class), v.String())
+			d := c.defectAt(class, place)
+			d.Value = new(v)
+			c.call(d, v.String())
 		}
 	}
 	for _, found := range result.Defects {
-		d := c.regionDefect(found.Class)
+		d := c.defectAt(found.Class, found.Place)
 		if found.Review {
 			d.Verdict = Review
 		}
@@ -271,6 +275,21 @@ func (c *evaluation) regionDefect(class string) Defect {
 	d := c.newDefect(k)
 	d.Called = true
 	d.Verdict = Fail
+	return d
+}
+
+// defectAt is regionDefect for a defect with a place, in px of the frame. A place that is empty, not finite or outside
+// the frame stands for the whole region, so that a wrong place never loses the defect.
+func (c *evaluation) defectAt(class string, place Box) Defect {
+	d := c.regionDefect(class)
+	place = Placement{Width: c.facts.Width, Height: c.facts.Height}.Clip(place)
+	if place.W() > 0 && place.H() > 0 {
+		d.Box = place
+		d.BoxMM = c.newDefect(Candidate{Box: place}).BoxMM
+		if d.TemplateBox != nil {
+			d.TemplateBox = new(c.facts.toTemplate(place))
+		}
+	}
 	return d
 }
 

@@ -179,6 +179,9 @@ type Defect struct {
 	// Polygon is a rotated box in pixels of the frame, cut at the border of what the model saw; nil if the model gives
 	// upright boxes. Box encloses it. Sizes, regions and suppression use it instead of a box.
 	Polygon Polygon `json:"polygon,omitempty"`
+	// Value is the value that is outside its limits, for ClassBelowLimit and ClassAboveLimit. Box is then the value's
+	// place. The records of version 0.1.0 lack this field; see Judgement.WithValues.
+	Value *Value `json:"value,omitempty"`
 }
 
 // ImageFacts are measurements of the decoded image. Width and Height are in pixels. Mean and Contrast (the standard

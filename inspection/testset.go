@@ -50,6 +50,7 @@ type TestItem struct {
 	Missing string // why the image is not kept; empty if it is, or if nobody has tried to copy it yet
 	Class   string // of the defect, if a person named exactly one; a code fault if only codes are at fault
 	Boxes   []Box  // around confirmed and missed defects, px of the frame; may be empty
+	Decided DecidedCalls
 	Pinned  bool   // a person added it: no limit of the recipe's own set drops it
 	By      string // who added it, or made the last decision on it
 	At      time.Time

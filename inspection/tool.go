@@ -50,7 +50,7 @@ func (t Tool) judge(o Observation, stated Identity) ToolResult {
 	return t.Checker.Judge(o)
 }
 
-// IsScored reports whether a class rule decides a defect by its score. All others concern their whole region: a wrong
+// IsScored reports whether a class rule decides a defect by its score. All others are called without a score: a wrong
 // count, a fault of identity, or a value outside its limits.
 func (r *Recipe) IsScored(d Defect) bool {
 	t, known := r.Tools[d.Tool]

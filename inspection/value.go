@@ -86,3 +86,14 @@ func (r *Result) MeasuredRegions() []RegionResult {
 	}
 	return nil
 }
+
+// AcceptedJudgement returns the first judgement that counts and in which the recipe refused nothing. It reports false
+// if there is none, for example for a blurred or repeated image. The values of such an image belong in no statistic.
+func (r *Result) AcceptedJudgement() (Judgement, bool) {
+	for _, j := range r.Judgements {
+		if j.Source == SourceModel && j.Role.Counts() && !j.Frozen() {
+			return j, true
+		}
+	}
+	return Judgement{}, false
+}

@@ -60,6 +60,9 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Reduced") || strings.HasSuffix(path, ".Saved") { // only nodes know them
 		return
 	}
+	if strings.HasSuffix(path, ".Place") { // the recipe has moved it into a defect's box
+		return
+	}
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {

@@ -13,7 +13,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Source:     FromSource(j.Source),
 		Reason:     string(j.Reason),
 		Detail:     j.Detail,
-		Defects:    MapSlice(j.Defects, FromDefect),
+		Defects:    MapSlice(j.WithValues().Defects, FromDefect),
 		ImageStats: FromImageStats(j.Facts),
 		Model:      FromModelRef(j.Model),
 		Recipe:     FromRecipeRef(j.Recipe),
@@ -85,6 +85,7 @@ func FromDefect(d inspection.Defect) *assayv1.Defect {
 		Tool:        d.Tool,
 		TemplateBox: fromOptional(d.TemplateBox, FromBox),
 		Count:       fromOptional(d.Count, fromWrongCount),
+		Value:       fromOptional(d.Value, FromValue),
 		Polygon:     MapSlice(d.Polygon, FromPoint),
 	}
 }
@@ -107,6 +108,7 @@ func ToDefect(m *assayv1.Defect) inspection.Defect {
 		Tool:        m.GetTool(),
 		TemplateBox: toOptional(m.GetTemplateBox(), ToBox),
 		Count:       toOptional(m.GetCount(), toWrongCount),
+		Value:       toOptional(m.GetValue(), ToValue),
 		Polygon:     MapSlice(m.GetPolygon(), toPoint),
 	}
 }

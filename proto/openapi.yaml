@@ -2356,7 +2356,7 @@ paths:
     get:
       tags:
         - Gauging
-      description: Returns a control chart and the capability of each number. It reads the latest 1000 frames of each active recipe, without master parts and setup frames.
+      description: Returns a control chart and the capability of each number. A part counts once for each station and value, by its first image that the recipe did not refuse. The figures come from the latest 1000 such images of each active recipe, without master parts and setup frames.
       operationId: listCharacteristics
       parameters:
         - name: line
@@ -10434,6 +10434,10 @@ components:
           items:
             $ref: '#/components/schemas/Point'
           description: The corners of a rotated box, clockwise, in pixels of the frame. It is convex. It can have more or fewer than four corners where a border cuts it, or tiles were joined. Empty if the model gives upright boxes.
+        value:
+          allOf:
+            - $ref: '#/components/schemas/ToolValue'
+          description: The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where the tool found that value, such as a burr, or the region's box if the value has no particular place.
       description: A model's candidate after the recipe was applied.
       required:
         - id
@@ -10504,10 +10508,17 @@ components:
           type: integer
           description: 'The frames that did not pass, and have no called defect: late or dark ones, for example.'
           format: int64
+        kinds:
+          type: object
+          additionalProperties:
+            type: integer
+            format: uint32
+          description: Like classes, but each failed value has its own key, such as "above_limit rim/diameter".
       required:
         - frames
         - classes
         - notInspected
+        - kinds
     Delivery:
       type: object
       properties:
@@ -13704,6 +13715,10 @@ components:
           description: REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision.
           allOf:
             - $ref: '#/components/schemas/DispositionKind'
+        value:
+          allOf:
+            - $ref: '#/components/schemas/ToolValue'
+          description: The value that is outside its limits. Absent for any other defect.
       description: A defect of a part.
       required:
         - resultId
@@ -15501,7 +15516,7 @@ components:
           type: integer
           description: For review.
           format: int32
-      description: Frames with one kind of verdict, and what operators found in those that they were asked about.
+      description: Frames with one kind of verdict, and what operators found in those that they were asked about. Only the first image of each part and view counts.
       required:
         - frames
         - good
@@ -16484,6 +16499,12 @@ components:
           allOf:
             - $ref: '#/components/schemas/ControlLimits'
           description: For failed_share.
+        region:
+          type: string
+          description: 'By class: the region of the value that failed.'
+        value:
+          type: string
+          description: 'By class: the name of the value that failed. The classes below_limit and above_limit have one group for each region and value, and one without these names for the defects that version 0.1.0 counted.'
       description: One row of a report. Only the names of its dimension are set.
       required:
         - from
@@ -17547,11 +17568,17 @@ components:
           type: string
         taught:
           type: boolean
-          description: It uses a taught model.
+          description: It uses a taught model that has found none.
+        tools:
+          type: array
+          items:
+            type: string
+          description: The tools with a model that have found none. Empty for a recipe without tools.
       description: A recipe that has never found an independent defect.
       required:
         - name
         - taught
+        - tools
     UploadModelForm:
       type: object
       properties:

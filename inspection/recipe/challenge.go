@@ -81,7 +81,7 @@ func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
 }
 
 func (d *recipeParser) master(serial string, o object) inspection.Master {
-	m := inspection.Master{Serial: serial, Region: o.text("region")}
+	m := inspection.Master{Serial: serial, Region: o.text("region"), Value: o.text("value")}
 	if !o.require("verdict", "write verdict: PASS for a good master, or verdict: FAIL for a bad one") {
 		return m
 	}
@@ -92,6 +92,9 @@ func (d *recipeParser) master(serial string, o object) inspection.Master {
 	verdict := o.choice("verdict", "PASS", "FAIL")
 	m.Bad = verdict == "FAIL"
 	if m.Region == "" {
+		if m.Value != "" {
+			d.fail(o.at("value"), o.name("value"), "add the key region", "a value belongs to a region")
+		}
 		return m
 	}
 

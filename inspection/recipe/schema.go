@@ -248,4 +248,7 @@ type masterKeys struct {
 	// Where a bad master must be called. Values: a region's name. Default: anywhere, by a model if the recipe has
 	// one, and not in a code.
 	Region string `yaml:"region"`
+	// The value of that region which a bad master must have outside its limits, so that dust on an oversize master
+	// cannot stand in for its size. Values: a value's name, such as `diameter`. Default: any call in the region.
+	Value string `yaml:"value"`
 }

@@ -107,6 +107,7 @@ type Defect struct {
 	Class, Code string
 	Box         inspection.Box // zero: unknown
 	Outcome     Outcome
+	Failed      inspection.Characteristic // zero unless a value has failed
 }
 
 // Defects returns the called and the missed defects of a result. One that several judgements found counts once.
@@ -114,11 +115,16 @@ type Defect struct {
 func Defects(r *inspection.Result) (all []Defect) {
 	for _, d := range truth.Defects(r) {
 		class, code := d.Named()
+		var failed inspection.Characteristic
+		// Version 0.1.0 has counted its defects without their values, and a decision must change that same sum.
+		if d.Value != nil && !d.ValueDerived && class == d.Class {
+			failed = d.Characteristic()
+		}
 		switch {
 		case d.Called:
-			all = append(all, Defect{class, code, d.Box, outcomeOf[d.Decision]})
+			all = append(all, Defect{class, code, d.Box, outcomeOf[d.Decision], failed})
 		case d.Decision == inspection.Escape, d.Decision == inspection.RealDefect:
-			all = append(all, Defect{class, code, d.Box, Missed})
+			all = append(all, Defect{class, code, d.Box, Missed, failed})
 		}
 	}
 	return all

@@ -59,6 +59,8 @@ type Key struct {
 	Lot       string `json:"lot,omitempty"`
 	Class     string `json:"class,omitempty"`
 	Code      string `json:"code,omitempty"`
+	Region    string `json:"region,omitempty"` // of Value
+	Value     string `json:"value,omitempty"`  // the name of the value that failed
 	View      string `json:"view,omitempty"`
 	Reference string `json:"reference,omitempty"`
 	Cell      int    `json:"-"` // see Defect.Cell
@@ -224,7 +226,7 @@ func (by Dimension) compare(a, b *Group) int {
 	case ByLine, ByStation, ByRecipe:
 	}
 	names := func(k Key) []string {
-		return []string{k.Line, k.Station, k.Recipe, k.Lot, k.Class, k.Code, k.View, k.Reference}
+		return []string{k.Line, k.Station, k.Recipe, k.Lot, k.Class, k.Code, k.Region, k.Value, k.View, k.Reference}
 	}
 	return cmp.Or(order, slices.Compare(names(a.Key), names(b.Key)), a.Cell-b.Cell)
 }

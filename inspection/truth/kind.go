@@ -86,6 +86,7 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 		Frame:  r.Frame,
 		Image:  r.Image,
 	}
+	it.Decided = DecidedCalls(r)
 	stated := r.StatedIdentity()
 	it.Frame.Serial = stated.Serial
 	it.Frame.Lot = stated.Lot
@@ -113,6 +114,28 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 		}
 	}
 	return it
+}
+
+// DecidedCalls returns the characteristics of a result that operators have confirmed or cleared.
+func DecidedCalls(r inspection.Result) inspection.DecidedCalls {
+	var confirmed, cleared []inspection.Characteristic
+	onFrame, _ := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
+	anywhere := onFrame.Kind == inspection.JudgedBad
+	for _, d := range Defects(&r) {
+		switch c := d.Characteristic(); {
+		case d.Tool == "": // a drawn defect, or a call of a recipe without tools
+			anywhere = anywhere || SaysDefective(d.By)
+		case d.Decision == inspection.RealDefect && !slices.Contains(confirmed, c):
+			confirmed = append(confirmed, c)
+		case d.Decision == inspection.FalseCall && !slices.Contains(cleared, c):
+			cleared = append(cleared, c)
+		}
+	}
+	if len(confirmed) > 0 && !anywhere {
+		return inspection.DecidedCalls{Confirmed: confirmed}
+	}
+	isConfirmed := func(c inspection.Characteristic) bool { return slices.Contains(confirmed, c) }
+	return inspection.DecidedCalls{Cleared: slices.DeleteFunc(cleared, isConfirmed)}
 }
 
 // codeFaults returns a class and the boxes of the confirmed defects if all of them are faults of codes.

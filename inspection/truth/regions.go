@@ -18,7 +18,7 @@ type Region struct {
 
 // Regions applies a result's dispositions to the regions of its tools. It returns nil without tools.
 //
-//	the frame is good                              every region is good
+//	the frame is good                              the regions of each tool are good for which IsGoodFor holds
 //	a defect is confirmed, or an escape is drawn   its region is defective
 //	all calls in a region are false calls          it is good, unless the frame has a defect without a place
 //	the frame is judged bad as a whole             no region is decided, since a call may be false and the defect elsewhere
@@ -52,7 +52,9 @@ func Regions(r inspection.Result) (regions []Region) {
 		region := Region{RegionResult: g, Truth: inspection.TruthUndecided, Defects: within(confirmed, g.Name)}
 		switch {
 		case f.Truth == inspection.TruthGood:
-			region.Truth = inspection.TruthGood
+			if f.IsGoodFor(g.Tool) {
+				region.Truth = inspection.TruthGood
+			}
 			region.Defects = nil
 		case len(region.Defects) > 0, unplaced && len(j.Regions) == 1:
 			region.Truth = inspection.TruthDefective
@@ -64,6 +66,14 @@ func Regions(r inspection.Result) (regions []Region) {
 		regions = append(regions, region)
 	}
 	return regions
+}
+
+// IsGoodFor reports whether operators found the frame good in what a tool checks. Clearing a call counts only for the
+// tool that made it: whoever clears dust at a gauge has not searched the surface for scratches. A good frame without
+// calls, such as a spot check, is good for every tool.
+func (f Frame) IsGoodFor(tool string) bool {
+	ofTool := func(d Defect) bool { return d.Tool == tool }
+	return f.Truth == inspection.TruthGood && (len(f.Defects) == 0 || slices.ContainsFunc(f.Defects, ofTool))
 }
 
 func within(defects []Defect, region string) []Defect {

@@ -22,6 +22,7 @@ type Defect struct {
 	Judgement         int                        // index into the result's judgements; -1 for an escape
 	Decision          inspection.DispositionKind // RealDefect, FalseCall, Escape, or empty
 	By                inspection.Disposition     // the deciding disposition; it may apply to the whole frame
+	ValueDerived      bool                       // the record lacks Value; see Judgement.WithValues
 }
 
 // Named returns the class and code under which the defect counts: an operator's, else the model's.
@@ -54,13 +55,14 @@ func Defects(r *inspection.Result) []Defect {
 	var f Frame
 	onFrame, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
-		for _, d := range j.Defects {
+		for k, d := range j.WithValues().Defects {
 			// The line missed what a containment found, and only a decision on the defect itself confirms it.
 			d.Called = d.Called && j.Role != inspection.RoleRejudge
 			if !d.Called && len(uncancelled) == 0 { // the usual case, in every commit
 				continue
 			}
 			found := decide(i, d, onFrame, uncancelled)
+			found.ValueDerived = d.Value != j.Defects[k].Value
 			if d.Called || found.Decision != "" {
 				f.add(found)
 			}

@@ -161,11 +161,11 @@ func (s *Summary) Check() error {
 	return nil
 }
 
-// Classes returns the class of each defect.
+// Classes returns the class of each defect for a person to read. A failed value has its region and name too.
 func Classes(defects []inspection.Defect) []string {
 	names := make([]string, len(defects))
 	for i, d := range defects {
-		names[i] = d.Class
+		names[i] = d.Kind()
 	}
 	return names
 }

@@ -123,12 +123,46 @@ func (ds *statsDeltas) addDefects(r *resultRow) {
 		delta[d.Outcome] = 1
 		scope := frameScope(&r.Frame, r.Received)
 		class := keyText(d.Class)
-		ds.add(statsKey{defectStats, scope, [4]any{class, keyText(d.Code)}}, 1, delta)
+		ds.add(statsKey{defectStats, scope, [4]any{class, packCode(d)}}, 1, delta)
 		if cell, ok := d.Cell(r.Image); ok {
 			ds.add(
 				statsKey{locationStats, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}},
 				1, delta,
 			)
+		}
+	}
+}
+
+// codeSeparator separates the code, the region and the value's name in the column stats_defects.code.
+const codeSeparator = "\t"
+
+// packCode returns the column stats_defects.code. A failed value has no column of its own, because nodes of 0.1.0 name
+// the table's key in their upserts, and a second table would cost each such commit another row (ADR 0117).
+func packCode(d stats.Defect) string {
+	if d.Failed.Value == "" {
+		return keyText(d.Code)
+	}
+	return keyText(d.Code) + codeSeparator + keyText(d.Failed.Region) + codeSeparator + keyText(d.Failed.Value)
+}
+
+// unpackCodes undoes packCode. During a rolling upgrade, a node of 0.1.0 books its decision on a failed value under the
+// class alone, which can leave a negative counter. Only the sum of such a class is right, so its values stay unnamed.
+func unpackCodes(rows []stats.Sum) {
+	mixed := map[string]bool{}
+	for _, s := range rows {
+		if d := s.Defects; min(d.Undecided, d.FalseCalls, d.Real, d.Missed) < 0 {
+			mixed[s.Class] = true
+		}
+	}
+	for i := range rows {
+		s := &rows[i]
+		if !inspection.IsLimitClass(s.Class) {
+			continue
+		}
+		var failed string
+		s.Code, failed, _ = strings.Cut(s.Code, codeSeparator)
+		if !mixed[s.Class] {
+			s.Region, s.Value, _ = strings.Cut(failed, codeSeparator)
 		}
 	}
 }

@@ -63,6 +63,7 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	if err != nil {
 		return stats.Sums{}, fmt.Errorf("store: read statistics: %w", err)
 	}
+	unpackCodes(sums.Rows)
 	return sums, nil
 }
 
@@ -92,7 +93,8 @@ func (table *statsTable) query(q stats.Query) Query[stats.Sum] {
 		text += " GROUP BY " + strings.Join(groups, ", ")
 	}
 	total := "sum(" + strings.Join(table.counterNames, " + ") + ")"
-	text += " HAVING " + total + " <> 0" // what a group had may have moved to another
+	// What a group had may have moved to another.
+	text += " HAVING sum(" + strings.Join(table.counterNames, ") <> 0 OR sum(") + ") <> 0"
 	limit := maxStatsRows + 1
 	if table == locationStats {
 		text += " ORDER BY " + total + " DESC, " + strings.Join(groups, ", ")

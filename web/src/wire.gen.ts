@@ -767,7 +767,7 @@ export interface paths {
         };
         /**
          * List characteristics
-         * @description Returns a control chart and the capability of each number. It reads the latest 1000 frames of each active recipe, without master parts and setup frames.
+         * @description Returns a control chart and the capability of each number. A part counts once for each station and value, by its first image that the recipe did not refuse. The figures come from the latest 1000 such images of each active recipe, without master parts and setup frames.
          */
         get: operations["listCharacteristics"];
         put?: never;
@@ -4404,6 +4404,8 @@ export interface components {
             count: components["schemas"]["WrongCount"] | null;
             /** @description The corners of a rotated box, clockwise, in pixels of the frame. It is convex. It can have more or fewer than four corners where a border cuts it, or tiles were joined. Empty if the model gives upright boxes. */
             polygon: components["schemas"]["Point"][];
+            /** @description The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where the tool found that value, such as a burr, or the region's box if the value has no particular place. */
+            value?: components["schemas"]["ToolValue"];
         };
         DefectChange: {
             before: components["schemas"]["DefectSample"] | null;
@@ -4435,6 +4437,10 @@ export interface components {
              * @description The frames that did not pass, and have no called defect: late or dark ones, for example.
              */
             notInspected: number;
+            /** @description Like classes, but each failed value has its own key, such as "above_limit rim/diameter". */
+            kinds: {
+                [key: string]: number;
+            };
         };
         /** @description A consumer of the node's configuration. */
         Delivery: {
@@ -6083,6 +6089,8 @@ export interface components {
             box: components["schemas"]["Box"] | null;
             /** @description REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision. */
             decision: components["schemas"]["DispositionKind"];
+            /** @description The value that is outside its limits. Absent for any other defect. */
+            value?: components["schemas"]["ToolValue"];
         };
         /** @description What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 48 KiB: a list is cut at its end if needed, and keeps its first entry. */
         PartDetails: {
@@ -7064,7 +7072,7 @@ export interface components {
             /** @description False: it was retired already. */
             changed: boolean;
         };
-        /** @description Frames with one kind of verdict, and what operators found in those that they were asked about. */
+        /** @description Frames with one kind of verdict, and what operators found in those that they were asked about. Only the first image of each part and view counts. */
         ReviewedFrames: {
             /** Format: int32 */
             frames: number;
@@ -7662,6 +7670,10 @@ export interface components {
             answers?: components["schemas"]["AnswerTimes"];
             /** @description For failed_share. */
             limits?: components["schemas"]["ControlLimits"];
+            /** @description By class: the region of the value that failed. */
+            region?: string;
+            /** @description By class: the name of the value that failed. The classes below_limit and above_limit have one group for each region and value, and one without these names for the defects that version 0.1.0 counted. */
+            value?: string;
         };
         /** @description Over HTTP, its times are in the plant's time zone. */
         StatsReport: {
@@ -8261,8 +8273,10 @@ export interface components {
         /** @description A recipe that has never found an independent defect. */
         UnprovenRecipe: {
             name: string;
-            /** @description It uses a taught model. */
+            /** @description It uses a taught model that has found none. */
             taught: boolean;
+            /** @description The tools with a model that have found none. Empty for a recipe without tools. */
+            tools: string[];
         };
         /** @description A multipart form. */
         UploadModelForm: {

@@ -246,8 +246,8 @@ func explain(o camera.Outcome) string {
 	}
 	var classes []string
 	for _, d := range o.Answer.Judgement.Called() {
-		if !slices.Contains(classes, d.Class) {
-			classes = append(classes, d.Class)
+		if !slices.Contains(classes, d.Kind()) {
+			classes = append(classes, d.Kind())
 		}
 	}
 	return cmp.Or(strings.Join(classes, ", "), o.Answer.Judgement.Detail, string(o.Reason))

@@ -166,11 +166,14 @@ func printRegions(a *cli.App, j *assayv1.Judgement) error {
 	})
 }
 
-// defectName returns a defect's class, with what it has counted and the region of its tool.
+// defectName returns a defect's class, with what it has counted or measured and the region of its tool.
 func defectName(d *assayv1.Defect) string {
 	name := d.GetClass()
 	if c := d.GetCount(); c != nil {
 		name += " " + c.GetClass()
+	}
+	if v := d.GetValue(); v != nil {
+		name += " " + proto.ToValue(v).String()
 	}
 	if d.GetTool() != "" {
 		name += " in " + d.GetRegion()

@@ -46,17 +46,18 @@ type index struct {
 
 // testItem is an inspection.TestItem without its plant's line, camera, calibration and people.
 type testItem struct {
-	ID        string               `json:"id"`
-	Kind      inspection.TestKind  `json:"kind"`
-	File      string               `json:"file,omitempty"`
-	Image     inspection.ImageInfo `json:"image"`
-	Class     string               `json:"class,omitempty"`
-	Boxes     []inspection.Box     `json:"boxes,omitempty"`
-	View      string               `json:"view,omitempty"`
-	Reference string               `json:"reference,omitempty"`
-	Serial    string               `json:"serial,omitempty"`
-	Lot       string               `json:"lot,omitempty"`
-	LocalTime time.Time            `json:"local_time,omitzero"`
+	ID        string                  `json:"id"`
+	Kind      inspection.TestKind     `json:"kind"`
+	File      string                  `json:"file,omitempty"`
+	Image     inspection.ImageInfo    `json:"image"`
+	Class     string                  `json:"class,omitempty"`
+	Boxes     []inspection.Box        `json:"boxes,omitempty"`
+	Decided   inspection.DecidedCalls `json:"decided,omitzero"`
+	View      string                  `json:"view,omitempty"`
+	Reference string                  `json:"reference,omitempty"`
+	Serial    string                  `json:"serial,omitempty"`
+	Lot       string                  `json:"lot,omitempty"`
+	LocalTime time.Time               `json:"local_time,omitzero"`
 }
 
 func (it testItem) path() string { return fmt.Sprintf("test-set/%s.%s", it.ID, it.Image.Format) }
@@ -71,6 +72,7 @@ func fromItem(it inspection.TestItem) testItem {
 		Image:     it.Image,
 		Class:     it.Class,
 		Boxes:     it.Boxes,
+		Decided:   it.Decided,
 		View:      it.Frame.View,
 		Reference: it.Frame.Reference,
 		Serial:    it.Frame.Serial,
@@ -82,7 +84,15 @@ func fromItem(it inspection.TestItem) testItem {
 func (it testItem) toItem() inspection.TestItem {
 	frame := inspection.Frame{View: it.View, Reference: it.Reference, Serial: it.Serial, Lot: it.Lot}
 	frame.LocalTime = it.LocalTime
-	return inspection.TestItem{ID: it.ID, Kind: it.Kind, File: it.File, Class: it.Class, Boxes: it.Boxes, Frame: frame}
+	return inspection.TestItem{
+		ID:      it.ID,
+		Kind:    it.Kind,
+		File:    it.File,
+		Class:   it.Class,
+		Boxes:   it.Boxes,
+		Decided: it.Decided,
+		Frame:   frame,
+	}
 }
 
 func (it testItem) validate() error {

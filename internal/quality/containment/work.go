@@ -170,7 +170,7 @@ func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 	j, isNew := r.NewEvidence(j)
 	var classes []string
 	for _, d := range j.Called() {
-		classes = append(classes, d.Class)
+		classes = append(classes, d.Kind())
 	}
 	slices.Sort(classes)
 	l.Why = cmp.Or(strings.Join(slices.Compact(classes), ", "), j.Detail, string(j.Reason))

@@ -32,8 +32,8 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	dropped := func(b inspection.Box) bool {
 		// Where a model finds the defect today, an auxiliary one in the same place does not stand in for it.
 		isConfirmed := inspection.IsCodeFault(im.Class) || isAuxiliaryAt(im.Baseline, b)
-		auxiliary := isConfirmed || !callsAt(im.Baseline, b, false)
-		return callsAt(im.Baseline, b, auxiliary) && !callsAt(im.Draft, b, auxiliary)
+		auxiliary := isConfirmed || !callsAt(im, im.Baseline, b, false)
+		return callsAt(im, im.Baseline, b, auxiliary) && !callsAt(im, im.Draft, b, auxiliary)
 	}
 	if len(confirmed) == 0 { // it may be anywhere
 		confirmed = []inspection.Box{{X2: math.MaxInt32, Y2: math.MaxInt32}}
@@ -48,9 +48,24 @@ func (l *losses) add(im replay.ReplayImage, confirmed []inspection.Box) {
 	case im.Baseline == nil || im.Baseline.Verdict == inspection.Pass || refuses(im.Baseline):
 	case refuses(im.Draft):
 		l.refused = append(l.refused, name)
-	case slices.ContainsFunc(confirmed, dropped):
+	case slices.ContainsFunc(confirmed, dropped), dropsCharacteristic(im, confirmed):
 		l.dropped = append(l.dropped, name)
 	}
+}
+
+// dropsCharacteristic reports whether the draft no longer fails a characteristic that an operator has confirmed, or a
+// value at a confirmed box. Boxes alone cannot show that, because the values of a region lie on top of each other.
+func dropsCharacteristic(im replay.ReplayImage, confirmed []inspection.Box) bool {
+	before := im.Baseline.WithValues().Called()
+	return slices.ContainsFunc(im.Finds(im.Baseline), func(d inspection.Defect) bool {
+		touches := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
+		matters := len(im.Decided.Confirmed) > 0 || d.Value != nil && slices.ContainsFunc(confirmed, touches)
+		return matters && !slices.ContainsFunc(im.Finds(im.Draft), func(now inspection.Defect) bool {
+			// A region that was called before is not the new name of a region that is gone.
+			isOther := func(o inspection.Defect) bool { return o.Region == now.Region && o.Region != d.Region }
+			return im.Draft.Fails(now, d.Characteristic()) && !slices.ContainsFunc(before, isOther)
+		})
+	})
 }
 
 func refuses(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Undetermined }
@@ -62,8 +77,8 @@ func isAuxiliaryAt(j *inspection.Judgement, b inspection.Box) bool {
 
 // callsAt reports whether a called defect touches a box. More is not asked: another version draws other boxes.
 // auxiliary says whether those of inspection.Judgement.IsAuxiliary count.
-func callsAt(j *inspection.Judgement, b inspection.Box, auxiliary bool) bool {
-	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool {
+func callsAt(im replay.ReplayImage, j *inspection.Judgement, b inspection.Box, auxiliary bool) bool {
+	return slices.ContainsFunc(im.Finds(j), func(d inspection.Defect) bool {
 		return d.Box.Overlap(b) > 0 && (auxiliary || !j.IsAuxiliary(d))
 	})
 }

@@ -32,3 +32,34 @@ func TestToolWithoutAModelDoesNotStandInForOne(t *testing.T) {
 		}
 	}
 }
+
+func TestOneValueDoesNotStandInForAnother(t *testing.T) {
+	failing := func(region string, values ...string) *inspection.Judgement {
+		j := &inspection.Judgement{Verdict: inspection.Fail, Regions: []inspection.RegionResult{{Name: region}}}
+		for _, name := range values {
+			d := inspection.Defect{Called: true, Region: region, Box: inspection.Box{X2: 9, Y2: 9}}
+			d.Value = &inspection.Value{Name: name}
+			j.Defects = append(j.Defects, d)
+		}
+		return j
+	}
+	size := []inspection.Characteristic{{Region: "rim", Value: "diameter"}}
+	for name, c := range map[string]struct {
+		confirmed []inspection.Characteristic
+		draft     *inspection.Judgement
+		dropped   int
+	}{
+		"only the dust is left": {size, failing("rim", "deviation"), 1},
+		"the whole part is bad": {nil, failing("rim", "deviation"), 1},
+		"the dust is tolerated": {size, failing("rim", "diameter"), 0},
+		"the region is renamed": {size, failing("outside", "diameter"), 0},
+	} {
+		im := replay.ReplayImage{Truth: inspection.TruthDefective, Draft: c.draft}
+		im.Baseline = failing("rim", "diameter", "deviation")
+		im.Decided.Confirmed = c.confirmed
+		var l losses
+		if l.add(im, nil); len(l.dropped) != c.dropped {
+			t.Errorf("%s: got %+v, want %d dropped", name, l, c.dropped)
+		}
+	}
+}

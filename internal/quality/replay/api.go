@@ -238,7 +238,8 @@ func (s handlers) ListUnprovenRecipes(
 ) (*assayv1.ListUnprovenRecipesResponse, error) {
 	resp := &assayv1.ListUnprovenRecipesResponse{}
 	for _, u := range s.replays.unproven() {
-		resp.Recipes = append(resp.Recipes, &assayv1.UnprovenRecipe{Name: u.Recipe.Name, Taught: u.taught})
+		m := &assayv1.UnprovenRecipe{Name: u.Recipe.Name, Taught: u.taught, Tools: u.namedTools()}
+		resp.Recipes = append(resp.Recipes, m)
 	}
 	return resp, nil
 }

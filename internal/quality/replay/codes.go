@@ -23,20 +23,24 @@ func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
 	return &r
 }
 
-// discountCodeFaults changes the verdict on a defective test item that fails only for codes which are not its confirmed
-// defect. The next part with that defect has a sound code.
-func discountCodeFaults(j *inspection.Judgement, im *ReplayImage) {
+// discountOtherCalls changes the verdict on a defective test item that fails only for codes, tools or values which are
+// not its confirmed defect. The next part with that defect has a sound code, and no dust on its edge.
+func discountOtherCalls(j *inspection.Judgement, im *ReplayImage) {
 	proves := func(d inspection.Defect) bool {
 		marks := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
 		atConfirmed := len(im.Boxes) == 0 || slices.ContainsFunc(im.Boxes, marks)
 		return !inspection.IsCodeFault(d.Class) || inspection.IsCodeFault(im.Class) && atConfirmed
 	}
 	called := j.Called()
-	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(called, proves) {
+	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(im.Finds(j), proves) {
 		return
 	}
 	j.Defects = j.Defects[len(called):]
-	j.Detail = "only a code fails, and it is not the confirmed defect: " + j.Detail
+	other := "another tool or value"
+	if inspection.IsCodeFault(called[0].Class) {
+		other = "a code"
+	}
+	j.Detail = "only " + other + " fails, and it is not the confirmed defect: " + j.Detail
 	j.Reason = inspection.ReasonNone
 	j.Verdict = inspection.Pass
 	if j.Source != inspection.SourceModel { // a rule has refused the image too

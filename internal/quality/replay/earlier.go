@@ -53,8 +53,9 @@ func (known outcomes) apply(im ReplayImage) ReplayImage {
 		return im
 	}
 	relabelled := was.Truth != im.Truth || was.Class != im.Class || !slices.Equal(was.Boxes, im.Boxes)
-	readsCodes := func(j *inspection.Judgement) bool { return j != nil && len(j.Codes) > 0 }
-	if relabelled && (readsCodes(was.Draft) || readsCodes(was.Baseline)) { // see discountCodeFaults
+	relabelled = relabelled || !was.Decided.Equal(im.Decided)
+	hasTools := func(j *inspection.Judgement) bool { return j != nil && len(j.Codes)+len(j.Regions) > 0 }
+	if relabelled && (hasTools(was.Draft) || hasTools(was.Baseline)) { // see discountOtherCalls
 		return im
 	}
 	im.State = was.State

@@ -318,7 +318,7 @@ func (s *Service) inspect(
 	case err == nil && j.Source == inspection.SourceFallback:
 		return j, fmt.Errorf("not all regions were judged: %s", j.Detail)
 	case err == nil && im.Item != "":
-		discountCodeFaults(&j, im)
+		discountOtherCalls(&j, im)
 	}
 	return j, err
 }

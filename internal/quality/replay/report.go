@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 // writeReport ends a replay whose images all have their outcome.
@@ -38,13 +39,19 @@ func (s *Service) report(ctx context.Context, r Replay) (*Report, error) {
 		setTruth(&im)
 		t.add(im)
 	}
+	if t.parts, err = s.deps.Store.PartImages(ctx, t.goodResults()); err != nil {
+		return nil, err
+	}
 	return t.report(), nil
 }
 
-// tally sums up images in constant memory. The zero value is empty.
+// tally sums up images. Its memory grows only with those that a person found good. The zero value is empty.
 type tally struct {
 	Report
 	draftTimes, baselineTimes latencies
+
+	good  []goodImage
+	parts map[inspection.ResultID]store.PartImage // of good
 }
 
 func (t *tally) add(im ReplayImage) {
@@ -62,6 +69,9 @@ func (t *tally) add(im ReplayImage) {
 	}
 	if im.Lost() {
 		t.Lost++
+	}
+	if im.Truth == inspection.TruthGood {
+		t.good = append(t.good, newGoodImage(im))
 	}
 	count(&t.All, im)
 	if im.Learned {
@@ -99,11 +109,11 @@ func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 	s.Passed += passed
 	switch {
 	case im.Truth == inspection.TruthUndecided:
-	case im.Truth == inspection.TruthGood:
-		s.FalseCalls.Of++
-		s.FalseCalls.Count += 1 - passed
+	case im.Truth == inspection.TruthGood: // see countFalseCalls
 	case j.Verdict == inspection.Undetermined: // or a draft that refuses every image would seem to find every defect
 		s.Refused++
+	case len(j.Called()) > 0 && len(im.Finds(j)) == 0: // only another tool or value has stopped a recorded frame
+		s.Missed++
 	default:
 		s.Missed += passed
 		if im.Independent && !im.Learned {
@@ -115,6 +125,7 @@ func score(s *Score, im ReplayImage, j *inspection.Judgement) {
 
 func (t *tally) report() *Report {
 	r := t.Report
+	t.countFalseCalls(&r)
 	for _, c := range []*Comparison{&r.Unseen, &r.Learned, &r.All} {
 		for _, s := range []*Score{&c.Draft, &c.Baseline} {
 			s.Escapes = stats.RateOf(s.Escapes.Count, s.Escapes.Of)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 const (
@@ -58,9 +59,11 @@ func (s *Service) WithLiveReport(ctx context.Context, r Replay) (_ Replay, err e
 // can change.
 func (s *Service) LaterTruth(ctx context.Context, r Replay) (func(*ReplayImage), error) {
 	decided := map[inspection.ResultID]inspection.Truth{}
+	calls := map[inspection.ResultID]inspection.DecidedCalls{}
 	apply := func(im *ReplayImage) {
 		if t, ok := decided[im.Result]; ok {
 			im.Truth = t
+			im.Decided = calls[im.Result]
 		}
 	}
 	if !r.Live() {
@@ -75,6 +78,7 @@ func (s *Service) LaterTruth(ctx context.Context, r Replay) (func(*ReplayImage),
 			return nil, err
 		}
 		for _, result := range page.Results {
+			calls[result.ID] = truth.DecidedCalls(result)
 			if decided[result.ID], err = s.truthOf(ctx, result); err != nil {
 				return nil, err
 			}

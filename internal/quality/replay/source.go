@@ -141,6 +141,7 @@ func imageOfItem(it inspection.TestItem) ReplayImage {
 	im.Independent = it.Independent()
 	im.Class = it.Class
 	im.Boxes = it.Boxes
+	im.Decided = it.Decided
 	if it.Image.State == inspection.ImageLost {
 		im.State = ImageMissing
 		im.Problem = cmp.Or(it.Missing, "the image is lost")
@@ -153,6 +154,7 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 	im.Result = r.ID
 	im.Stated = r.StatedIdentity()
 	im.Repeated = r.Frozen()
+	im.Decided = truth.DecidedCalls(r)
 	switch {
 	case r.Image.Size == 0:
 		im.Problem = "no image of this frame has arrived"
@@ -171,7 +173,7 @@ func imageOfResult(r inspection.Result, baseline Side) ReplayImage {
 		ofThisImage := j.Role == inspection.RolePrimary || j.Role == inspection.RoleLate
 		by := Side{Recipe: j.Recipe, Model: j.Model}
 		if ofThisImage && j.Source == inspection.SourceModel && by.Key() == baseline.Key() {
-			im.Baseline = stored(j, true)
+			im.Baseline = stored(j.WithValues(), true)
 			im.Recorded = true
 			break
 		}

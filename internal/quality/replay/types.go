@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -174,7 +175,7 @@ type Comparison struct {
 // Score is how one side fared. The intervals are exact (Clopper-Pearson).
 type Score struct {
 	Escapes    inspection.Rate `json:"escapes"`     // PASS among the independent, unlearned defects, without Refused
-	FalseCalls inspection.Rate `json:"false_calls"` // anything but PASS among the good images
+	FalseCalls inspection.Rate `json:"false_calls"` // anything but PASS among the good parts; see goodImage
 	// Refused counts the defective images that were UNDETERMINED. They did not pass, but no defect was found.
 	Refused int `json:"refused"`
 	Passed  int `json:"passed"` // images of any truth
@@ -217,6 +218,8 @@ type ReplayImage struct {
 	Class  string               `json:"class,omitempty"` // see TestItem
 	Boxes  []inspection.Box     `json:"boxes,omitempty"` // see TestItem
 
+	Decided inspection.DecidedCalls `json:"decided,omitzero"`
+
 	Line      string              `json:"line,omitempty"`
 	Station   string              `json:"station,omitempty"`
 	View      string              `json:"view,omitempty"`
@@ -255,4 +258,11 @@ func (im ReplayImage) Name() string { return cmp.Or(im.File, string(im.Result), 
 func (im ReplayImage) Lost() bool {
 	passes := func(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Pass }
 	return im.Truth == inspection.TruthDefective && passes(im.Draft) && !passes(im.Baseline)
+}
+
+// Finds returns the calls of a side's judgement that can be the defect of a defective image.
+func (im ReplayImage) Finds(j *inspection.Judgement) []inspection.Defect {
+	return slices.DeleteFunc(slices.Clone(j.WithValues().Called()), func(d inspection.Defect) bool {
+		return !im.Decided.Finds(j, d)
+	})
 }

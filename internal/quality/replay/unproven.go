@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -18,32 +19,48 @@ const (
 	proofReplays, proofFrames = 1000, 20
 )
 
-// unprovenRecipe has a model, and has never found an independent defect (ADR 0093).
+// unprovenRecipe has a tool with a model that has never found an independent defect (ADR 0093). What one tool finds
+// proves nothing about another (ADR 0117).
 type unprovenRecipe struct {
 	inspection.RecipeStatus
-	taught bool
+	tools  []string // a recipe without tools is the tool ""
+	taught bool     // one of these tools has a taught model
+}
+
+// namedTools returns the unproven tools, or nil for a recipe without tools.
+func (u unprovenRecipe) namedTools() []string {
+	if len(u.Recipe.Tools) == 0 {
+		return nil
+	}
+	return u.tools
 }
 
 // proofKey leaves out the versions: the gate keeps a later one from losing what an earlier one found.
-func proofKey(r inspection.RecipeStatus) [2]string { return [2]string{r.Recipe.Name, r.Model.Name} }
+func proofKey(r inspection.RecipeStatus, tool string) [3]string {
+	return [3]string{r.Recipe.Name, tool, r.Recipe.Tool(tool).Model.Name}
+}
 
 // unproven lists such recipes by name. It does not wait for the database.
 func (s *Service) unproven() (all []unprovenRecipe) {
 	withoutGoldenDefect := s.deps.Catalog.WithoutGoldenDefect()
 	for _, r := range s.deps.Catalog.Recipes() {
 		u := unprovenRecipe{RecipeStatus: r}
-		var foundHeldOut, foundGolden bool
-		for _, selector := range r.Recipe.Models() {
+		for _, tool := range r.Recipe.ModelTools() {
+			_, proven := s.proven.Load(proofKey(r, tool))
+			taught := false
+			selector := r.Recipe.Tool(tool).Model
 			if m, err := s.deps.Models.Get(selector.Name, selector.Version); err == nil { // else it has found nothing
-				u.taught = u.taught || len(m.TrainingImages()) > 0
-				foundHeldOut = foundHeldOut || m.Manifest.Training.FoundHeldOut > 0
-				foundGolden = foundGolden || !slices.Contains(withoutGoldenDefect, m.Ref)
+				taught = len(m.TrainingImages()) > 0
+				// No person has chosen the golden set of a taught model.
+				foundGolden := !taught && !slices.Contains(withoutGoldenDefect, m.Ref)
+				proven = proven || foundGolden || m.Manifest.Training.FoundHeldOut > 0
+			}
+			if !proven && (taught || r.Model.Name != "") {
+				u.tools = append(u.tools, tool)
+				u.taught = u.taught || taught
 			}
 		}
-		_, proven := s.proven.Load(proofKey(r))
-		// No person has chosen the golden set of a taught model.
-		proven = proven || foundHeldOut || foundGolden && !u.taught
-		if !proven && (u.taught || r.Model.Name != "") {
+		if len(u.tools) > 0 {
 			all = append(all, u)
 		}
 	}
@@ -51,13 +68,15 @@ func (s *Service) unproven() (all []unprovenRecipe) {
 }
 
 func (s *Service) unprovenWarnings(context.Context) (warnings []string) {
+	const format = "recipe %s has never found an independent defect%s, so it may miss many: " +
+		"put images of bad parts that a person chose into FOLDER/defect, " +
+		"then run 'assay testsets add %[1]s FOLDER' and 'assay replay %[1]s'"
 	for _, u := range s.unproven() {
-		warnings = append(
-			warnings,
-			fmt.Sprintf("recipe %s has never found an independent defect, so it may miss many: "+
-				"put images of bad parts that a person chose into FOLDER/defect, "+
-				"then run 'assay testsets add %[1]s FOLDER' and 'assay replay %[1]s'", u.Recipe.Name),
-		)
+		with := ""
+		if tools := u.namedTools(); tools != nil {
+			with = " with tool " + strings.Join(tools, " or ")
+		}
+		warnings = append(warnings, fmt.Sprintf(format, u.Recipe.Name, with))
 	}
 	return warnings
 }
@@ -83,37 +102,61 @@ func (s *Service) findProofs(ctx context.Context) error {
 		if !u.Ready {
 			continue
 		}
-		found, err := s.provenByReplay(ctx, u.RecipeStatus)
-		if err == nil && !found {
-			found, err = s.provenByMaster(ctx, u.RecipeStatus)
-		}
-		if err != nil {
-			return err
-		}
-		if found {
-			s.proven.Store(proofKey(u.RecipeStatus), true)
+		for _, tool := range u.tools {
+			found, err := s.provenByReplay(ctx, u.RecipeStatus, tool)
+			if err == nil && !found {
+				found, err = s.provenByMaster(ctx, u.RecipeStatus, tool)
+			}
+			if err != nil {
+				return err
+			}
+			if found {
+				s.proven.Store(proofKey(u.RecipeStatus, tool), true)
+			}
 		}
 	}
 	return nil
 }
 
-// provenByReplay reports whether a recipe has found an independent defect in a replay, and keeps the first such replay.
+// provenByReplay reports whether a tool has found an independent defect in a replay, and keeps the first such replay.
 // A draft counts only once it is active.
-func (s *Service) provenByReplay(ctx context.Context, active inspection.RecipeStatus) (bool, error) {
+func (s *Service) provenByReplay(ctx context.Context, active inspection.RecipeStatus, tool string) (bool, error) {
 	all, err := s.List(ctx, Query{Recipe: active.Recipe.Name, State: Done, Limit: proofReplays})
 	finds := func(s Score) bool { return s.Escapes.Count < s.Escapes.Of }
 	activeKey := Side{Recipe: active.Recipe.Ref(), Model: active.Model}.Key()
 	for _, r := range slices.Backward(all) {
-		if r.Baseline.Model.Name == active.Model.Name && finds(r.Report.All.Baseline) ||
-			r.Draft.Key() == activeKey && finds(r.Report.All.Draft) {
-			return true, s.Keep(ctx, r.ID)
+		byBaseline := r.Baseline.Model.Name == active.Model.Name && finds(r.Report.All.Baseline)
+		byDraft := r.Draft.Key() == activeKey && finds(r.Report.All.Draft)
+		if !byBaseline && !byDraft {
+			continue
+		}
+		// The report does not say which tool has found the defect.
+		for im, err := range s.Images(ctx, r.ID) {
+			if err != nil {
+				return false, err
+			}
+			if byBaseline && im.proves(im.Baseline, tool) || byDraft && im.proves(im.Draft, tool) {
+				return true, s.Keep(ctx, r.ID)
+			}
 		}
 	}
 	return false, err
 }
 
-// provenByMaster reports whether a recipe's model has called a bad master part that it has not learned.
-func (s *Service) provenByMaster(ctx context.Context, active inspection.RecipeStatus) (bool, error) {
+// proves reports whether a tool has found an independent defect in one side's judgement, which may be nil.
+func (im ReplayImage) proves(j *inspection.Judgement, tool string) bool {
+	if j == nil || !im.Independent || im.Learned {
+		return false
+	}
+	if tool == "" {
+		return j.Verdict == inspection.Fail || j.Verdict == inspection.Review
+	}
+	return slices.ContainsFunc(im.Finds(j), func(d inspection.Defect) bool { return d.Tool == tool })
+}
+
+// provenByMaster reports whether a tool's model has called a bad master part that it has not learned. A master that
+// was made for another tool's region does not count.
+func (s *Service) provenByMaster(ctx context.Context, active inspection.RecipeStatus, tool string) (bool, error) {
 	recipe := active.Recipe
 	if recipe.Challenge == nil {
 		return false, nil
@@ -124,11 +167,12 @@ func (s *Service) provenByMaster(ctx context.Context, active inspection.RecipeSt
 	}
 	called := func(r inspection.Result) bool {
 		j := r.Primary()
-		return j.Model.Name == active.Model.Name && slices.ContainsFunc(j.Called(), recipe.IsScored) &&
-			!learned.HasResult(&r)
+		ofTool := func(d inspection.Defect) bool { return d.Tool == tool }
+		return j.Model.Name == active.Model.Name && slices.ContainsFunc(j.Called(), ofTool) && !learned.HasResult(&r)
 	}
 	for _, m := range recipe.Challenge.Masters {
-		if !m.Bad {
+		ofOtherTool := func(g inspection.Region) bool { return g.Name == m.Region && g.Tool != "" && g.Tool != tool }
+		if !m.Bad || slices.ContainsFunc(recipe.Regions, ofOtherTool) {
 			continue
 		}
 		page, err := s.deps.Store.List(ctx, inspection.Query{Recipe: recipe.Name, Serial: m.Serial, Limit: proofFrames})

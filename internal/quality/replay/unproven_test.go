@@ -21,7 +21,7 @@ func onlyAnIndependentDefectProves(t *testing.T, p *plant) {
 	for _, it := range []inspection.TestItem{call, item(inspection.TestDefect, "draft-only FAIL PASS"), sample} {
 		r, err := s.Run(t.Context(), request(it))
 		must(t, err)
-		proven, err := s.provenByReplay(t.Context(), active)
+		proven, err := s.provenByReplay(t.Context(), active, "")
 		must(t, err)
 		if kept := p.wait(s, r.ID, Done).Kept; proven != (it.ID == sample.ID) || kept != proven {
 			t.Errorf("%s: proven is %t, and kept %t", it.ID, proven, kept)
@@ -38,7 +38,7 @@ func onlyAnIndependentDefectProves(t *testing.T, p *plant) {
 	must(t, s.deps.Store.Commit(t.Context(), []inspection.Entry{e}))
 	for _, bad := range []bool{false, true} {
 		active.Recipe.Challenge = &inspection.Challenge{Masters: []inspection.Master{{Serial: "MASTER", Bad: bad}}}
-		if proven, err := s.provenByMaster(t.Context(), active); err != nil || proven != bad {
+		if proven, err := s.provenByMaster(t.Context(), active, ""); err != nil || proven != bad {
 			t.Errorf("a call on a master with bad = %t: got %t, %v", bad, proven, err)
 		}
 	}
@@ -54,5 +54,12 @@ func TestEscapeRateCountsOnlyIndependentUnlearnedDefects(t *testing.T) {
 	}
 	if got := sum.report().All.Draft; got.Escapes != stats.RateOf(1, 1) || got.Missed != 3 {
 		t.Errorf("got %+v, want one defect in the rate, and three for the gate", got)
+	}
+}
+
+func TestAnotherToolsFindProvesNoModel(t *testing.T) {
+	im := ReplayImage{Independent: true}
+	if j := failing("diameter"); im.proves(j, "surface") || !im.proves(j, "across") {
+		t.Error("a gauge's call must prove the gauge, and not the model beside it")
 	}
 }

@@ -82,10 +82,30 @@ func keepEvidence(old, now inspection.TestItem) (_ inspection.TestItem, added bo
 				added = true
 			}
 		}
+		if kept := keepDecided(old.Decided, now.Decided); !kept.Equal(now.Decided) {
+			now.Decided = kept
+			added = true
+		}
 		if inspection.IsCodeFault(now.Class) && !inspection.IsCodeFault(old.Class) {
 			now.Class = old.Class
 			added = true
 		}
 	}
 	return now, added
+}
+
+// keepDecided returns the new decisions on a defective image, changed so that each call that counted still counts.
+func keepDecided(old, now inspection.DecidedCalls) inspection.DecidedCalls {
+	if len(old.Confirmed) == 0 {
+		return old
+	}
+	for _, c := range old.Confirmed {
+		if len(now.Confirmed) > 0 && !slices.Contains(now.Confirmed, c) {
+			now.Confirmed = append(slices.Clip(now.Confirmed), c)
+		}
+	}
+	now.Cleared = slices.DeleteFunc(slices.Clone(now.Cleared), func(c inspection.Characteristic) bool {
+		return slices.Contains(old.Confirmed, c)
+	})
+	return now
 }

@@ -61,6 +61,7 @@ func selectTestItems(terms string, args ...any) store.Query[testItemRow] {
 			{"author", &r.By},
 			{"at", store.TimeColumn{&r.At}},
 			{"boxes", store.JSONColumn{&r.Boxes}},
+			{"decided", store.JSONColumn{&r.Decided}},
 			{"frame", store.JSONColumn{&r.Frame}},
 		})
 	}
@@ -299,12 +300,14 @@ func insertTestItem(t *store.Tx, set string, it inspection.TestItem) error {
 
 // labelColumns are those that a decision changes.
 func labelColumns(it inspection.TestItem) ([]store.Column, error) {
+	decided, _ := json.Marshal(it.Decided) // strings never fail
 	boxes, err := json.Marshal(it.Boxes)
 	return []store.Column{
 		{"kind", string(it.Kind)},
 		{"priority", priority(it)},
 		{"class", it.Class},
 		{"boxes", string(boxes)},
+		{"decided", string(decided)},
 	}, err
 }
 

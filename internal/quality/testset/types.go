@@ -52,6 +52,9 @@ func NewSet(name string, items []inspection.TestItem) Set {
 		if inspection.IsCodeFault(it.Class) { // it decides which calls count
 			line += fmt.Sprint(" code ", it.Boxes)
 		}
+		if !it.Decided.IsZero() { // and so does this
+			line += fmt.Sprintf(" decided %q", it.Decided)
+		}
 		all = append(all, line)
 		if it.Kind.Truth() == inspection.TruthDefective {
 			defective = append(defective, line)

@@ -182,8 +182,10 @@ func TestCSVListsValuesOutsideTheirLimitsFirst(t *testing.T) {
 		{Name: "label", Values: []inspection.Value{{Name: "date", Text: "0612"}}},
 		{Name: "bore", Values: []inspection.Value{{Name: "gap", Number: new(0.0), Unit: "mm", Min: new(0.5)}}},
 	}
+	// As in a record of 0.1.0, the defect itself lacks its value.
+	e.Judgement.Defects = []inspection.Defect{{ID: 1, Class: inspection.ClassBelowLimit, Region: "bore", Called: true}}
 	commit(t, s, e)
-	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612\r\n"
+	const want = ",2,top|top,bore|label,gap|date,0|,mm|,0.5|,|,|0612,gap,0,mm,0.5,\r\n"
 	if got := string(take(t, folder, "LOT.csv")); !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want it to end with %q", got, want)
 	}

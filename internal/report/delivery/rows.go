@@ -73,6 +73,9 @@ func detailCells(d *assayv1.PartDetails) []cell {
 	for i, m := range d.GetValues() {
 		values[i] = proto.ToValue(m.GetValue())
 	}
+	failed := proto.MapSlice(defects, func(m *assayv1.PartDefect) inspection.Value {
+		return proto.ToValue(m.GetValue())
+	})
 	return []cell{
 		{"defect_count", d.GetDefectCount()},
 		{"defect_class", listCell(defects, (*assayv1.PartDefect).GetClass)},
@@ -109,6 +112,11 @@ func detailCells(d *assayv1.PartDetails) []cell {
 		{"value_min", listCell(values, func(v inspection.Value) string { return numberCell(v.Min) })},
 		{"value_max", listCell(values, func(v inspection.Value) string { return numberCell(v.Max) })},
 		{"value_text", listCell(values, func(v inspection.Value) string { return v.Text })},
+		{"defect_value_name", listCell(failed, func(v inspection.Value) string { return v.Name })},
+		{"defect_value_number", listCell(failed, func(v inspection.Value) string { return numberCell(v.Number) })},
+		{"defect_value_unit", listCell(failed, func(v inspection.Value) string { return v.Unit })},
+		{"defect_value_min", listCell(failed, func(v inspection.Value) string { return numberCell(v.Min) })},
+		{"defect_value_max", listCell(failed, func(v inspection.Value) string { return numberCell(v.Max) })},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -48,10 +50,7 @@ func (e *Exporter) writeDFQ(ctx context.Context, q inspection.Query, w io.Writer
 	var parts []*dfqPart
 	buffered := 0
 	q.Products = true // the format cannot mark a master part, which would spoil the capability
-	err := e.eachResult(ctx, q, func(r inspection.Result) error {
-		if len(r.MeasuredRegions()) == 0 {
-			return nil
-		}
+	err := eachListed(ctx, e.listFirstMeasurements, q, func(r inspection.Result) error {
 		source := dfqSource{judgementOf(r).Recipe, r.Frame.Key.CameraName(), r.Frame.View}
 		at := slices.IndexFunc(parts, func(p *dfqPart) bool { return p.dfqSource == source })
 		if at < 0 {
@@ -69,20 +68,30 @@ func (e *Exporter) writeDFQ(ctx context.Context, q inspection.Query, w io.Writer
 		return 0, err
 	}
 	parts = slices.DeleteFunc(parts, func(p *dfqPart) bool { return len(p.characteristics) == 0 })
-	var header, body dfqText
+	text := dfqText{owners: map[dfqField]string{}}
 	count := 0
 	for i, p := range parts {
-		p.describe(&header, i+1, count+1)
-		p.list(&body, count+1)
+		// Each part's values follow its description, because aqdefreader 1.3.0 gives a value to the part that was
+		// described last. See findings/dfq-values-go-to-last-part.sh.
+		p.describe(&text, i+1, count+1)
+		p.list(&text, count+1)
 		count += len(p.characteristics)
 	}
 	mark := "" // without it, a reader assumes the system's code page
 	isWide := func(r rune) bool { return r > unicode.MaxASCII }
-	if bytes.ContainsFunc(header, isWide) || bytes.ContainsFunc(body, isWide) {
+	if bytes.ContainsFunc(text.lines, isWide) {
 		mark = "\ufeff"
 	}
-	_, err = fmt.Fprintf(w, "%sK0100 %d\r\n%s%s", mark, count, header, body)
+	_, err = fmt.Fprintf(w, "%sK0100 %d\r\n%s", mark, count, text.lines)
 	return values, err
+}
+
+func (e *Exporter) listFirstMeasurements(ctx context.Context, q inspection.Query) (inspection.Page, error) {
+	page, err := e.records.List(ctx, q)
+	if err == nil {
+		page.Results, err = e.records.FirstMeasurements(ctx, page.Results)
+	}
+	return page, err
 }
 
 func (p *dfqPart) add(r inspection.Result) (values int) {
@@ -138,16 +147,53 @@ func (p *dfqPart) list(t *dfqText, first int) {
 			t.field(2, first+i, attribute)
 			t.field(4, first+i, row.taken.Format("02.01.2006/15:04:05"))
 			t.field(6, first+i, row.lot)
+			if t.fit(6, row.lot) != row.lot || t.fit(14, row.serial) != row.serial {
+				t.field(9, first+i, fmt.Sprintf("lot %s, serial %s", cmp.Or(row.lot, "-"), cmp.Or(row.serial, "-")))
+			}
 			t.field(14, first+i, row.serial)
 		}
 	}
 }
 
-type dfqText []byte
+// dfqLengths has the greatest length of each text field in characters, by its key. They are those of the Q-DAS
+// database, as the library aqdef-tools lists them.
+var dfqLengths = map[int]int{6: 14, 9: 255, 14: 40, 1001: 30, 1002: 80, 1004: 20, 2001: 20, 2002: 80, 2142: 20}
+
+type dfqField struct {
+	key  int
+	text string
+}
+
+type dfqText struct {
+	lines  []byte
+	owners map[dfqField]string // the whole text for which each field of full length stands
+}
 
 func (t *dfqText) field(key, index int, value string) {
 	if value != "" {
-		*t = fmt.Appendf(*t, "K%04d/%d %s\r\n", key, index, value)
+		t.lines = fmt.Appendf(t.lines, "K%04d/%d %s\r\n", key, index, t.fit(key, value))
+	}
+}
+
+// fit shortens a text that is too long for its field to its beginning, a tilde and six digits of its hash. Texts with
+// the same beginning thus stay distinct, and a text has the same short form in tomorrow's file. If two hashes collide
+// within a file, the later text is hashed again.
+func (t *dfqText) fit(key int, text string) string {
+	limit, limited := dfqLengths[key]
+	length := utf8.RuneCountInString(text)
+	if !limited || length < limit {
+		return text
+	}
+	short := text
+	for hash := sha256.Sum256([]byte(text)); ; hash = sha256.Sum256(hash[:]) {
+		field := dfqField{key, short}
+		if length == limit && cmp.Or(t.owners[field], text) == text {
+			t.owners[field] = text
+			return short
+		}
+		suffix := fmt.Sprintf("~%x", hash[:3])
+		short = string([]rune(text)[:limit-len(suffix)]) + suffix
+		length = limit
 	}
 }
 

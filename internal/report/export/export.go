@@ -24,6 +24,7 @@ const (
 type Records interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 	EachPart(ctx context.Context, q trace.RunQuery, visit func(trace.Run, []inspection.Result) bool) error
+	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
 }
 
 // Images opens the image of a result, on whichever node it is.
@@ -105,8 +106,18 @@ func (e *Exporter) Export(
 }
 
 func (e *Exporter) eachResult(ctx context.Context, q inspection.Query, visit func(inspection.Result) error) error {
+	return eachListed(ctx, e.records.List, q, visit)
+}
+
+// eachListed visits the results of all pages that list gives for a query.
+func eachListed(
+	ctx context.Context,
+	list func(context.Context, inspection.Query) (inspection.Page, error),
+	q inspection.Query,
+	visit func(inspection.Result) error,
+) error {
 	for {
-		page, err := e.records.List(ctx, q)
+		page, err := list(ctx, q)
 		if err != nil {
 			return err
 		}

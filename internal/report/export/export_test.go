@@ -39,6 +39,10 @@ func (pages) EachPart(context.Context, trace.RunQuery, func(trace.Run, []inspect
 	return nil
 }
 
+func (pages) FirstMeasurements(_ context.Context, page []inspection.Result) ([]inspection.Result, error) {
+	return page, nil
+}
+
 func onePage(results ...inspection.Result) pages {
 	return func(n int) ([]inspection.Result, error) { return results[n*len(results):], nil }
 }

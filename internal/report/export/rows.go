@@ -198,10 +198,12 @@ type valueRow struct {
 	Fault  string   `column:"fault"`
 
 	Calibration *int `column:"calibration"`
+	Refused     bool `column:"refused"`
 }
 
 // eachValue writes what tools have measured or read in a frame.
 func eachValue(r inspection.Result, write func(valueRow) error) error {
+	_, accepted := r.AcceptedJudgement()
 	for _, g := range r.MeasuredRegions() {
 		for _, v := range g.Values {
 			row := valueRow{
@@ -216,6 +218,7 @@ func eachValue(r inspection.Result, write func(valueRow) error) error {
 				Text:        v.Text,
 				Fault:       v.Fault(),
 				Calibration: nonZero(r.Frame.Calibration),
+				Refused:     !accepted,
 			}
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
@@ -249,6 +252,12 @@ type defectRow struct {
 	Tool    string `column:"tool"`
 	Counted string `column:"counted_class"`
 	Found   *int   `column:"counted"`
+
+	ValueName   string   `column:"value_name"`
+	ValueNumber *float64 `column:"value_number"`
+	ValueUnit   string   `column:"value_unit"`
+	ValueMin    *float64 `column:"value_min"`
+	ValueMax    *float64 `column:"value_max"`
 }
 
 // eachDefect writes a result's defects of one class, or of all if it is empty.
@@ -284,6 +293,13 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			row.Tool = g.Tool
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
+		}
+		if v := d.Value; v != nil {
+			row.ValueName = v.Name
+			row.ValueNumber = v.Number
+			row.ValueUnit = v.Unit
+			row.ValueMin = v.Min
+			row.ValueMax = v.Max
 		}
 		if d.Count != nil {
 			row.Counted = d.Count.Class

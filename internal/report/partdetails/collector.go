@@ -135,6 +135,9 @@ func (c *collector) addDefect(r *inspection.Result, run int, d truth.Defect) {
 		Region:   c.name(d.Region),
 		Decision: proto.FromDispositionKind(d.Decision),
 	}
+	if d.Value != nil {
+		m.Value = c.value(*d.Value)
+	}
 	if d.Box != (inspection.Box{}) {
 		m.Box = proto.FromBox(d.Box)
 	}
@@ -206,16 +209,20 @@ func (c *collector) addValues(r *inspection.Result) {
 			if v.Fault() != "" {
 				rank = rankFirst
 			}
-			v.Name = c.name(v.Name)
-			v.Unit = c.name(v.Unit)
-			v.Text = c.text(v.Text, inspection.MaxDetail)
 			c.values.add(entry[*assayv1.PartValue]{rank: rank, message: &assayv1.PartValue{
 				View:   c.name(r.Frame.View),
 				Region: c.name(g.Name),
-				Value:  proto.FromValue(v),
+				Value:  c.value(v),
 			}})
 		}
 	}
+}
+
+func (c *collector) value(v inspection.Value) *assayv1.ToolValue {
+	v.Name = c.name(v.Name)
+	v.Unit = c.name(v.Unit)
+	v.Text = c.text(v.Text, inspection.MaxDetail)
+	return proto.FromValue(v)
 }
 
 func (c *collector) name(s string) string { return c.text(s, inspection.MaxName) }

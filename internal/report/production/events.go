@@ -90,12 +90,17 @@ func (s handlers) GetDefectChange(
 }
 
 func countDefects(results []inspection.Result) *assayv1.DefectSample {
-	m := &assayv1.DefectSample{Frames: uint32(len(results)), Classes: map[string]uint32{}}
+	m := &assayv1.DefectSample{Frames: uint32(len(results)), Classes: map[string]uint32{}, Kinds: map[string]uint32{}}
 	for _, r := range results {
-		j := r.Primary()
+		j := r.Primary().WithValues()
+		kinds := map[string]bool{}
 		called := map[string]bool{}
 		for _, d := range j.Called() {
 			called[d.Class] = true
+			kinds[d.Kind()] = true
+		}
+		for kind := range kinds {
+			m.Kinds[kind]++
 		}
 		for class := range called {
 			m.Classes[class]++

@@ -12,7 +12,18 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-const framesOfRecipe = 1000
+const (
+	// imagesOfRecipe is how many images that count give the figures of a recipe.
+	imagesOfRecipe = 1000
+	// maxPages bounds the search for them, in pages of that size, where parts have many images each.
+	maxPages = 10
+)
+
+// Results reads the record. store.Store implements it.
+type Results interface {
+	api.Results
+	FirstMeasurements(ctx context.Context, page []inspection.Result) ([]inspection.Result, error)
+}
 
 // Catalog lists the active recipes.
 type Catalog interface {
@@ -20,18 +31,18 @@ type Catalog interface {
 }
 
 // Feature serves the characteristics.
-func Feature(results api.Results, catalog Catalog) api.Feature {
+func Feature(results Results, catalog Catalog) api.Feature {
 	return api.Feature{Mount: func(host *api.Host) {
 		assayv1.RegisterCharacteristicServiceServer(
 			host.GRPC,
-			handlers{results: api.ScopeResults(results), catalog: catalog},
+			handlers{results: results, catalog: catalog},
 		)
 	}}
 }
 
 type handlers struct {
 	assayv1.UnsafeCharacteristicServiceServer
-	results api.Results
+	results Results
 	catalog Catalog
 }
 
@@ -44,7 +55,7 @@ func (s handlers) ListCharacteristics(
 		if status.Recipe == nil || !status.Recipe.HasValues() {
 			continue
 		}
-		page, err := s.results.List(ctx, inspection.Query{
+		results, err := s.latestMeasurements(ctx, inspection.Query{
 			Recipe:   status.Recipe.Name,
 			Line:     r.GetLine(),
 			Station:  r.GetStation(),
@@ -52,14 +63,33 @@ func (s handlers) ListCharacteristics(
 			From:     proto.ToTime(r.GetFrom()),
 			To:       proto.ToTime(r.GetTo()),
 			Products: true,
-			Limit:    framesOfRecipe,
+			Limit:    imagesOfRecipe,
 		})
 		if err != nil {
 			return nil, err
 		}
-		resp.Characteristics = append(resp.Characteristics, characteristics(page.Results)...)
+		resp.Characteristics = append(resp.Characteristics, characteristics(results)...)
 	}
 	return resp, nil
+}
+
+// latestMeasurements returns the latest results that count, the newest first.
+func (s handlers) latestMeasurements(ctx context.Context, q inspection.Query) (all []inspection.Result, _ error) {
+	for range maxPages {
+		page, err := api.ScopeResults(s.results).List(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		first, err := s.results.FirstMeasurements(ctx, page.Results)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, first...)
+		if q.Cursor = page.Next; q.Cursor == "" || len(all) >= imagesOfRecipe {
+			break
+		}
+	}
+	return all[:min(len(all), imagesOfRecipe)], nil
 }
 
 // characteristics describes the results of one recipe, which come with the newest first.

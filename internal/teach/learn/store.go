@@ -59,8 +59,11 @@ type reviewGroup struct {
 	spotCheck, labelled, open bool
 	chance                    float64 // of becoming a spot check
 	part                      int64   // only of frames that an operator has failed; 0: none
+	repeat                    bool    // an earlier frame shows the same view of the same part
 	frames                    int
 }
+
+func (g reviewGroup) inSample() bool { return g.spotCheck && !g.repeat }
 
 func (g reviewGroup) truth() inspection.Truth {
 	switch {
@@ -74,8 +77,8 @@ func (g reviewGroup) truth() inspection.Truth {
 }
 
 // CountReviews counts the frames that a recipe revision and a model called and passed, among the latest 50,000 of the
-// recipe. Simulated frames, masters, copies and bulk decisions are left out. It reads the frames, so that commits keep no
-// counter for it.
+// recipe. Simulated frames, masters, copies and bulk decisions are left out. Each view of a part counts once at a
+// station, by the first image that they judged. It reads the frames, so that commits keep no counter for it.
 func (s SQLStore) CountReviews(
 	ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) (inspection.LineRates, error) {
@@ -112,6 +115,9 @@ func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
 		if f.Missed = f.Passed && f.Truth == inspection.TruthDefective; f.Missed {
 			escapes = append(escapes, g)
 		}
+		if g.repeat { // it is not in the sample, but its escape is known
+			continue
+		}
 		sample.Add(f, g.frames)
 		frames.Frames += g.frames
 		switch {
@@ -125,7 +131,7 @@ func lineRatesOf(groups []reviewGroup) (r inspection.LineRates) {
 		}
 	}
 	known := countParts(escapes)
-	r.Returned = known - countParts(slices.DeleteFunc(escapes, func(g reviewGroup) bool { return !g.spotCheck }))
+	r.Returned = known - countParts(slices.DeleteFunc(escapes, func(g reviewGroup) bool { return !g.inSample() }))
 	r.EscapesAtLeast = float64(known) / float64(max(known+r.Called.Frames-r.Called.Good, 1))
 	r.FalseCalls = sample.FalseCalls()
 	if r.Escapes = sample.Escapes(); r.Escapes.Of > 0 { // an estimate must not deny what is known
@@ -152,28 +158,32 @@ func readReviewGroups(
 	ctx context.Context, q store.Querier, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) ([]reviewGroup, error) {
 	d := q.Dialect()
-	const columns = "r.effective_verdict, r.effective_source, r.labelled, r.open, r.duplicate, r.part"
+	const columns = "r.effective_verdict, r.effective_source, r.labelled, r.open, r.duplicate, r.part, " +
+		"r.line, r.station, r.view"
 	filter := inspection.Query{Recipe: recipe.Name, Products: true}
 	latest, err := store.LatestResults(ctx, q, filter, columns, ratedFrames)
 	if err != nil {
 		return nil, err
 	}
 	args := slices.Concat(latest.Args, []any{recipe.Digest, model.Digest})
-	from := "(" + latest.Text + ") f" +
+	ordinal := "row_number() OVER (PARTITION BY f.line, f.station, f.view, " + store.PartOf("f") +
+		" ORDER BY f.received, f.n) AS ordinal"
+	from := "(SELECT f.*, j.verdict, j.spot_check, j.spot_chance, " + ordinal + " FROM (" + latest.Text + ") f" +
 		d.LookupJoin("judgements", "j", "j.n = "+store.FirstJudgement("f.n")) +
 		" WHERE f.duplicate = 0 AND j.source = 'model'" +
 		fmt.Sprintf(" AND j.recipe_digest = $%d AND j.model_digest = $%d", len(args)-1, len(args)) +
-		" GROUP BY 1, 2, 3, 4, 5, 6, 7, 8"
+		") f GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, 9"
 	return store.SelectRows(func(g *reviewGroup) []store.Column {
 		return []store.Column{
-			{"j.verdict", store.TextColumn{&g.verdict}},
-			{"j.spot_check", &g.spotCheck},
+			{"f.verdict", store.TextColumn{&g.verdict}},
+			{"f.spot_check", &g.spotCheck},
 			{"f.effective_verdict", store.TextColumn{&g.effective}},
 			{"f.effective_source", store.TextColumn{&g.source}},
 			{"f.labelled", &g.labelled},
 			{"f.open", &g.open},
-			{"j.spot_chance", store.ShareColumn{&g.chance}},
+			{"f.spot_chance", store.ShareColumn{&g.chance}},
 			{"CASE WHEN f.labelled = 1 AND f.effective_verdict = 'FAIL' THEN f.part ELSE 0 END", &g.part},
+			{"CASE WHEN f.ordinal > 1 THEN 1 ELSE 0 END", &g.repeat},
 			{"count(*)", &g.frames},
 		}
 	}, from, args...).Cancellable(d).All(ctx, q)

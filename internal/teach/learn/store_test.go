@@ -2,6 +2,7 @@ package learn
 
 import (
 	"math"
+	"strconv"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -31,6 +32,18 @@ func testCountReviews(t *testing.T, s *store.Store) {
 	const missed, found = 4.0 / 2 / 0.8, 4.0 / 3 // 2 of 4 spot checks are decided, and 3 of 4 calls
 	if math.Abs(got.Escapes.Value-missed/(missed+found)) > 1e-9 || got.Returned != 1 || got.EscapesAtLeast != 0.5 {
 		t.Errorf("got %+v, want the weighted rate, one returned part, and at least 2 escapes of 4", got)
+	}
+
+	// Four images of one part, in two runs, add one call.
+	for i, v := range []inspection.Verdict{inspection.Review, inspection.Pass, inspection.Review, inspection.Pass} {
+		e := storetest.RunEntry(uint64(100+i), "A", strconv.Itoa(i/2), v)
+		if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err = SQLStore{s}.CountReviews(t.Context(), j.Recipe, j.Model)
+	if err != nil || got.Called.Frames != wantCalled.Frames+1 || got.Passed != wantPassed {
+		t.Errorf("got %+v and %+v, %v; want one more call", got.Called, got.Passed, err)
 	}
 }
 

@@ -55,8 +55,11 @@ func cropOf(whole frame, region string, crop inspection.Box, decided []truth.Reg
 	if at >= 0 {
 		f.called = decided[at].Verdict != inspection.Pass
 	}
+	if whole.label == good && at >= 0 && decided[at].Truth != inspection.TruthGood {
+		f.label = undecided // operators have only cleared another tool's call
+	}
 	if whole.label != defective {
-		return f // a good frame is good everywhere
+		return f
 	}
 	if at < 0 || decided[at].Crop != crop { // the region is new or has moved
 		f.label = disputed

@@ -7,7 +7,8 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// ratedFrame is a frame that counts in the escape rate. Frames are the unit, because spot checks draw frames.
+// ratedFrame is a frame that counts in the escape rate. It is the first image of one view of a part. Views are the
+// unit, because a spot check shows only one of them.
 type ratedFrame struct {
 	*stats.LineFrame
 	scored *inspection.ScoredPart // the frame alone; nil unless it is defective

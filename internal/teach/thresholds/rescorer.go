@@ -94,7 +94,7 @@ func (c candidate) isDefect() bool {
 // frame replays a result. judgedBy is the revision that judged it. It reports false if the active recipe would refuse
 // the image.
 func (r *rescorer) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
-	j := result.Judgements[truth.ScoredJudgementIndex(result)]
+	j := result.Judgements[truth.ScoredJudgementIndex(result)].WithValues()
 	ruling := r.permissive.Judge(r.observation(result.Frame.View, j))
 	f := frame{Frame: truth.Of(result), regions: j.Regions, floor: floorOf(j, judgedBy)}
 	always := slices.DeleteFunc(slices.Clone(j.Called()), func(d inspection.Defect) bool {
@@ -103,7 +103,7 @@ func (r *rescorer) frame(result inspection.Result, judgedBy *inspection.Recipe) 
 	for _, d := range append(always, inspection.Judgement{Defects: ruling.Defects}.Called()...) {
 		c := candidate{Defect: d, key: r.keyOf(d)}
 		for _, found := range f.Defects {
-			if found.Tool == d.Tool && found.Class == d.Class && found.Box == d.Box && !c.isDefect() {
+			if found.Tool == d.Tool && found.Kind() == d.Kind() && found.Box == d.Box && !c.isDefect() {
 				c.decision = found.Decision
 			}
 		}
@@ -245,6 +245,10 @@ func (r *rescorer) sample(class string, p trace.Run, found inspection.Truth, fra
 	hasClass := func(f frame) bool { return slices.Contains(f.defective, class) }
 	if found == inspection.TruthDefective && !slices.ContainsFunc(frames, hasClass) {
 		s.Truth = inspection.TruthOtherDefect
+	}
+	tool, _ := r.recipe.SplitClassKey(class)
+	if found == inspection.TruthGood && !slices.ContainsFunc(frames, func(f frame) bool { return f.IsGoodFor(tool) }) {
+		s.Truth = inspection.TruthUndecided
 	}
 	for _, f := range frames {
 		s.Floor = max(s.Floor, f.floor)

@@ -98,18 +98,13 @@ func (s *Service) Scores(
 		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: active.Recipe},
 	}
 	c.learned, c.err = s.learnedBy(active.Model)
-	rated := make([][]ratedFrame, len(names))
-	samples := make([][]sample, len(names))
+	var runs []scoredRun
 	err = s.deps.Parts.EachPart(ctx, q, func(p trace.Run, results []inspection.Result) bool {
 		if p.Master {
 			return true
 		}
 		if frames := c.frames(ctx, p, results); frames != nil {
-			found := truth.OfPart(p, results)
-			for i, name := range names {
-				samples[i] = append(samples[i], r.sample(name, p, found, frames))
-				rated[i] = append(rated[i], r.rated(name, frames)...)
-			}
+			runs = append(runs, r.scoreRun(names, p, truth.OfPart(p, results), frames))
 		}
 		out.Parts++
 		return out.Parts < last && c.err == nil
@@ -119,10 +114,11 @@ func (s *Service) Scores(
 	}
 	weakest, err := s.weakestConfirmed(ctx, r)
 	for i, name := range names {
-		scores := summarize(active.Recipe, name, samples[i], rated[i])
+		samples, rated := oncePerPart(runs, i)
+		scores := summarize(active.Recipe, name, samples, rated)
 		scores.WeakestConfirmed = weakest[name]
 		if s.isTaught(active.Recipe, name) {
-			scores.Proposal = proposeByShare(active.Recipe, len(r.classes), scores, rated[i])
+			scores.Proposal = proposeByShare(active.Recipe, len(r.classes), scores, rated)
 		}
 		out.Classes = append(out.Classes, scores)
 	}
@@ -177,7 +173,7 @@ func (c *collector) frames(ctx context.Context, p trace.Run, results []inspectio
 			c.report.NotJudged++
 			return nil
 		}
-		if judgedBy.SpotCheckEvery > 0 && !c.learned.HasResult(&r) {
+		if judgedBy.SpotCheckEvery > 0 && !c.learned.HasResult(&r) && isFirstOfView(&r, results) {
 			f.onLine = lineFrame(r, j, results)
 		}
 		frames = append(frames, f)

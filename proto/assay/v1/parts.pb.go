@@ -537,7 +537,9 @@ type PartDefect struct {
 	// In pixels of the frame. Absent for a missed defect that was not drawn.
 	Box *Box `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
 	// REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision.
-	Decision      DispositionKind `protobuf:"varint,10,opt,name=decision,proto3,enum=assay.v1.DispositionKind" json:"decision,omitempty"`
+	Decision DispositionKind `protobuf:"varint,10,opt,name=decision,proto3,enum=assay.v1.DispositionKind" json:"decision,omitempty"`
+	// The value that is outside its limits. Absent for any other defect.
+	Value         *ToolValue `protobuf:"bytes,11,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -640,6 +642,13 @@ func (x *PartDefect) GetDecision() DispositionKind {
 		return x.Decision
 	}
 	return DispositionKind_DISPOSITION_KIND_UNSPECIFIED
+}
+
+func (x *PartDefect) GetValue() *ToolValue {
+	if x != nil {
+		return x.Value
+	}
+	return nil
 }
 
 // A frame that is not PASS.
@@ -2546,7 +2555,7 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x06values\x18\t \x03(\v2\x13.assay.v1.PartValueR\x06values\x12\x1f\n" +
 	"\vvalue_count\x18\n" +
 	" \x01(\x05R\n" +
-	"valueCount\"\x9b\x02\n" +
+	"valueCount\"\xd5\x02\n" +
 	"\n" +
 	"PartDefect\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x10\n" +
@@ -2559,7 +2568,9 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x06region\x18\b \x01(\tR\x06region\x12\x1f\n" +
 	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x125\n" +
 	"\bdecision\x18\n" +
-	" \x01(\x0e2\x19.assay.v1.DispositionKindR\bdecision\"\xa0\x01\n" +
+	" \x01(\x0e2\x19.assay.v1.DispositionKindR\bdecision\x12.\n" +
+	"\x05value\x18\v \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x06_value\"\xa0\x01\n" +
 	"\tPartCause\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
@@ -2768,8 +2779,8 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil),          // 31: google.protobuf.Timestamp
 	(*Box)(nil),                            // 32: assay.v1.Box
 	(DispositionKind)(0),                   // 33: assay.v1.DispositionKind
-	(*EffectiveVerdict)(nil),               // 34: assay.v1.EffectiveVerdict
-	(*ToolValue)(nil),                      // 35: assay.v1.ToolValue
+	(*ToolValue)(nil),                      // 34: assay.v1.ToolValue
+	(*EffectiveVerdict)(nil),               // 35: assay.v1.EffectiveVerdict
 	(*durationpb.Duration)(nil),            // 36: google.protobuf.Duration
 	(*NewDisposition)(nil),                 // 37: assay.v1.NewDisposition
 }
@@ -2788,55 +2799,56 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	5,  // 11: assay.v1.PartDetails.values:type_name -> assay.v1.PartValue
 	32, // 12: assay.v1.PartDefect.box:type_name -> assay.v1.Box
 	33, // 13: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	34, // 14: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
-	35, // 15: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
-	0,  // 16: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	30, // 17: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	31, // 18: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
-	1,  // 19: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	30, // 20: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	30, // 21: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	31, // 22: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	31, // 23: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 24: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	12, // 25: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 26: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	12, // 27: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	36, // 28: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
-	12, // 29: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 30: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 31: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	37, // 32: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 33: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	31, // 34: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 35: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	31, // 36: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	27, // 37: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	26, // 38: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
-	5,  // 39: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
-	13, // 40: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	15, // 41: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	17, // 42: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 43: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
-	24, // 44: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	20, // 45: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	22, // 46: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	9,  // 47: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	28, // 48: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
-	14, // 49: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	16, // 50: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	19, // 51: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 52: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
-	25, // 53: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	21, // 54: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	23, // 55: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	10, // 56: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	29, // 57: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
-	49, // [49:58] is the sub-list for method output_type
-	40, // [40:49] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	34, // 14: assay.v1.PartDefect.value:type_name -> assay.v1.ToolValue
+	35, // 15: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	34, // 16: assay.v1.PartValue.value:type_name -> assay.v1.ToolValue
+	0,  // 17: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	30, // 18: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	31, // 19: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 20: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	30, // 21: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	30, // 22: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	31, // 23: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	31, // 24: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 25: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	12, // 26: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 27: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	12, // 28: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	36, // 29: assay.v1.ListPartChangesRequest.wait:type_name -> google.protobuf.Duration
+	12, // 30: assay.v1.ListPartChangesRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 31: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 32: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	37, // 33: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 34: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	31, // 35: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 36: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	31, // 37: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	27, // 38: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	26, // 39: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	5,  // 40: assay.v1.PartFindings.values:type_name -> assay.v1.PartValue
+	13, // 41: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	15, // 42: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	17, // 43: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	18, // 44: assay.v1.PartService.ListPartChanges:input_type -> assay.v1.ListPartChangesRequest
+	24, // 45: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	20, // 46: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	22, // 47: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	9,  // 48: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	28, // 49: assay.v1.PartService.FreeParts:input_type -> assay.v1.FreePartsRequest
+	14, // 50: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	16, // 51: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	19, // 52: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	19, // 53: assay.v1.PartService.ListPartChanges:output_type -> assay.v1.WatchPartsResponse
+	25, // 54: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	21, // 55: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	23, // 56: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	10, // 57: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	29, // 58: assay.v1.PartService.FreeParts:output_type -> assay.v1.FreePartsResponse
+	50, // [50:59] is the sub-list for method output_type
+	41, // [41:50] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -2847,6 +2859,7 @@ func file_assay_v1_parts_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_results_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_parts_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

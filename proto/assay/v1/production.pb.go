@@ -490,7 +490,9 @@ type DefectSample struct {
 	// The frames in which each class was called, whatever an operator has decided since.
 	Classes map[string]uint32 `protobuf:"bytes,2,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The frames that did not pass, and have no called defect: late or dark ones, for example.
-	NotInspected  uint32 `protobuf:"varint,3,opt,name=not_inspected,json=notInspected,proto3" json:"not_inspected,omitempty"`
+	NotInspected uint32 `protobuf:"varint,3,opt,name=not_inspected,json=notInspected,proto3" json:"not_inspected,omitempty"`
+	// Like classes, but each failed value has its own key, such as "above_limit rim/diameter".
+	Kinds         map[string]uint32 `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -544,6 +546,13 @@ func (x *DefectSample) GetNotInspected() uint32 {
 		return x.NotInspected
 	}
 	return 0
+}
+
+func (x *DefectSample) GetKinds() map[string]uint32 {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
 }
 
 type GetLotRequest struct {
@@ -775,12 +784,17 @@ const file_assay_v1_production_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"l\n" +
 	"\fDefectChange\x12.\n" +
 	"\x06before\x18\x01 \x01(\v2\x16.assay.v1.DefectSampleR\x06before\x12,\n" +
-	"\x05after\x18\x02 \x01(\v2\x16.assay.v1.DefectSampleR\x05after\"\xc6\x01\n" +
+	"\x05after\x18\x02 \x01(\v2\x16.assay.v1.DefectSampleR\x05after\"\xb9\x02\n" +
 	"\fDefectSample\x12\x16\n" +
 	"\x06frames\x18\x01 \x01(\rR\x06frames\x12=\n" +
 	"\aclasses\x18\x02 \x03(\v2#.assay.v1.DefectSample.ClassesEntryR\aclasses\x12#\n" +
-	"\rnot_inspected\x18\x03 \x01(\rR\fnotInspected\x1a:\n" +
+	"\rnot_inspected\x18\x03 \x01(\rR\fnotInspected\x127\n" +
+	"\x05kinds\x18\x04 \x03(\v2!.assay.v1.DefectSample.KindsEntryR\x05kinds\x1a:\n" +
 	"\fClassesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"KindsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"5\n" +
 	"\rGetLotRequest\x12\x12\n" +
@@ -814,7 +828,7 @@ func file_assay_v1_production_proto_rawDescGZIP() []byte {
 	return file_assay_v1_production_proto_rawDescData
 }
 
-var file_assay_v1_production_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_assay_v1_production_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_assay_v1_production_proto_goTypes = []any{
 	(*GetLastPartRequest)(nil),     // 0: assay.v1.GetLastPartRequest
 	(*LastPart)(nil),               // 1: assay.v1.LastPart
@@ -828,43 +842,45 @@ var file_assay_v1_production_proto_goTypes = []any{
 	(*Lot)(nil),                    // 9: assay.v1.Lot
 	(*LotRevision)(nil),            // 10: assay.v1.LotRevision
 	nil,                            // 11: assay.v1.DefectSample.ClassesEntry
-	(*Problem)(nil),                // 12: assay.v1.Problem
-	(*Result)(nil),                 // 13: assay.v1.Result
-	(*timestamppb.Timestamp)(nil),  // 14: google.protobuf.Timestamp
-	(*ChallengeEvent)(nil),         // 15: assay.v1.ChallengeEvent
-	(*RecipeRef)(nil),              // 16: assay.v1.RecipeRef
-	(*ModelRef)(nil),               // 17: assay.v1.ModelRef
+	nil,                            // 12: assay.v1.DefectSample.KindsEntry
+	(*Problem)(nil),                // 13: assay.v1.Problem
+	(*Result)(nil),                 // 14: assay.v1.Result
+	(*timestamppb.Timestamp)(nil),  // 15: google.protobuf.Timestamp
+	(*ChallengeEvent)(nil),         // 16: assay.v1.ChallengeEvent
+	(*RecipeRef)(nil),              // 17: assay.v1.RecipeRef
+	(*ModelRef)(nil),               // 18: assay.v1.ModelRef
 }
 var file_assay_v1_production_proto_depIdxs = []int32{
-	12, // 0: assay.v1.LastPart.problem:type_name -> assay.v1.Problem
-	13, // 1: assay.v1.LastPart.frame:type_name -> assay.v1.Result
-	14, // 2: assay.v1.ListLineEventsRequest.from:type_name -> google.protobuf.Timestamp
-	14, // 3: assay.v1.ListLineEventsRequest.to:type_name -> google.protobuf.Timestamp
+	13, // 0: assay.v1.LastPart.problem:type_name -> assay.v1.Problem
+	14, // 1: assay.v1.LastPart.frame:type_name -> assay.v1.Result
+	15, // 2: assay.v1.ListLineEventsRequest.from:type_name -> google.protobuf.Timestamp
+	15, // 3: assay.v1.ListLineEventsRequest.to:type_name -> google.protobuf.Timestamp
 	4,  // 4: assay.v1.ListLineEventsResponse.events:type_name -> assay.v1.LineEvent
-	14, // 5: assay.v1.LineEvent.time:type_name -> google.protobuf.Timestamp
-	14, // 6: assay.v1.GetDefectChangeRequest.at:type_name -> google.protobuf.Timestamp
+	15, // 5: assay.v1.LineEvent.time:type_name -> google.protobuf.Timestamp
+	15, // 6: assay.v1.GetDefectChangeRequest.at:type_name -> google.protobuf.Timestamp
 	7,  // 7: assay.v1.DefectChange.before:type_name -> assay.v1.DefectSample
 	7,  // 8: assay.v1.DefectChange.after:type_name -> assay.v1.DefectSample
 	11, // 9: assay.v1.DefectSample.classes:type_name -> assay.v1.DefectSample.ClassesEntry
-	10, // 10: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
-	15, // 11: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
-	16, // 12: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
-	17, // 13: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
-	14, // 14: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
-	14, // 15: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
-	0,  // 16: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
-	2,  // 17: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
-	5,  // 18: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
-	8,  // 19: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
-	1,  // 20: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
-	3,  // 21: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
-	6,  // 22: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
-	9,  // 23: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
-	20, // [20:24] is the sub-list for method output_type
-	16, // [16:20] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	12, // 10: assay.v1.DefectSample.kinds:type_name -> assay.v1.DefectSample.KindsEntry
+	10, // 11: assay.v1.Lot.revisions:type_name -> assay.v1.LotRevision
+	16, // 12: assay.v1.Lot.checks:type_name -> assay.v1.ChallengeEvent
+	17, // 13: assay.v1.LotRevision.recipe:type_name -> assay.v1.RecipeRef
+	18, // 14: assay.v1.LotRevision.model:type_name -> assay.v1.ModelRef
+	15, // 15: assay.v1.LotRevision.first:type_name -> google.protobuf.Timestamp
+	15, // 16: assay.v1.LotRevision.last:type_name -> google.protobuf.Timestamp
+	0,  // 17: assay.v1.ProductionService.GetLastPart:input_type -> assay.v1.GetLastPartRequest
+	2,  // 18: assay.v1.ProductionService.ListLineEvents:input_type -> assay.v1.ListLineEventsRequest
+	5,  // 19: assay.v1.ProductionService.GetDefectChange:input_type -> assay.v1.GetDefectChangeRequest
+	8,  // 20: assay.v1.ProductionService.GetLot:input_type -> assay.v1.GetLotRequest
+	1,  // 21: assay.v1.ProductionService.GetLastPart:output_type -> assay.v1.LastPart
+	3,  // 22: assay.v1.ProductionService.ListLineEvents:output_type -> assay.v1.ListLineEventsResponse
+	6,  // 23: assay.v1.ProductionService.GetDefectChange:output_type -> assay.v1.DefectChange
+	9,  // 24: assay.v1.ProductionService.GetLot:output_type -> assay.v1.Lot
+	21, // [21:25] is the sub-list for method output_type
+	17, // [17:21] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_production_proto_init() }
@@ -882,7 +898,7 @@ func file_assay_v1_production_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_production_proto_rawDesc), len(file_assay_v1_production_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

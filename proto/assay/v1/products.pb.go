@@ -510,7 +510,8 @@ func (x *LineRates) GetEscapesAtLeast() float64 {
 	return 0
 }
 
-// Frames with one kind of verdict, and what operators found in those that they were asked about.
+// Frames with one kind of verdict, and what operators found in those that they were asked about. Only the first
+// image of each part and view counts.
 type ReviewedFrames struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Frames    int32                  `protobuf:"varint,1,opt,name=frames,proto3" json:"frames,omitempty"`

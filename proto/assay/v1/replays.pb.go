@@ -226,8 +226,10 @@ func (x *ListUnprovenRecipesResponse) GetRecipes() []*UnprovenRecipe {
 type UnprovenRecipe struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// It uses a taught model.
-	Taught        bool `protobuf:"varint,2,opt,name=taught,proto3" json:"taught,omitempty"`
+	// It uses a taught model that has found none.
+	Taught bool `protobuf:"varint,2,opt,name=taught,proto3" json:"taught,omitempty"`
+	// The tools with a model that have found none. Empty for a recipe without tools.
+	Tools         []string `protobuf:"bytes,3,rep,name=tools,proto3" json:"tools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -274,6 +276,13 @@ func (x *UnprovenRecipe) GetTaught() bool {
 		return x.Taught
 	}
 	return false
+}
+
+func (x *UnprovenRecipe) GetTools() []string {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
 }
 
 // Selects recorded frames of the replayed recipe. All fields that are set must match.
@@ -1915,10 +1924,11 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\x16assay/v1/replays.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x1c\n" +
 	"\x1aListUnprovenRecipesRequest\"Q\n" +
 	"\x1bListUnprovenRecipesResponse\x122\n" +
-	"\arecipes\x18\x01 \x03(\v2\x18.assay.v1.UnprovenRecipeR\arecipes\"<\n" +
+	"\arecipes\x18\x01 \x03(\v2\x18.assay.v1.UnprovenRecipeR\arecipes\"R\n" +
 	"\x0eUnprovenRecipe\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06taught\x18\x02 \x01(\bR\x06taught\"\xaa\x01\n" +
+	"\x06taught\x18\x02 \x01(\bR\x06taught\x12\x14\n" +
+	"\x05tools\x18\x03 \x03(\tR\x05tools\"\xaa\x01\n" +
 	"\fReplayFilter\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +

@@ -351,7 +351,12 @@ type StatsGroup struct {
 	// Only for the total, lines, stations and recipes.
 	Answers *AnswerTimes `protobuf:"bytes,19,opt,name=answers,proto3,oneof" json:"answers,omitempty"`
 	// For failed_share.
-	Limits        *ControlLimits `protobuf:"bytes,20,opt,name=limits,proto3,oneof" json:"limits,omitempty"`
+	Limits *ControlLimits `protobuf:"bytes,20,opt,name=limits,proto3,oneof" json:"limits,omitempty"`
+	// By class: the region of the value that failed.
+	Region *string `protobuf:"bytes,21,opt,name=region,proto3,oneof" json:"region,omitempty"`
+	// By class: the name of the value that failed. The classes below_limit and above_limit have one group for each region
+	// and value, and one without these names for the defects that version 0.1.0 counted.
+	Value         *string `protobuf:"bytes,22,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -524,6 +529,20 @@ func (x *StatsGroup) GetLimits() *ControlLimits {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *StatsGroup) GetRegion() string {
+	if x != nil && x.Region != nil {
+		return *x.Region
+	}
+	return ""
+}
+
+func (x *StatsGroup) GetValue() string {
+	if x != nil && x.Value != nil {
+		return *x.Value
+	}
+	return ""
 }
 
 // Runs that are complete or timed out.
@@ -882,7 +901,7 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x10false_call_share\x18\a \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efalseCallShare\x124\n" +
 	"\aanswers\x18\b \x01(\v2\x15.assay.v1.AnswerTimesH\x00R\aanswers\x88\x01\x01B\n" +
 	"\n" +
-	"\b_answers\"\xdd\a\n" +
+	"\b_answers\"\xaa\b\n" +
 	"\n" +
 	"StatsGroup\x12\x17\n" +
 	"\x04line\x18\x01 \x01(\tH\x00R\x04line\x88\x01\x01\x12\x1d\n" +
@@ -906,7 +925,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x10false_call_share\x18\x12 \x01(\v2\x1c.google.protobuf.DoubleValueR\x0efalseCallShare\x124\n" +
 	"\aanswers\x18\x13 \x01(\v2\x15.assay.v1.AnswerTimesH\tR\aanswers\x88\x01\x01\x124\n" +
 	"\x06limits\x18\x14 \x01(\v2\x17.assay.v1.ControlLimitsH\n" +
-	"R\x06limits\x88\x01\x01B\a\n" +
+	"R\x06limits\x88\x01\x01\x12\x1b\n" +
+	"\x06region\x18\x15 \x01(\tH\vR\x06region\x88\x01\x01\x12\x19\n" +
+	"\x05value\x18\x16 \x01(\tH\fR\x05value\x88\x01\x01B\a\n" +
 	"\x05_lineB\n" +
 	"\n" +
 	"\b_stationB\t\n" +
@@ -920,7 +941,9 @@ const file_assay_v1_stats_proto_rawDesc = "" +
 	"\x05_areaB\n" +
 	"\n" +
 	"\b_answersB\t\n" +
-	"\a_limits\"\x83\x02\n" +
+	"\a_limitsB\t\n" +
+	"\a_regionB\b\n" +
+	"\x06_value\"\x83\x02\n" +
 	"\n" +
 	"PartCounts\x12\x12\n" +
 	"\x04pass\x18\x01 \x01(\rR\x04pass\x12\x16\n" +

@@ -488,7 +488,10 @@ type Defect struct {
 	Count *WrongCount `protobuf:"bytes,15,opt,name=count,proto3" json:"count,omitempty"`
 	// The corners of a rotated box, clockwise, in pixels of the frame. It is convex. It can have more or fewer than four
 	// corners where a border cuts it, or tiles were joined. Empty if the model gives upright boxes.
-	Polygon       []*Point `protobuf:"bytes,16,rep,name=polygon,proto3" json:"polygon,omitempty"`
+	Polygon []*Point `protobuf:"bytes,16,rep,name=polygon,proto3" json:"polygon,omitempty"`
+	// The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where
+	// the tool found that value, such as a burr, or the region's box if the value has no particular place.
+	Value         *ToolValue `protobuf:"bytes,17,opt,name=value,proto3,oneof" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -631,6 +634,13 @@ func (x *Defect) GetCount() *WrongCount {
 func (x *Defect) GetPolygon() []*Point {
 	if x != nil {
 		return x.Polygon
+	}
+	return nil
+}
+
+func (x *Defect) GetValue() *ToolValue {
+	if x != nil {
+		return x.Value
 	}
 	return nil
 }
@@ -2243,7 +2253,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x02x1\x18\x01 \x01(\x01R\x02x1\x12\x0e\n" +
 	"\x02y1\x18\x02 \x01(\x01R\x02y1\x12\x0e\n" +
 	"\x02x2\x18\x03 \x01(\x01R\x02x2\x12\x0e\n" +
-	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xed\x03\n" +
+	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xa7\x04\n" +
 	"\x06Defect\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
@@ -2261,7 +2271,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x04tool\x18\r \x01(\tR\x04tool\x120\n" +
 	"\ftemplate_box\x18\x0e \x01(\v2\r.assay.v1.BoxR\vtemplateBox\x12*\n" +
 	"\x05count\x18\x0f \x01(\v2\x14.assay.v1.WrongCountR\x05count\x12)\n" +
-	"\apolygon\x18\x10 \x03(\v2\x0f.assay.v1.PointR\apolygon\"0\n" +
+	"\apolygon\x18\x10 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12.\n" +
+	"\x05value\x18\x11 \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01B\b\n" +
+	"\x06_value\"0\n" +
 	"\n" +
 	"CountRange\x12\x10\n" +
 	"\x03min\x18\x01 \x01(\x05R\x03min\x12\x10\n" +
@@ -2482,45 +2494,46 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
 	9,  // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
 	12, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
-	8,  // 7: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	20, // 8: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
-	6,  // 9: assay.v1.RegionResult.box:type_name -> assay.v1.Box
-	6,  // 10: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
-	0,  // 11: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	13, // 12: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	11, // 13: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
-	12, // 14: assay.v1.Edge.from:type_name -> assay.v1.Point
-	12, // 15: assay.v1.Edge.to:type_name -> assay.v1.Point
-	27, // 16: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 17: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	15, // 18: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	28, // 19: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	28, // 20: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	28, // 21: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	28, // 22: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	28, // 23: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	28, // 24: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	28, // 25: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	28, // 26: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 27: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 28: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 29: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 30: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	18, // 31: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	20, // 32: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	21, // 33: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	19, // 34: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	29, // 35: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	17, // 36: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	10, // 37: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	14, // 38: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 39: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 40: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	13, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
+	8,  // 8: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
+	20, // 9: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	6,  // 10: assay.v1.RegionResult.box:type_name -> assay.v1.Box
+	6,  // 11: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
+	0,  // 12: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
+	13, // 13: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	11, // 14: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
+	12, // 15: assay.v1.Edge.from:type_name -> assay.v1.Point
+	12, // 16: assay.v1.Edge.to:type_name -> assay.v1.Point
+	27, // 17: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 18: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	15, // 19: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	28, // 20: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	28, // 21: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	28, // 22: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	28, // 23: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	28, // 24: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	28, // 25: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	28, // 26: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	28, // 27: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 28: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 29: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 30: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 31: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	18, // 32: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	20, // 33: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	21, // 34: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	19, // 35: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	29, // 36: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	17, // 37: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	10, // 38: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	14, // 39: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 40: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 41: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	42, // [42:42] is the sub-list for method output_type
+	42, // [42:42] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2528,6 +2541,7 @@ func file_assay_v1_types_proto_init() {
 	if File_assay_v1_types_proto != nil {
 		return
 	}
+	file_assay_v1_types_proto_msgTypes[2].OneofWrappers = []any{}
 	file_assay_v1_types_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

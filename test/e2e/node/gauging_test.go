@@ -133,7 +133,7 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	testutil.WantText(t, s.calibrate(2.02).Primary().Detail, "no master was measured with these optics")
 	wider := testutil.TempFile(t, "disc.yaml", string(inspection.WithBase(2, []byte(discRecipe(0.1, masters)))))
 	report := s.b.MustAssay("replay", wider, "--since", "1h")
-	testutil.WantText(t, report, "Changed verdicts: 1.", "FAIL: 1 above_limit  PASS")
+	testutil.WantText(t, report, "Changed verdicts: 1.", "FAIL: 1 above_limit rim/diameter  PASS")
 	testutil.WantText(t, s.b.MustAssay("audit"), "calibration.change")
 
 	late := inspection.Frame{Recipe: "disc", Age: time.Hour}

@@ -94,7 +94,7 @@ class Box(_message.Message):
     def __init__(self, x1: _Optional[float] = ..., y1: _Optional[float] = ..., x2: _Optional[float] = ..., y2: _Optional[float] = ...) -> None: ...
 
 class Defect(_message.Message):
-    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon")
+    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count", "polygon", "value")
     ID_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
     CODE_FIELD_NUMBER: _ClassVar[int]
@@ -111,6 +111,7 @@ class Defect(_message.Message):
     TEMPLATE_BOX_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
     POLYGON_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
     id: int
     code: str
     severity: int
@@ -126,7 +127,8 @@ class Defect(_message.Message):
     template_box: Box
     count: WrongCount
     polygon: _containers.RepeatedCompositeFieldContainer[Point]
-    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., **kwargs) -> None: ...
+    value: ToolValue
+    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., polygon: _Optional[_Iterable[_Union[Point, _Mapping]]] = ..., value: _Optional[_Union[ToolValue, _Mapping]] = ..., **kwargs) -> None: ...
 
 class CountRange(_message.Message):
     __slots__ = ("min", "max")

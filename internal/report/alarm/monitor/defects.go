@@ -16,7 +16,7 @@ const maxDefectLocations = 64
 type part struct {
 	Number  int64
 	Serial  string           `json:",omitempty"`
-	Classes []string         `json:",omitempty"`
+	Classes []string         `json:",omitempty"` // by inspection.Defect.Kind
 	Spots   []defectLocation `json:",omitempty"`
 }
 
@@ -49,13 +49,13 @@ func summarize(recorded store.PartResults) (part, bool) {
 		if i < 0 {
 			return p, false
 		}
-		for _, d := range r.Judgements[i].Called() {
-			if !slices.Contains(p.Classes, d.Class) {
-				p.Classes = append(p.Classes, d.Class)
+		for _, d := range r.Judgements[i].WithValues().Called() {
+			if !slices.Contains(p.Classes, d.Kind()) {
+				p.Classes = append(p.Classes, d.Kind())
 			}
 			if x, y, ok := center(d.Box, r.Judgements[i].Facts); ok && len(p.Spots) < maxDefectLocations {
 				p.Spots = append(p.Spots,
-					defectLocation{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y})
+					defectLocation{d.Kind(), r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y})
 			}
 		}
 	}

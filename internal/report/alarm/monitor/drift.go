@@ -30,7 +30,8 @@ func (s *station) checkDrift(tr *tracker, rule alarm.Rule, r inspection.Result) 
 	if s.Trends == nil {
 		s.Trends = map[string]*trend{}
 	}
-	for _, g := range r.MeasuredRegions() {
+	accepted, _ := r.AcceptedJudgement()
+	for _, g := range accepted.Regions {
 		for _, v := range g.Values {
 			if v.Min == nil && v.Max == nil {
 				continue

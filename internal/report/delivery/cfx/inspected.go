@@ -176,12 +176,16 @@ func frameStep(r inspection.Result) step {
 
 func modelDefect(id inspection.ResultID, d truth.Defect) defect {
 	class, code := d.Named()
+	evidence := fmt.Sprintf("score %.3f", d.Score)
+	if d.Value != nil {
+		evidence = d.Value.String()
+	}
 	found := defect{
 		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID),
 		DefectCode:       cmp.Or(code, class),
 		DefectCategory:   class,
-		Description: fmt.Sprintf("score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)",
-			d.Score, d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2),
+		Description: fmt.Sprintf("%s, pixels (%.0f, %.0f) to (%.0f, %.0f)",
+			evidence, d.Box.X1, d.Box.Y1, d.Box.X2, d.Box.Y2),
 		Verification: notVerified,
 	}
 	if d.Region != "" {

@@ -10,3 +10,5 @@ CREATE FUNCTION timeline_now() RETURNS BIGINT LANGUAGE sql AS $$
 $$;
 -- +goose StatementEnd
 ALTER TABLE results ALTER COLUMN taken SET DEFAULT timeline_now();
+
+ALTER TABLE test_items ADD COLUMN decided TEXT COLLATE "C" NOT NULL DEFAULT '{}';

@@ -2,3 +2,6 @@
 -- taken orders the results of a station by capture time (ADR 0027). It is an instant on the timeline; see captureOrder
 -- in newest.go. It is 0 for a result from before this migration.
 ALTER TABLE results ADD COLUMN taken INTEGER NOT NULL DEFAULT 0;
+
+-- decided is the JSON of inspection.DecidedCalls.
+ALTER TABLE test_items ADD COLUMN decided TEXT NOT NULL DEFAULT '{}';

@@ -1,0 +1,124 @@
+package inspection_test
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+var speck = inspection.Box{X1: 4, Y1: 4, X2: 8, Y2: 8}
+
+// judgeRing judges a ring that may have a diameter of 24.05 mm, and a deviation of 0.15 mm.
+func judgeRing(t *testing.T, diameter, deviation float64, place inspection.Box) inspection.Judgement {
+	r := parseTools(t)
+	r.Tools["serial"] = inspection.Tool{Checker: answering{Values: []inspection.Value{
+		{Name: "diameter", Number: &diameter, Max: new(24.05)},
+		{Name: "deviation", Number: &deviation, Max: new(0.15), Place: place},
+	}}}
+	got := r.Judge(goodPump("bottom", nil))
+	return inspection.Judgement{Verdict: got.Verdict, Source: got.Source, Defects: got.Defects, Regions: got.Regions}
+}
+
+// asInFirstRelease removes what version 0.1.0 did not record.
+func asInFirstRelease(j inspection.Judgement) inspection.Judgement {
+	j.Defects = slices.Clone(j.Defects)
+	for i := range j.Defects {
+		j.Defects[i].Value = nil
+		j.Defects[i].Box = j.Regions[0].Box
+	}
+	return j
+}
+
+func decided(j inspection.Judgement, ds ...inspection.Disposition) inspection.Result {
+	r := inspection.Result{Judgements: []inspection.Judgement{j}, Dispositions: ds}
+	r.Effective = inspection.Effective(r.Judgements, nil, ds)
+	return r
+}
+
+func TestEachFailedValueIsADefectAtItsPlace(t *testing.T) {
+	for _, place := range []inspection.Box{speck, {}, {X1: -9, X2: -1, Y2: 5}, {X2: math.NaN(), Y2: 5}} {
+		j := judgeRing(t, 24.3, 0.8, place)
+		if place != speck {
+			place = j.Regions[0].Box
+		}
+		boxes := map[string]inspection.Box{}
+		for _, d := range j.Called() {
+			boxes[d.Kind()] = d.Box
+		}
+		if boxes["above_limit mark/deviation"] != place || boxes["above_limit mark/diameter"] != j.Regions[0].Box {
+			t.Errorf("got %v, want the deviation at %v, and the diameter at its region", boxes, place)
+		}
+	}
+}
+
+func TestClearingCountsOnlyForWhatWasShown(t *testing.T) {
+	var whole inspection.Box
+	dust := judgeRing(t, 24, 0.8, whole)
+	both := judgeRing(t, 24.3, 0.8, whole)
+	ofOtherTool := judgeRing(t, 24, 0.8, whole)
+	ofOtherTool.Defects[0].Tool = "bore"
+	marginal := judgeRing(t, 24.06, 0, whole)
+	chip := judgeRing(t, 24, 0.8, inspection.Box{X1: 20, X2: 24, Y2: 4})
+	for name, c := range map[string]struct {
+		cleared, replayed inspection.Judgement
+		want              string
+	}{
+		"the same dust":           {dust, dust, ""},
+		"an oversize beside it":   {dust, both, "diameter"},
+		"an old record":           {asInFirstRelease(dust), both, "diameter"},
+		"an old record of both":   {asInFirstRelease(both), both, ""},
+		"a replay by an old node": {dust, asInFirstRelease(both), "diameter"},
+		"another tool":            {dust, ofOtherTool, "deviation"},
+		"another place":           {judgeRing(t, 24, 0.8, speck), chip, "deviation"},
+		"nearly the same number":  {marginal, judgeRing(t, 24.061, 0, whole), ""},
+		"a far larger number":     {marginal, judgeRing(t, 24.3, 0, whole), "diameter"},
+	} {
+		r := decided(c.cleared, inspection.Disposition{Kind: inspection.JudgedGood})
+		j, isNew := r.NewEvidence(c.replayed)
+		if isNew != (c.want != "") || isNew && (len(j.Defects) != 1 || j.Defects[0].ValueName() != c.want) {
+			t.Errorf("%s: got %+v, want %q", name, j.Defects, c.want)
+		}
+	}
+}
+
+func TestAHoldNeedsADecisionOnEachValue(t *testing.T) {
+	held := judgeRing(t, 24.3, 0.8, inspection.Box{})
+	held.Role = inspection.RoleRejudge
+	ds := []inspection.Disposition{{Kind: inspection.Contained}}
+	for id := 1; id <= 2; id++ {
+		ds = append(ds, inspection.Disposition{Kind: inspection.FalseCall, DefectID: id})
+		if got := inspection.StandingHolds([]inspection.Judgement{held}, ds); len(got) != 2-id {
+			t.Errorf("with %d of 2 values cleared: got %d holds", id, len(got))
+		}
+	}
+}
+
+func TestAClearedCallTeachesNoOtherTool(t *testing.T) {
+	j := judgeRing(t, 24, 0.8, speck)
+	j.Regions = append(j.Regions[:1], inspection.RegionResult{Name: "face", Tool: "surface"})
+	got := truth.Regions(decided(j, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 1}))
+	if got[0].Truth != inspection.TruthGood || got[1].Truth != inspection.TruthUndecided {
+		t.Errorf("got %s for the gauge and %s for the surface, want good and undecided", got[0].Truth, got[1].Truth)
+	}
+}
+
+func TestAMasterIsProvenOnlyByItsValue(t *testing.T) {
+	for value, want := range map[string]inspection.ChallengeEventKind{
+		"":          inspection.ChallengeRight,
+		"deviation": inspection.ChallengeRight,
+		"diameter":  inspection.ChallengeWrong,
+		"size":      inspection.ChallengeUnproven,
+	} {
+		r := parseTools(t)
+		master := inspection.Master{Serial: "NG", Bad: true, Region: "mark", Value: value}
+		r.Challenge = &inspection.Challenge{Masters: []inspection.Master{master}}
+		dusty := decided(judgeRing(t, 24, 0.8, speck))
+		dusty.Frame.View = "bottom"
+		if got, why := r.JudgeMaster("NG", []inspection.Result{dusty}, ""); got != want {
+			t.Errorf("value %q: got %s (%s), want %s", value, got, why, want)
+		}
+	}
+}

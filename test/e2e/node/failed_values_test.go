@@ -1,0 +1,101 @@
+package node_test
+
+import (
+	"fmt"
+	"image"
+	"math"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/tools/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func ringRecipe(tolerance float64) string {
+	return fmt.Sprintf(`name: ring
+budget: %v
+image: {size: [160, 160], min_mean: 100}
+px_per_mm: 5
+keep: {pass: all}
+regions: [{name: rim, tool: across, box: [0, 0, 160, 160]}]
+tools:
+  across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: %g, max_deviation: 0.3}}
+`, testutil.LongBudget, tolerance)
+}
+
+// ringFrame shows a dark disc on a ground of some grey level, with a speck of the radius dustPx on its edge.
+func ringFrame(serial string, mm, dustPx, ground float64) inspection.Frame {
+	im := image.NewGray(image.Rect(0, 0, 160, 160))
+	for i := range im.Pix {
+		x := float64(i%160 - 80)
+		y := float64(i/160 - 80)
+		outside := min(math.Hypot(x, y)-2.5*mm, math.Hypot(x-2.5*mm, y)-dustPx)
+		im.Pix[i] = byte(20 + (ground-20)*(1+math.Erf(outside))/2)
+	}
+	return inspection.Frame{Recipe: "ring", Serial: serial, Image: codetest.Raw(im)}
+}
+
+// The tolerance was typed as 0.5 in place of 0.05, so that only dust has stopped a ring of 24.3 mm.
+func TestValuesAreToldApartAndPartsCountOnce(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t).Start()
+	apply := func(base int, tolerance float64) (stderr string) {
+		text := ringRecipe(tolerance)
+		if base > 0 {
+			text = string(inspection.WithBase(base, []byte(text)))
+		}
+		_, stderr, _ = n.Assay("recipes", "apply", testutil.TempFile(t, "ring.yaml", text), "--reason", "tolerance")
+		return stderr
+	}
+	decide := func(id inspection.ResultID, judgement int, kind string) {
+		const format = `{"operator": "Li", "dispositions": [
+			{"id": "%s", "kind": "DISPOSITION_KIND_%[1]s", "judgement": %d, "defectId": %d, "revision": %d}]}`
+		r := n.Result(id)
+		body := fmt.Sprintf(format, kind, judgement, r.Judgements[judgement].Called()[0].ID, r.Revision)
+		n.MustCall("POST", "/v1/results/"+string(id)+"/dispositions", body, nil)
+	}
+	apply(0, 0.5)
+	n.WaitRecipeReady("ring")
+	cam := n.NewCamera("top")
+	n.Judge(cam, ringFrame("DARK", 24, 0, 120))
+	for i := range 3 {
+		n.WaitImageKept(n.Judge(cam, ringFrame("GOOD", 24, 0, 220+float64(i))).Answer.ID)
+	}
+	dusty := n.Judge(cam, ringFrame("DUST", 24.3, 5, 220)).Answer.ID
+	n.WaitImageKept(dusty)
+
+	var charts assayv1.ListCharacteristicsResponse
+	n.MustCall("GET", "/v1/characteristics", "", &charts)
+	dfq := n.MustAssay("export", "values", "--format", "dfq", "--out", "-")
+	if charts.GetCharacteristics()[0].GetCount() != 2 || strings.Count(dfq, "K0001/1 ") != 2 {
+		t.Errorf("got %v and\n%s\nwant one value each of GOOD and DUST", &charts, dfq)
+	}
+	testutil.WantText(t, n.MustAssay("export", "values", "--serial", "DARK", "--out", "-"), ",true\n")
+	testutil.WantText(t, n.MustAssay("export", "defects", "--out", "-"), ",deviation,", ",mm,,0.3\n")
+	testutil.WantText(t, n.MustAssay("results", string(dusty)), "above_limit deviation")
+	var part assayv1.GetPartResponse
+	n.MustCall("GET", "/v1/parts/"+string(dusty)+"?details=true", "", &part)
+	if got := part.GetPart().GetDetails().GetDefects(); len(got) != 1 || got[0].GetValue().GetName() != "deviation" {
+		t.Fatalf("the part's message has the defects %v, want the deviation", got)
+	}
+
+	decide(dusty, 0, "FALSE_CALL")
+	apply(1, 0.05)
+	plan := n.MustAssay("replay", "ring", "--contain", "--since", "1h")
+	id := regexp.MustCompile(`c-[0-9a-f]{8}`).FindString(plan)
+	n.MustAssay("containments", "apply", id, "--unjudged", "--reason", "too large")
+	testutil.WaitFor(t, "the oversize is held", func() bool {
+		return n.Result(dusty).Effective.Reason == inspection.ReasonContained
+	})
+	testutil.Eventually(t, "the good ring passes", func() error {
+		return checkInterlock(n, "GOOD", http.StatusOK, "PASS")
+	})
+
+	// The dust still fails the image, but it must not get the wrong tolerance through the gate again.
+	decide(dusty, 1, "REAL")
+	testutil.WantText(t, apply(2, 0.5), "would pass 1 confirmed defect")
+}
