@@ -199,7 +199,9 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await node.stream([goodCovers(node)[0]], { line: 'L2', station: 'lids', recipe: 'lid' })
   const [{ id }] = await node.resultsFromCli('--line=L2')
   await page.goto(`${node.url}#results?id=${id}`)
-  await expect(page.getByRole('heading', { name: 'Below the limit' })).toBeVisible()
+  await expect(
+    page.getByRole('heading', { name: 'Brightness below the limit (plate)' }),
+  ).toBeVisible()
   await expect(page.getByRole('definition').filter({ hasText: measured })).toBeVisible()
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
 })
@@ -242,13 +244,13 @@ test('a gauge is set from a master, a colour from a good part, and objects are c
   await page.getByLabel('Nominal').fill('2.5')
   await page.getByLabel('Tolerance').fill('0.05')
   await tryDisc(12, 'navy')
-  await expect(row).toContainText('Below the limit')
+  await expect(row).toContainText('below the limit')
   await page.getByLabel('True size').fill('2.5')
   await review.button('Add as master').click()
   await expect(row).toContainText('diameter 2.5 mm (limits 2.45 to 2.55)')
   await auditConsole(review, 'product-gauge')
   await tryDisc(13, 'navy')
-  await expect(row).toContainText('Above the limit')
+  await expect(row).toContainText('above the limit')
 
   await tool.selectOption('new:distance')
   await review.button(/^Box 1/).click()
@@ -274,11 +276,11 @@ test('a gauge is set from a master, a colour from a good part, and objects are c
   await expect(row).toContainText('count 1 ')
 
   await tool.selectOption('new:colour')
-  await expect(row).toContainText('Above the limit')
+  await expect(row).toContainText('above the limit')
   await review.button('Take the colour of the test image').click()
   await expect(row).toContainText('Pass')
   await tryDisc(19, 'firebrick')
-  await expect(row).toContainText('Above the limit')
+  await expect(row).toContainText('above the limit')
 })
 
 test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({

@@ -1,6 +1,7 @@
 // The URL's fragment, "#VIEW[/PATH][?PARAMS]", is the page's state. The node serves the page at "/" only.
 import { useMemo, useSyncExternalStore } from 'react'
 import type { Query } from '../api/routes.ts'
+import { parseKind } from '../state/kind.ts'
 
 export type Params = Record<string, string | undefined>
 export interface Route {
@@ -92,7 +93,7 @@ export function toApiFilter(filter: Filter): URLSearchParams {
     station: filter.station,
     recipe: filter.recipe,
     lot: filter.lot,
-    defect_class: filter.decision === 'escape' ? '' : filter.class, // no model called a missed defect
+    defect_class: filter.decision === 'escape' ? '' : parseKind(filter.class).class, // no model called a missed defect
     from: filter.from || (filter.day && midnight(filter.day, 0)),
     to: filter.to || (filter.day && midnight(filter.day, 1)),
   } satisfies Query<'GET /v1/results'>

@@ -11,6 +11,7 @@ import {
   type Disposition,
   type ReviewItem,
 } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { locatedPose } from '../viewer/pose.ts'
@@ -22,7 +23,7 @@ import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
 import { RegionList } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
-import { formatValues, valuesTitle } from './values.ts'
+import { formatNamedValues, formatValues, valuesTitle } from './values.ts'
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
@@ -91,7 +92,9 @@ function ResultSummary({ item }: { item: ReviewItem }) {
 function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
   const { t, store, classLabel } = useApp()
   const rule = foundByContainment(item, defect) ? undefined : store.ruleOf(item, defect)
-  const { count } = defect
+  const { count, value } = defect
+  const shown = value ? [value] : defect.values
+  const others = value ? defect.values.filter((it) => it.name !== value.name) : []
   const wrongCount =
     count &&
     `${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`
@@ -99,7 +102,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
   return (
     <div>
       <VerdictBadge verdict={defect.verdict} />
-      <h1>{classLabel(item, defect.class, defect.tool)}</h1>
+      <h1>{classLabel(item, kindOf(defect), defect.tool)}</h1>
       {wrongCount && <p className="wrong-count">{wrongCount}</p>}
       {defect.hasScore && (
         <div className="score-gauge" role="img" aria-label={score}>
@@ -110,7 +113,8 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <DefinitionList
         rows={[
           [t.size, defect.hasScore ? formatSize(defect) : ''],
-          [valuesTitle(defect.values, t), formatValues(defect.values, t)],
+          [valuesTitle(shown, t), formatValues(shown, t)],
+          [t.otherValues, formatNamedValues(others, t)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],

@@ -8,14 +8,17 @@ export function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): s
 }
 
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */
-function formatValue(value: ToolValue, t: Texts): string {
+export function formatValue(value: ToolValue, t: Texts): string {
   if (value.number === undefined) return value.text
   return [String(value.number), value.unit, formatLimits(value, t)].filter(Boolean).join(' ')
 }
 
 /** The values of one region. A single one needs no name. */
 export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>
-  values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(separator)
+  values.length === 1 ? formatValue(values[0], t) : formatNamedValues(values, t, separator)
+
+export const formatNamedValues = (values: ToolValue[], t: Texts, separator = ', ') =>
+  values.map((it) => `${it.name} ${formatValue(it, t)}`).join(separator)
 
 export const valuesTitle = (values: ToolValue[], t: Texts) =>
   values.some((it) => it.number !== undefined) ? t.measured : t.textRead

@@ -5,6 +5,7 @@ import { href, navigate } from '../app/route.ts'
 import { ItemStatus } from '../review/QueueList.tsx'
 import { minViewingTime } from '../state/display.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import { findOpenDialog } from '../ui/Dialog.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { usePendingImage } from '../viewer/useImage.ts'
@@ -105,7 +106,9 @@ function Tile({
     <span ref={element}>
       <Thumbnail item={item} box={defect?.box} width={256} onLoad={() => setLoaded(true)} />
       <span className="item-row">
-        <span>{defect ? classLabel(item, named || defect.class, defect.tool) : t.wholeImage}</span>
+        <span>
+          {defect ? classLabel(item, named || kindOf(defect), defect.tool) : t.wholeImage}
+        </span>
         <span className="end">{defect?.score.toFixed(2)}</span>
       </span>
     </span>

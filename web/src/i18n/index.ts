@@ -1,4 +1,5 @@
 // Chooses the texts of a language, and formats values in it.
+import { parseKind } from '../state/kind.ts'
 import type { Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
 import { zh } from './zh.ts'
@@ -28,10 +29,16 @@ export function pickLabel(
   return (tag && labels?.[tag]) || fallback
 }
 
-/** The label of a class that the node calls or the page offers, or else the name. */
-export const builtInLabel = (name: string, t: Texts) =>
-  Object.entries({ ...t.builtInClasses, ...t.commonClasses }).find(([key]) => key === name)?.[1] ??
-  name
+/** The label of a class or kind that the node calls or the page offers, or else the name. */
+export function builtInLabel(kind: string, t: Texts): string {
+  const { class: name, region = '', value } = parseKind(kind)
+  if (!value) return lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
+  const describe = name === 'above_limit' ? t.failedValue.above : t.failedValue.below
+  return describe(lookUp(t.valueNames, value), region)
+}
+
+const lookUp = (labels: Record<string, string>, name: string) =>
+  Object.hasOwn(labels, name) ? labels[name] : name
 
 /** An RFC 3339 time as 2026-12-30 14:05, in the browser's time zone. Every language reads that order alike. */
 export function formatDateTime(at: string): string {

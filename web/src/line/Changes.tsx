@@ -124,10 +124,10 @@ function RisenDefects({ data, event }: { data: LineData; event: LineEvent }) {
 
   // The empty name stands for the frames that were not inspected.
   const countOf = (sample: DefectSample, name: string) =>
-    name ? (sample.classes[name] ?? 0) : sample.notInspected
+    name ? (sample.kinds[name] ?? 0) : sample.notInspected
   const riseOf = (name: string) =>
     countOf(after, name) / after.frames - countOf(before, name) / before.frames
-  const risen = ['', ...Object.keys(after.classes)]
+  const risen = ['', ...Object.keys(after.kinds)]
     .filter((name) => riseOf(name) > 0)
     .sort((a, b) => riseOf(b) - riseOf(a))
   const linkTo = (name: string) =>

@@ -1,6 +1,7 @@
 import { useState } from 'react'
 import { previewURL, templatePreviewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
+import { kindOf } from '../state/kind.ts'
 import type { LineData } from './api.ts'
 import { formatCount, groupByImage, imagesLink } from './format.ts'
 import { useClassLabel } from './useClassLabel.ts'
@@ -42,7 +43,12 @@ export function Pareto({ data }: { data: ParetoData }) {
           </thead>
           <tbody>
             {data.classes.map((group) => (
-              <ParetoRow key={`${group.class} ${group.code}`} data={data} group={group} max={max} />
+              <ParetoRow
+                key={`${kindOf(group)} ${group.code}`}
+                data={data}
+                group={group}
+                max={max}
+              />
             ))}
           </tbody>
         </table>
@@ -54,14 +60,14 @@ export function Pareto({ data }: { data: ParetoData }) {
 /** One class: a stacked bar of its outcomes, and their counts. max is the count of the longest bar. */
 function ParetoRow({ data, group, max }: { data: ParetoData; group: StatsGroup; max: number }) {
   const classLabel = useClassLabel(data.recipes)
-  const linkTo = (decision: string) => imagesLink(data, { class: group.class, decision })
+  const linkTo = (decision: string) => imagesLink(data, { class: kindOf(group), decision })
   const segments = outcomes.filter(([outcome]) => group.defects[outcome] > 0)
   return (
     <tr>
       <th scope="row">
         <a
           href={linkTo(group.called ? '' : 'escape')}
-        >{`${classLabel(group.class)} ${group.code ?? ''}`}</a>
+        >{`${classLabel(kindOf(group))} ${group.code ?? ''}`}</a>
       </th>
       <td>
         <div>

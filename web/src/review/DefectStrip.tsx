@@ -1,5 +1,6 @@
 import { useApp } from '../app/context.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 
@@ -34,7 +35,7 @@ function DefectCard({
   const { store, t, classLabel } = useApp()
   const defect = item.defects[index]
   const disposition = store.decisionsOf(item).defects[index]
-  const label = classLabel(item, disposition?.class || defect.class, defect.tool)
+  const label = classLabel(item, disposition?.class || kindOf(defect), defect.tool)
   const revealIfSelected = (element: HTMLElement | null) => {
     if (isSelected) element?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }
@@ -52,7 +53,9 @@ function DefectCard({
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>
-        {defect.tool && <span className="defect-class muted">{defect.region}</span>}
+        {defect.tool && !defect.value && (
+          <span className="defect-class muted">{defect.region}</span>
+        )}
         <span className="defect-status">
           {disposition ? (
             <DispositionBadge kind={disposition.kind} />

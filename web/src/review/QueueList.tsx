@@ -4,6 +4,7 @@ import { VList, type VListHandle } from 'virtua'
 import { useApp } from '../app/context.ts'
 import { formatAge } from '../i18n/index.ts'
 import { isSpotCheck, Decisions, type CalledDefect, type ReviewItem } from '../state/item.ts'
+import { isOfKind, kindOf } from '../state/kind.ts'
 import { hasLocalFilter } from '../state/lists.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
@@ -97,10 +98,12 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
   const decisions = store.decisionsOf(item)
   const isDone = list !== 'results' && !store.needsReview(item)
   const firstUndecided = item.defects.at(Math.max(0, decisions.defects.indexOf(undefined)))
-  const classOf = (defect: CalledDefect) =>
-    decisions.defects[item.defects.indexOf(defect)]?.class || defect.class
+  const asNamed = (defect: CalledDefect) => ({
+    ...defect,
+    class: decisions.defects[item.defects.indexOf(defect)]?.class || defect.class,
+  })
   const shownDefect =
-    item.defects.find((defect) => classOf(defect) === filter.class) ?? firstUndecided
+    item.defects.find((defect) => isOfKind(asNamed(defect), filter.class)) ?? firstUndecided
   const serial = item.result.frame?.serial || t.noSerial
   const holdNote =
     decisions.whole?.kind === 'inconclusive'
@@ -123,7 +126,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
         {isSpotCheck(item) && <span className="item-row">{t.spotCheck}</span>}
         {shownDefect && (
           <span className="item-row">
-            <span>{classLabel(item, classOf(shownDefect), shownDefect.tool)}</span>
+            <span>{classLabel(item, kindOf(asNamed(shownDefect)), shownDefect.tool)}</span>
             {item.defects.length > 1 && <b>{`+${item.defects.length - 1}`}</b>}
           </span>
         )}

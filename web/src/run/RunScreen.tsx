@@ -5,10 +5,12 @@ import { call } from '../api/routes.ts'
 import { useApp } from '../app/context.ts'
 import { href, path, type Route } from '../app/route.ts'
 import { explainVerdict } from '../details/explanation.ts'
+import { formatValue } from '../details/values.ts'
 import { formatDateTime, formatProblem, formatTime } from '../i18n/index.ts'
 import { formatCount, partCount } from '../line/format.ts'
 import { useClassLabel } from '../line/useClassLabel.ts'
 import { parseVerdict, regionResults, toReviewItem } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import { useElapsed, usePolled } from '../ui/hooks.ts'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 import { identity, poseOf, toFrame } from '../viewer/pose.ts'
@@ -117,7 +119,12 @@ export function RunScreen(place: Place) {
 
   const explain = (result: Result) => {
     const item = toReviewItem(result)
-    const classes = new Set(item.defects.map((defect) => classLabel(defect.class)))
+    const classes = new Set(
+      item.defects.map((defect) => {
+        const label = classLabel(kindOf(defect))
+        return defect.value ? `${label}: ${formatValue(defect.value, t)}` : label
+      }),
+    )
     return [...classes].join(', ') || explainVerdict(item, t)
   }
   const reason = () => {

@@ -34,6 +34,8 @@ export interface CalledDefect {
   severity: number
   score: number
   hasScore: boolean
+  /** The value that is outside its limits, if that is the defect. */
+  value?: wire.ToolValue
   /** What its tool has measured or read in its region. */
   values: wire.ToolValue[]
   box: wire.Box
@@ -167,6 +169,7 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
         (other) =>
           other.class === defect.class &&
           other.tool === defect.tool &&
+          isSameCharacteristic(other, defect) &&
           other.refs.every((r) => r.judgement !== index) &&
           intersectionOverUnion(other.box, box) > sameDefectIoU &&
           hasSameSlant(other.polygon, defect.polygon, box),
@@ -185,6 +188,13 @@ function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledD
   return merged.sort((a, b) => b.score - a.score)
 }
 
+/** One decision must not clear a region, a value or a number that the operator was not shown. */
+const isSameCharacteristic = (a: CalledDefect, b: wire.Defect) =>
+  (!a.tool || a.region === b.region) &&
+  a.count?.class === b.count?.class &&
+  a.value?.name === b.value?.name &&
+  a.value?.number === b.value?.number
+
 function toCalledDefect(
   defect: wire.Defect,
   judgement: wire.Judgement,
@@ -198,6 +208,7 @@ function toCalledDefect(
     severity: defect.severity,
     score: defect.score,
     hasScore: hasScore(defect, judgement),
+    value: defect.value ?? undefined,
     values: judgement.regions.find((it) => it.name === defect.region)?.values ?? [],
     box,
     mask: defect.mask ?? undefined,

@@ -2,6 +2,7 @@
 import { filterOf, toApiFilter, type Filter, type Route } from '../app/route.ts'
 import type { Box } from '../wire.gen.ts'
 import { summarizeDecisions, type Decisions, type Disposition, type ReviewItem } from './item.ts'
+import { type HasKind, isOfKind, parseKind } from './kind.ts'
 
 export const listNames = ['queue', 'held', 'results'] as const
 export type ListName = (typeof listNames)[number]
@@ -19,8 +20,7 @@ export interface Scope {
 }
 
 /** A called or missed defect with its decision. */
-interface Finding {
-  class: string
+interface Finding extends HasKind {
   box: Box | null
   decision: string
 }
@@ -56,7 +56,13 @@ export const needsReviewIn = (list: ListName, decisions: Decisions) =>
 
 /** Whether a filter has criteria that the node cannot apply. */
 export const hasLocalFilter = (filter: Filter) =>
-  !!(filter.decision || filter.area || filter.view || filter.reference)
+  !!(
+    filter.decision ||
+    filter.area ||
+    filter.view ||
+    filter.reference ||
+    parseKind(filter.class).value
+  )
 
 /** Applies the criteria that the node cannot. Class, area and decision must match on the same defect. */
 export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
@@ -65,11 +71,11 @@ export function matchesLocalFilter(item: ReviewItem, filter: Filter): boolean {
   if (filter.reference && filter.reference !== frame?.reference) return false
 
   const decision = filter.decision === 'any' ? undefined : filter.decision
-  if (!decision && !filter.area) return true
+  if (!decision && !filter.area && !parseKind(filter.class).value) return true
   return findingsOf(item).some(
     (finding) =>
       (decision ? finding.decision === decision : finding.decision !== 'escape') &&
-      (!filter.class || finding.class === filter.class) &&
+      (!filter.class || isOfKind(finding, filter.class)) &&
       (!filter.area || (finding.box && isCenteredIn(item, finding.box, filter.area))),
   )
 }

@@ -4,6 +4,7 @@ import { noteClaimAnswer, resolveOthersClaims } from './claims.ts'
 import type { Reply, Transition } from './events.ts'
 import { loadNextPage, loadNextPageIfNear, putResult, replaceFeed, updateResult } from './feed.ts'
 import { toReviewItem, type ReviewItem } from './item.ts'
+import { isOfKind } from './kind.ts'
 import type { Scope } from './lists.ts'
 import { acceptArrivals, findItem, findNext } from './queue.ts'
 import { decisionsOf, needsReview, selectedItem } from './selectors.ts'
@@ -42,7 +43,7 @@ function firstDefectIndex(state: State, item: ReviewItem): number {
   const decided = decisionsOf(state, item).defects
   const { list, filter } = state.feed.scope
   const filtered = item.defects.findIndex(
-    (defect, i) => defect.class === filter.class && (list === 'results' || !decided[i]),
+    (defect, i) => isOfKind(defect, filter.class) && (list === 'results' || !decided[i]),
   )
   return filtered >= 0 ? filtered : Math.max(0, decided.indexOf(undefined))
 }

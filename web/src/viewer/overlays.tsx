@@ -1,6 +1,7 @@
 // What is drawn over an image. Each outline lies on a wider halo, so that it shows on black, white and copper.
 import { useApp } from '../app/context.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { kindOf } from '../state/kind.ts'
 import type { Box } from '../wire.gen.ts'
 import { imageToPane, scaleBar, type Point, type Size } from './geometry.ts'
 import { maskToPath } from './mask.ts'
@@ -130,7 +131,7 @@ function DefectLabel({
   item: ReviewItem
   marker: Marker
 }) {
-  const label = useApp().classLabel(item, defect.class, defect.tool)
+  const label = useApp().classLabel(item, kindOf(defect), defect.tool)
   const position = { left: Math.max(0, rect.x), top: Math.max(0, rect.y - labelHeight) }
   // The key guards against page translators: see VerdictBadge.
   return (

@@ -4,6 +4,7 @@ export const en = {
   line: (n: number) => `Line ${n}`,
   unproven: {
     title: (name: string) => `${name} has never found an independent defect.`,
+    tools: (names: string) => `This concerns these tools: ${names}.`,
     remedy: 'It may miss many. Add bad samples of your own to its test set, and run a replay.',
     action: 'Test it',
     question: 'Go live anyway?',

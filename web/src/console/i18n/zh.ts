@@ -5,6 +5,7 @@ export const zh: typeof en = {
   line: (n) => `第 ${n} 行`,
   unproven: {
     title: (name) => `${name} 从未检出过独立缺陷。`,
+    tools: (names) => `涉及的工具：${names}。`,
     remedy: '它可能漏检很多。请将人工挑选的不良样品加入测试集，然后运行回放。',
     action: '去测试',
     question: '仍要投入生产吗？',

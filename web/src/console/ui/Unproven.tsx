@@ -11,11 +11,12 @@ export function Unproven({ recipes, asks }: { recipes: string[]; asks?: boolean 
   const all = useResource(apiURL('/v1/unproven-recipes')).value?.recipes ?? []
   return all
     .filter(({ name }) => recipes.includes(name))
-    .map(({ name, taught }) => (
+    .map(({ name, taught, tools }) => (
       <Note key={name} tone="warning">
         <div className="button-row">
           <p className="grow">
-            <b>{text.title(name)}</b> {text.remedy} {asks && taught && <b>{text.question}</b>}
+            <b>{text.title(name)}</b> {tools.length > 0 && text.tools(tools.join(', '))}{' '}
+            {text.remedy} {asks && taught && <b>{text.question}</b>}
           </p>
           {!asks && (
             <a className="button-secondary" href={href(path`versions/${name}`)}>

@@ -6,6 +6,7 @@ import { useApp } from '../../app/context.ts'
 import { formatValues } from '../../details/values.ts'
 import { builtInLabel, pickLabel } from '../../i18n/index.ts'
 import { hasScore, parseVerdict } from '../../state/item.ts'
+import { kindOf } from '../../state/kind.ts'
 import { rulesOf } from '../../state/rules.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { squareAround } from '../../viewer/geometry.ts'
@@ -47,7 +48,7 @@ interface Props {
 function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage }) {
   const { t, language } = useApp()
   const labelOf = (it: Defect) =>
-    pickLabel(rulesOf(recipe, it.tool)[it.class]?.labels, language, builtInLabel(it.class, t))
+    pickLabel(rulesOf(recipe, it.tool)[it.class]?.labels, language, builtInLabel(kindOf(it), t))
   const all = useTexts(texts)
   const text = all.report
   const [crop, setCrop] = useState<Box>()

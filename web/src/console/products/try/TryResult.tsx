@@ -4,6 +4,7 @@ import { useApp } from '../../../app/context.ts'
 import { formatValues } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
 import { hasScore, parseVerdict } from '../../../state/item.ts'
+import { kindOf } from '../../../state/kind.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { applyColormap } from '../../../viewer/colormap.ts'
 import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
@@ -131,8 +132,8 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
     score: Math.max(0, ...defects.map((defect) => defect.score)),
   }
   const rows: Row[] = regions.length > 0 || verdict === 'UNDETERMINED' ? regions : [whole]
-  const describe = ({ class: name, count }: Defect) =>
-    count ? `${builtInLabel(name, t)}: ${count.class}` : builtInLabel(name, t)
+  const describe = (defect: Defect) =>
+    builtInLabel(kindOf(defect), t) + (defect.count ? `: ${defect.count.class}` : '')
   const foundIn = (row: Row) => {
     const own = defects.filter((d) => d.called && (!row.name || d.region === row.name))
     return [...new Set([formatValues(row.values, t, '\n'), ...own.map(describe)])]
