@@ -7,14 +7,15 @@
 set -euo pipefail
 dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; cd "$dir"
 
-python3 -m pip install -q --root-user-action=ignore --disable-pip-version-check --no-compile --target=py aqdefreader==1.3.0
+python3 -m pip install -q --root-user-action=ignore --disable-pip-version-check --no-compile --no-warn-conflicts --target=py \
+  aqdefreader==1.3.0 numpy pandas chardet # it does not declare its dependencies
 PYTHONPATH=py python3 - <<'PY'
 import sys
 from aqdefreader import DfqFile
 
 def values(lines):
     parts = DfqFile(["K0100 2", *lines]).get_parts()
-    return {p.get_part_no(): [m.value for c in p.get_characteristics() for m in c.get_measurements()] for p in parts}
+    return {p.get_part_no(): [float(m.value) for c in p.get_characteristics() for m in c.get_measurements()] for p in parts}
 
 ring = ["K1001/1 ring", "K2001/1 diameter"]
 pin = ["K1001/2 pin", "K2001/2 width"]

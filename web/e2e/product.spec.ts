@@ -202,7 +202,7 @@ test('a brightness tool is set in its form, and an operator sees its value', asy
   await expect(
     page.getByRole('heading', { name: 'Brightness below the limit (plate)' }),
   ).toBeVisible()
-  await expect(page.getByRole('definition').filter({ hasText: measured })).toBeVisible()
+  await expect(page.getByRole('strong').filter({ hasText: measured })).toBeVisible()
   await expect(page.getByRole('img', { name: /^Score/ })).toHaveCount(0)
 })
 

@@ -23,7 +23,7 @@ import { withoutLightingNote } from './lighting.ts'
 import { LightingWarning } from './LightingWarning.tsx'
 import { RegionList } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
-import { formatNamedValues, formatValues, valuesTitle } from './values.ts'
+import { formatValue, formatValues, valuesTitle } from './values.ts'
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
@@ -93,8 +93,6 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
   const { t, store, classLabel } = useApp()
   const rule = foundByContainment(item, defect) ? undefined : store.ruleOf(item, defect)
   const { count, value } = defect
-  const shown = value ? [value] : defect.values
-  const others = value ? defect.values.filter((it) => it.name !== value.name) : []
   const wrongCount =
     count &&
     `${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`
@@ -103,6 +101,11 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
     <div>
       <VerdictBadge verdict={defect.verdict} />
       <h1>{classLabel(item, kindOf(defect), defect.tool)}</h1>
+      {value && (
+        <p>
+          <strong>{formatValue(value, t)}</strong>
+        </p>
+      )}
       {wrongCount && <p className="wrong-count">{wrongCount}</p>}
       {defect.hasScore && (
         <div className="score-gauge" role="img" aria-label={score}>
@@ -113,8 +116,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <DefinitionList
         rows={[
           [t.size, defect.hasScore ? formatSize(defect) : ''],
-          [valuesTitle(shown, t), formatValues(shown, t)],
-          [t.otherValues, formatNamedValues(others, t)],
+          [valuesTitle(defect.values, t), value ? '' : formatValues(defect.values, t)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],

@@ -15,10 +15,7 @@ export function formatValue(value: ToolValue, t: Texts): string {
 
 /** The values of one region. A single one needs no name. */
 export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>
-  values.length === 1 ? formatValue(values[0], t) : formatNamedValues(values, t, separator)
-
-export const formatNamedValues = (values: ToolValue[], t: Texts, separator = ', ') =>
-  values.map((it) => `${it.name} ${formatValue(it, t)}`).join(separator)
+  values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(separator)
 
 export const valuesTitle = (values: ToolValue[], t: Texts) =>
   values.some((it) => it.number !== undefined) ? t.measured : t.textRead

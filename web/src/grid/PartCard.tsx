@@ -109,7 +109,9 @@ function Tile({
         <span>
           {defect ? classLabel(item, named || kindOf(defect), defect.tool) : t.wholeImage}
         </span>
-        <span className="end">{defect?.score.toFixed(2)}</span>
+        <span className="end">
+          {defect?.hasScore ? defect.score.toFixed(2) : defect?.value?.number}
+        </span>
       </span>
     </span>
   )

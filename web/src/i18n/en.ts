@@ -73,7 +73,6 @@ export const en = (part: string) => ({
   measured: 'Measured',
   calibration: 'Calibration',
   overexposed: 'The edges are overexposed, so they move with the light.',
-  otherValues: 'Other values',
   valueLimits: {
     min: (min: number) => `(minimum ${min})`,
     max: (max: number) => `(maximum ${max})`,

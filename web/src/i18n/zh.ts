@@ -65,7 +65,6 @@ export const zh = (part: string): Texts => ({
   measured: '测量值',
   calibration: '标定版本',
   overexposed: '边缘过曝，其位置会随光照变化。',
-  otherValues: '其他测量值',
   valueLimits: {
     min: (min) => `（下限 ${min}）`,
     max: (max) => `（上限 ${max}）`,

@@ -53,9 +53,7 @@ function DefectCard({
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>
-        {defect.tool && !defect.value && (
-          <span className="defect-class muted">{defect.region}</span>
-        )}
+        {defect.tool && <span className="defect-class muted">{defect.region}</span>}
         <span className="defect-status">
           {disposition ? (
             <DispositionBadge kind={disposition.kind} />

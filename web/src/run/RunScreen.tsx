@@ -122,7 +122,10 @@ export function RunScreen(place: Place) {
     const classes = new Set(
       item.defects.map((defect) => {
         const label = classLabel(kindOf(defect))
-        return defect.value ? `${label}: ${formatValue(defect.value, t)}` : label
+        // The large type has room for one number.
+        return defect.value && item.defects.length === 1
+          ? `${label}: ${formatValue(defect.value, t)}`
+          : label
       }),
     )
     return [...classes].join(', ') || explainVerdict(item, t)
