@@ -68,6 +68,7 @@ func TestClearingCountsOnlyForWhatWasShown(t *testing.T) {
 	}{
 		"the same dust":           {dust, dust, ""},
 		"an oversize beside it":   {dust, both, "diameter"},
+		"a burr on an oversize":   {judgeRing(t, 24.3, 0, whole), both, "deviation"},
 		"an old record":           {asInFirstRelease(dust), both, "diameter"},
 		"an old record of both":   {asInFirstRelease(both), both, ""},
 		"a replay by an old node": {dust, asInFirstRelease(both), "diameter"},
@@ -89,7 +90,7 @@ func TestAHoldNeedsADecisionOnEachValue(t *testing.T) {
 	held.Role = inspection.RoleRejudge
 	ds := []inspection.Disposition{{Kind: inspection.Contained}}
 	for id := 1; id <= 2; id++ {
-		ds = append(ds, inspection.Disposition{Kind: inspection.FalseCall, DefectID: id})
+		ds = append(ds, inspection.Disposition{Kind: inspection.FalseCall, DefectID: 3 - id})
 		if got := inspection.StandingHolds([]inspection.Judgement{held}, ds); len(got) != 2-id {
 			t.Errorf("with %d of 2 values cleared: got %d holds", id, len(got))
 		}
