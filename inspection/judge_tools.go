@@ -185,11 +185,9 @@ func (c *evaluation) evaluateResult(result ToolResult, stated Identity) {
 			c.refuse(ReasonModelOutput, "%s is not a finite number", v.Name)
 			continue
 		}
-		place := v.Place
-		v.Place = Box{} // the record has it as the defect's box
 		c.values = append(c.values, v)
 		if class := v.Fault(); class != "" {
-			d := c.defectAt(class, place)
+			d := c.defectAt(class, v.Place)
 			d.Value = new(v)
 			c.call(d, v.String())
 		}

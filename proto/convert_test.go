@@ -60,7 +60,7 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 	if strings.HasSuffix(path, ".Reduced") || strings.HasSuffix(path, ".Saved") { // only nodes know them
 		return
 	}
-	if strings.HasSuffix(path, ".Place") { // the recipe has moved it into a defect's box
+	if strings.HasSuffix(path, ".Place") { // it travels as a defect's box
 		return
 	}
 	switch v.Kind() {
