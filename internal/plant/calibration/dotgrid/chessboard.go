@@ -23,7 +23,8 @@ func findChessboard(im *image.Gray) (grid []mark) {
 				c.marks = append(c.marks, m)
 			}
 		}
-		if found := c.largestGrid(); len(found) > len(grid) {
+		// The wider window of a coarser level may reach other squares, so that level must find clearly more.
+		if found := c.largestGrid(); 7*len(found) > 8*len(grid) {
 			grid = found
 		}
 		level = halved(level)
@@ -116,10 +117,14 @@ func shareAnEdge(im *image.Gray, a, b mark) bool {
 	)
 	side := b.at - a.at
 	aside := side * complex(0, max(asideShare, minAsidePx/cmplx.Abs(side)))
-	var steps [7]float64
-	for k := range steps {
-		p := a.at + side*complex(0.2+0.1*float64(k), 0)
-		steps[k] = greyAt(im, p+aside) - greyAt(im, p-aside)
+	stepAt := func(share float64) float64 {
+		p := a.at + side*complex(share, 0)
+		return greyAt(im, p+aside) - greyAt(im, p-aside)
+	}
+	// Beyond an inner corner the colours swap sides, which they do not at the board's margin.
+	steps := [9]float64{7: -stepAt(-0.2), 8: -stepAt(1.2)}
+	for k := range 7 {
+		steps[k] = stepAt(0.2 + 0.1*float64(k))
 	}
 	least := max(a.contrast, b.contrast) / 4
 	return slices.Min(steps[:]) > least || slices.Max(steps[:]) < -least
