@@ -1,6 +1,7 @@
 package inference
 
 import (
+	"errors"
 	"fmt"
 	"image"
 	"time"
@@ -26,6 +27,7 @@ type frameTask struct {
 
 	facts       inspection.ImageFacts
 	outOfDomain string // why the image is outside the model's domain, if it is
+	misshapen   string // as Observation.Misshapen
 	lighting    string // as Observation.Lighting
 	answer      decode.Answer
 	timings     inspection.Timings
@@ -122,7 +124,9 @@ func (s *frameTask) decode(t *workerState) error {
 	}
 	if s.locator != nil {
 		pose, err := s.locator.Locate(frame)
-		if err != nil {
+		if errors.Is(err, locate.ErrLength) {
+			s.misshapen = err.Error()
+		} else if err != nil {
 			return err
 		}
 		if err := s.locator.Cut(p, frame, pose, s.locator.Bounds()); err != nil {
@@ -211,6 +215,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		View:            job.Frame.View,
 		Facts:           &facts,
 		Compared:        s.in.usesReference,
+		Misshapen:       s.misshapen,
 		InputMismatch:   s.outOfDomain,
 		Candidates:      s.answer.Candidates,
 		AnomalyLabels:   anomalyLabels(&s.in.model.source.Manifest),

@@ -135,6 +135,55 @@ tools:
 	}
 }
 
+func TestAPartOfAWrongLengthIsInspectedButNeverPasses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loads a model")
+	}
+	pin := func(extra int, glare bool) *image.Gray {
+		im := image.NewGray(image.Rect(0, 0, 300, 128))
+		fill := func(r image.Rectangle, grey byte) {
+			for y := r.Min.Y; y < r.Max.Y; y++ {
+				copy(im.Pix[im.PixOffset(r.Min.X, y):], bytes.Repeat([]byte{grey}, r.Dx()))
+			}
+		}
+		fill(im.Rect, 30)
+		fill(image.Rect(30, 42, 230+extra, 58), 130)
+		fill(image.Rect(30, 30, 50, 70), 130)
+		fill(image.Rect(62, 30, 100, 70), 130)
+		if glare {
+			fill(image.Rect(70, 40, 90, 60), 255)
+		}
+		return im
+	}
+	const (
+		rigid = "reference: {folder: t, align: rigid, mask: [{box: [28, 28, 232, 72]}]}\n"
+		glare = "model: glare\nclasses: {anomaly: {reject_at: 0.98}}\n"
+	)
+	e := newEngine(t, newORT(t), glareModels(t))
+	for name, text := range map[string]string{
+		"plain": glare,
+		"tiled": glare + "tiling: {size: [128, 128], overlap: 16}\n",
+		"tools": "regions: [{name: head, tool: t, box: [30, 30, 100, 70]}]\n" +
+			"tools: {t: {model: glare, classes: {anomaly: {reject_at: 0.98}}}}\n",
+	} {
+		judge := judgeWith(t, e, parseWithTemplate(t, rigid+text, pin(0, false)))
+		for _, c := range []struct {
+			extra   int
+			glare   bool
+			verdict inspection.Verdict
+			source  inspection.Source // with SourceRule, a false call does not clear the part
+		}{
+			{0, false, inspection.Pass, inspection.SourceModel},
+			{36, false, inspection.Undetermined, inspection.SourceRule},
+			{-20, true, inspection.Fail, inspection.SourceRule},
+		} {
+			if j := judge(asJPEG(t, pin(c.extra, c.glare))); j.Verdict != c.verdict || j.Source != c.source {
+				t.Errorf("%s, %+v: got %v by %v (%s)", name, c, j.Verdict, j.Source, j.Detail)
+			}
+		}
+	}
+}
+
 func judgeWith(t *testing.T, e *inference.Engine, r *inspection.Recipe) func([]byte) inspection.Judgement {
 	t.Helper()
 	job := prepareRecipe(t, e, r)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inference/reduced"
 	"github.com/assay-vision/assay/inspection"
 )
@@ -56,7 +57,9 @@ func (t *locateTask) locate(w *imaging.Worker) error {
 	switch {
 	case f.reference.locator != nil:
 		pose, err := f.reference.locator.Locate(f.pixels)
-		if err != nil {
+		if errors.Is(err, locate.ErrLength) {
+			f.misshapen = err.Error()
+		} else if err != nil {
 			return err
 		}
 		f.pose = pose

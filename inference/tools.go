@@ -35,6 +35,7 @@ type toolFrame struct {
 	facts      inspection.ImageFacts
 	pose       inspection.Pose // from the recipe's regions to the frame
 	notLocated string
+	misshapen  string             // as Observation.Misshapen
 	timings    inspection.Timings // of decoding and locating
 }
 
@@ -255,6 +256,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 		Facts:      &facts,
 		Compared:   f.in.usesReference,
 		NotLocated: f.notLocated,
+		Misshapen:  f.misshapen,
 		Stated:     job.Frame.Identity(),
 		Marking:    inspection.Marking{Time: job.Frame.LocalTime},
 		Regions:    make(map[string]inspection.Observation, len(f.regions)),

@@ -15,6 +15,7 @@ import (
 //	facts missing or not finite                         UNDETERMINED  MODEL_OUTPUT
 //	a candidate that is NaN, inverted or outside 0..1   UNDETERMINED  MODEL_OUTPUT; it is not kept
 //	shift unknown or beyond the limit, or no pose       UNDETERMINED  ALIGNMENT
+//	a part that is too long or too short at one end     UNDETERMINED  ALIGNMENT
 //	image repeated, or out of the recipe's limits       UNDETERMINED  REPEATED_IMAGE, IMAGE_LIMITS
 //	image of another size than the recipe is for        UNDETERMINED  IMAGE_LIMITS; nothing is called, see below
 //	pixel settings without a stated image size          UNDETERMINED  IMAGE_LIMITS
@@ -77,6 +78,9 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	}
 	c.geometryValid = true
 	c.checkImageFacts(o.Facts, o.NotLocated)
+	if o.Misshapen != "" {
+		c.refuse(ReasonAlignment, "%s", o.Misshapen)
+	}
 	c.checkInput(o.InputMismatch)
 	if !c.checkSize(o) {
 		c.invalidateGeometry()

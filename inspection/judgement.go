@@ -210,6 +210,7 @@ type Observation struct {
 	Compared      bool        // the frame was compared with its template, so their sizes match
 	InputMismatch string      // why the image does not suit the model; empty: it does
 	NotLocated    string      // why Facts has no Pose, or why a region could not be cut out
+	Misshapen     string      // why the located part must not pass, such as a wrong length; defects are still called
 	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
 	// verdict.
 	Lighting   string

@@ -2,6 +2,7 @@ package locate
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -51,7 +52,7 @@ func (c *Cutter) Close() {
 
 // Crops returns areas of the template with the given key, upright and as PNG, and the part's pose. No areas means the
 // whole template. Without inspection.AlignRigid the pose is at most a shift, and the template is the frame. Errors are
-// those of decoding, New, Locate and Cut.
+// those of decoding, New, Locate and Cut, except ErrLength.
 func (c *Cutter) Crops(
 	frame inspection.Image,
 	key string,
@@ -112,7 +113,11 @@ func (c *Cutter) decodeAndLocate(frame inspection.Image, key string, hasAreas bo
 	if err != nil {
 		return none, err
 	}
-	return l.Locate(c.frame)
+	pose, err := l.Locate(c.frame)
+	if errors.Is(err, ErrLength) { // a node inspects such a part too
+		return pose, nil
+	}
+	return pose, err
 }
 
 // Measure returns what a node measures of a frame for the recipe's image limits. Errors are those of decoding.

@@ -26,6 +26,7 @@ type Locator struct {
 	scenery  bitmap            // the objects beside the template's own part: fixtures, in a frame of its size
 	body     body
 	gauge    *shape // all edges of the body, which give its size
+	ends     ends
 	backdrop imaging.Backdrop
 	scratch  sync.Pool // of *scratch
 }
@@ -107,6 +108,7 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 	}
 	l.gauge.round = l.round
 	l.gauge.stretches = stretchesOf(&l.body, l.gauge.hull.Polygon)
+	l.ends = l.findEnds(levels)
 	return l, nil
 }
 
@@ -154,6 +156,8 @@ func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 // Locate returns the pose of the part in a frame that was decoded in full. The error wraps inspection.ErrNotLocated,
 // and tells an operator why: no match, two equally good poses, two parts, a flipped part, a pose beyond the range, a
 // mask that leaves the frame, too little contrast, a wrong size, or a further object.
+//
+// The only other error wraps ErrLength, and comes with a valid pose.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
@@ -170,7 +174,7 @@ func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return l.pose(best), nil
+	return l.pose(best), l.checkEnds(s.frame, best)
 }
 
 // Limits of a search.

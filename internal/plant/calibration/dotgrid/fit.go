@@ -72,9 +72,13 @@ func Calibrate(im *image.Gray, pitchMM float64) (*Fit, error) {
 	m := newModel(kept, size).fitted(halves[0])
 	errs := m.distances(halves[1])
 	if f.ErrorPx = math.Sqrt(product(errs, errs) / float64(len(errs))); !(f.ErrorPx <= MaxErrorPx) {
-		return nil, fmt.Errorf("%w: the error on points left out of the fit is %.2f px, and at most %g px is accepted: "+
-			"glue the target to a flat plate and focus on it, or use a lens with less distortion",
-			inspection.ErrInvalid, f.ErrorPx, MaxErrorPx)
+		return nil, fmt.Errorf(
+			"%w: the error on points left out of the fit is %.2f px, and at most %g px is accepted: "+
+				"glue the target to a flat plate and focus on it, or use a lens with less distortion",
+			inspection.ErrInvalid,
+			f.ErrorPx,
+			MaxErrorPx,
+		)
 	}
 	if !isChessboard {
 		if err := checkSquare(grid); err != nil {
