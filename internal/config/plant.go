@@ -228,7 +228,8 @@ type Arming struct {
 
 // Stats configures the statistics.
 type Stats struct {
-	// The plant's time zone, such as Asia/Shanghai. Empty: that of the host that is asked, so set it in a cluster.
+	// The plant's time zone, such as Asia/Shanghai. Empty: the first zone that the plant has stored, which is
+	// that of its first node's host unless one was stated. Backups carry it.
 	TimeZone string `koanf:"time_zone"`
 	// When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty: one
 	// shift from midnight.

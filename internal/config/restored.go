@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/knadh/koanf/parsers/yaml"
 	"github.com/knadh/koanf/providers/confmap"
@@ -51,8 +52,29 @@ func (c Delivery) SecretFiles() (files []string) {
 	return slices.DeleteFunc(files, func(path string) bool { return path == "" })
 }
 
+// tunedKeys are the settings, or the beginnings of their keys, that suit one PC's processors, memory or GPU.
+var tunedKeys = []string{
+	"inference.threads",
+	"inference.queue",
+	"inference.max_batch_delay",
+	"limits.in_flight_bytes",
+	"limits.memory_limit",
+	"models.allow_software_adapters",
+	"models.provider_options",
+	"models.providers",
+	"pipeline.commit_group",
+	"pipeline.in_flight",
+}
+
+// DropTuned removes the settings that were tuned for one PC's hardware.
+func DropTuned(settings map[string]any) {
+	maps.DeleteFunc(settings, func(key string, _ any) bool {
+		return slices.ContainsFunc(tunedKeys, func(tuned string) bool { return strings.HasPrefix(key, tuned) })
+	})
+}
+
 // Portable returns the settings that differ from the defaults, by key. It leaves out the plant's, which are in the
-// database, and the folders and libraries of this machine.
+// database, the folders and libraries of this machine, and the tunedKeys.
 func (c Config) Portable() (map[string]any, error) {
 	c.Plant = DefaultPlant()
 	c.Node.DataDir = Default().Node.DataDir
@@ -70,6 +92,7 @@ func (c Config) Portable() (map[string]any, error) {
 	for _, key := range changedKeys(reflect.ValueOf(Default()), reflect.ValueOf(c), "") {
 		changed[key] = all.Get(key)
 	}
+	DropTuned(changed)
 	return changed, nil
 }
 

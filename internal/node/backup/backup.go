@@ -130,6 +130,7 @@ func Restore(ctx context.Context, path, dataDir string) (toCopy map[string]strin
 		if err != nil || v.Settings == nil {
 			return err
 		}
+		config.DropTuned(v.Settings) // a backup of 0.1.0 has them
 		for key, path := range v.Files {
 			v.Files[key] = copyOf(path)
 			if key != backboneKey {

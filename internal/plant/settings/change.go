@@ -71,7 +71,7 @@ func (s *Service) check(req inspection.SettingsRequest, text inspection.Settings
 	if err != nil {
 		return inspection.ConfigChange{}, err
 	}
-	c, err := change(plant, section, req.Author, req.Reason)
+	c, err := s.change(plant, section, req.Author, req.Reason)
 	c.Base = text.Base
 	active := s.plant.Active(c.Kind, section)
 	if err != nil || c.Digest == active.Digest {

@@ -150,7 +150,7 @@ func (s *Service) submitFile(ctx context.Context) {
 // the defaults, so stating it later is an edit of that revision.
 func (s *Service) submitSection(ctx context.Context, section string) (revisions.FileStatus, error) {
 	f := &s.file
-	c, err := change(f.cfg.Plant, section, f.author(), "edit of "+inspection.TruncateDetail(f.name()))
+	c, err := s.change(f.cfg.Plant, section, f.author(), "edit of "+inspection.TruncateDetail(f.name()))
 	if err != nil {
 		return revisions.FileStatus{}, err
 	}

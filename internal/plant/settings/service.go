@@ -52,7 +52,10 @@ func Open(ctx context.Context, plant *revisions.Log, cfg config.Config, log *slo
 	if err := s.seed(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("store the plant's first settings: %w", err)
 	}
-	s.submitFile(ctx)
+	s.submitFile(ctx) // first, because the file may have got a zone while the node was off
+	if err := s.storeZone(ctx); err != nil {
+		log.Warn("the host's time zone is not stored", "error", err)
+	}
 	s.read()
 	return s, nil
 }
@@ -64,7 +67,7 @@ func (s *Service) seed(ctx context.Context, cfg config.Config) error {
 		if s.plant.Active(inspection.RevisionSettings, section).Number != 0 {
 			continue
 		}
-		c, err := change(cfg.Plant, section, s.file.author(), "the settings of the first node")
+		c, err := s.change(cfg.Plant, section, s.file.author(), "the settings of the first node")
 		if err != nil {
 			return err
 		}
@@ -81,7 +84,10 @@ func (s *Service) seed(ctx context.Context, cfg config.Config) error {
 }
 
 // change returns the change, without a base, that gives a section the values of plant.
-func change(plant config.Plant, section, author, reason string) (inspection.ConfigChange, error) {
+func (s *Service) change(plant config.Plant, section, author, reason string) (inspection.ConfigChange, error) {
+	if section == config.SectionStats && plant.Stats.TimeZone == "" {
+		plant.Stats.TimeZone = s.defaultZone()
+	}
 	body, digest, err := plant.EncodeSection(section)
 	return inspection.ConfigChange{
 		Kind:   inspection.RevisionSettings,
@@ -199,7 +205,7 @@ func (s *Service) Warnings() (warnings []string) {
 			warnings = append(warnings, err.Error())
 		}
 	}
-	return append(warnings, s.file.report.Load().warnings...)
+	return slices.Concat(warnings, s.zoneWarnings(v.Stats.TimeZone), s.file.report.Load().warnings)
 }
 
 // Notes names the sections of the node's file that hold an earlier revision.

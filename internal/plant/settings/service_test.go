@@ -223,7 +223,7 @@ func TestApplyAndRollback(t *testing.T) {
 func TestRevisionOfALaterVersionLeavesTheEarlierValues(t *testing.T) {
 	n := startNode(t, openDatabase(t), "")
 	must(t, n.apply("retention: {days: 30}", 1, true))
-	c, err := change(config.DefaultPlant(), "retention", "a later version", "test")
+	c, err := n.change(config.DefaultPlant(), "retention", "a later version", "test")
 	c.Base = 2
 	c.Body = []byte("retention: {days: 1, except: audits}")
 	_, submitErr := n.plant.Submit(t.Context(), c)

@@ -20,6 +20,7 @@ func TestABackupRestoresAWorkingNodeOnAnEmptyMachine(t *testing.T) {
 	hookSecret := testutil.TempFile(t, "mes.secret", secret)
 	testutil.NoError(t, os.Chmod(adminKey, 0o600))
 	old := testutil.StartChildNode(t, "access.admin_key_file="+adminKey, "limits.frame_pixels=50000000",
+		"inference.threads=1",
 		fmt.Sprintf(`delivery.webhooks=[{name: mes, url: "http://127.0.0.1:9/", secret_file: %q}]`, hookSecret))
 	board := old.BadBoard(inspection.FormatJPEG)
 	judged := old.Judge(old.NewCamera("top"), board)
@@ -49,7 +50,7 @@ func TestABackupRestoresAWorkingNodeOnAnEmptyMachine(t *testing.T) {
 
 	dir := testutil.ShortTempDir(t)
 	testutil.WantText(t, assayd(dir, "restore", file), "Restored", "needs "+hookSecret)
-	testutil.WantText(t, assayd(dir, "config"), "frame_pixels: 50000000", `admin_key_file: "`+dir)
+	testutil.WantText(t, assayd(dir, "config"), "frame_pixels: 50000000", "threads: 0", `admin_key_file: "`+dir)
 	n := testutil.NewEmptyChildNode(t, "node.data_dir="+dir, "models.dir=").Start().WaitReady()
 	if got := n.MustAssay("--json", "results"); got != results {
 		t.Errorf("got the results\n%s\nwant\n%s", got, results)
