@@ -3,7 +3,22 @@ package inspection
 import (
 	"fmt"
 	"math"
+	"regexp"
 )
+
+// The names of calibrations that have a meaning of their own.
+const (
+	DefaultCalibration = "default" // the calibration that was saved without a name
+	NoCalibration      = "none"    // in a recipe: use the typed scale, even if the camera is calibrated
+)
+
+var calibrationName = regexp.MustCompile(`^[\pL\pN._-]{1,40}$`)
+
+// CalibrationNameRule is the remedy for a name that IsCalibrationName refuses.
+const CalibrationNameRule = "write up to 40 letters, digits, dots, hyphens and underscores"
+
+// IsCalibrationName reports whether a recipe may call a calibration so.
+func IsCalibrationName(name string) bool { return calibrationName.MatchString(name) }
 
 // Optics names what decides the size of things in an image. The zero value stands for a file of unknown origin.
 type Optics struct {

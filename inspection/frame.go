@@ -160,7 +160,8 @@ type Frame struct {
 
 	// Sensor is the camera's text for its sensor region and binning, such as 1280x960+320+0. Empty: it states none.
 	Sensor string `json:",omitzero"`
-	// Calibration is the revision of the camera's calibration at capture, or 0. The receiving node sets it.
+	// Calibration is the revision, at capture, of the camera's calibration for the frame's recipe, or 0. The receiving
+	// node sets it.
 	Calibration int `json:",omitzero"`
 	// LocalTime is what the plant's clock showed at capture, to the second, as a time in UTC. The receiving node sets it,
 	// unless the day is in doubt.

@@ -116,6 +116,8 @@ const (
 	ReasonSetup Reason = "SETUP"
 	// ReasonCutOff means that the node had lost the shared database while another had it, so it may have missed changes.
 	ReasonCutOff Reason = "CUT_OFF"
+	// ReasonUnconfirmed means that a tool's scale, offset, colour or grey levels are not confirmed for this camera.
+	ReasonUnconfirmed Reason = "UNCONFIRMED"
 	// ReasonFinding and the next two are those of an interlock.Veto. The record has them on the part, not on the frame.
 	ReasonFinding        Reason = "FINDING"         // a defect, rejection or hold stands against the part
 	ReasonSerialConflict Reason = "SERIAL_CONFLICT" // a part with another GTIN or part number has the serial

@@ -61,7 +61,8 @@ func (r Reason) DecidedByRule() bool {
 	switch r {
 	case ReasonImageLimits, ReasonRepeatedImage, ReasonAlignment, ReasonReference, ReasonImage, ReasonImageTooLarge,
 		ReasonModelOutput, ReasonUnknownClass, ReasonUnknownRecipe, ReasonPoison, ReasonConflict, ReasonSourceGap, ReasonInvalid,
-		ReasonChangeover, ReasonArming, ReasonExpired, ReasonStationStopped, ReasonSetup, ReasonCutOff:
+		ReasonChangeover, ReasonArming, ReasonExpired, ReasonStationStopped, ReasonSetup, ReasonCutOff,
+		ReasonUnconfirmed:
 		return true
 	case ReasonNone,
 		ReasonDefect,

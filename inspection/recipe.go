@@ -26,6 +26,11 @@ type Recipe struct {
 	Classes map[string]ClassRule // by model label; "*" applies to all other labels; empty if there are Tools
 	Tools   map[string]Tool      // by name; empty: Model and Classes are one tool on the whole image
 
+	// Calibration names the calibration that each camera must have for this product, or is NoCalibration. If it is
+	// empty, the node chooses between DefaultCalibration and none.
+	Calibration string
+	Imported    bool // it comes from another plant, so only a known part binds its constants to a camera
+
 	ViewUnits map[string]string // by view: the one unit of a multi-unit part that it shows
 
 	ReportAt      float64 // floor of kept candidates, in [0, 1]

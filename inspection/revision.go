@@ -21,8 +21,13 @@ const (
 	RevisionActivation RevisionKind = "activation"
 	// RevisionSettings is a section of the plant's settings. Name is the section's, and Body is its YAML.
 	RevisionSettings RevisionKind = "settings"
-	// RevisionCalibration is a camera's calibration. Name is LINE/STATION/CAMERA, and Body is JSON.
+	// RevisionCalibration changes one of a camera's calibrations. Name is LINE/STATION/CAMERA, and Body is JSON. Digest
+	// is 64 hexadecimal digits, followed by the calibration's name unless that is DefaultCalibration.
 	RevisionCalibration RevisionKind = "calibration"
+	// RevisionBinding lists the cameras for which a recipe's constants hold. Name is the recipe's, and Body is JSON.
+	RevisionBinding RevisionKind = "binding"
+	// RevisionBindingEpoch records a restore, which ends all earlier bindings. Name is "plant", and Body is JSON.
+	RevisionBindingEpoch RevisionKind = "binding_epoch"
 	// RevisionPLC has the PLC ports of a station. Name is LINE/STATION, and Body is JSON.
 	RevisionPLC RevisionKind = "plc"
 )

@@ -2213,7 +2213,7 @@ paths:
     post:
       tags:
         - Gauging
-      description: Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+      description: Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode. If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
       operationId: calibrateCamera
       requestBody:
         content:
@@ -2251,7 +2251,7 @@ paths:
     post:
       tags:
         - Gauging
-      description: Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters. FAILED_PRECONDITION outside setup mode.
+      description: Removes one of a camera's calibrations. The tools that use it become UNDETERMINED. FAILED_PRECONDITION outside setup mode.
       operationId: removeCalibration
       requestBody:
         content:
@@ -2352,6 +2352,81 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get study image view
+  /v1/bindings:
+    get:
+      tags:
+        - Gauging
+      description: Returns the tools that are bound to a station's cameras, and the tools that wait for a known part.
+      operationId: listBindings
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListBindingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List bindings
+  /v1/bindings/confirm:
+    post:
+      tags:
+        - Gauging
+      description: Binds a recipe's unconfirmed tools to the camera that took an image of a known good part. The image is judged again by the active recipe. FAILED_PRECONDITION if the part does not measure as it should, or if the image is too old; no tool is then confirmed. INVALID_ARGUMENT if a true value is missing. The call may be repeated.
+      operationId: confirmTools
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ConfirmToolsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ConfirmToolsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Confirm tools
   /v1/characteristics:
     get:
       tags:
@@ -8874,6 +8949,38 @@ components:
         - override
         - count
         - hash
+    Binding:
+      type: object
+      properties:
+        recipe:
+          type: string
+        tool:
+          type: string
+        view:
+          type: string
+          description: Empty for all views that the recipe does not name.
+        camera:
+          type: string
+          description: LINE/STATION/CAMERA.
+        origin:
+          type: string
+          description: first_use, master, known_part or upgrade.
+        by:
+          type: string
+          description: Who confirmed the tool. Empty unless the origin is known_part.
+        at:
+          type: string
+          format: date-time
+          nullable: true
+      description: States that the constants of a tool hold for a camera.
+      required:
+        - recipe
+        - tool
+        - view
+        - camera
+        - origin
+        - by
+        - at
     BlockingBoard:
       type: object
       properties:
@@ -8993,6 +9100,9 @@ components:
         by:
           type: string
           description: The name of the caller's credential takes its place.
+        name:
+          type: string
+          description: 'What recipes will call the calibration: up to 40 letters, digits, dots, hyphens and underscores. Empty: default.'
     Calibration:
       type: object
       properties:
@@ -9002,9 +9112,12 @@ components:
           type: string
         camera:
           type: string
+        name:
+          type: string
+          description: What a recipe calls it, such as default.
         revision:
           type: integer
-          description: 0 after a dry run.
+          description: Counts all calibrations of the camera. 0 after a dry run.
           format: int32
         by:
           type: string
@@ -9017,7 +9130,7 @@ components:
           description: 'Names the nodes that a change has not reached. Empty: all have it.'
         removed:
           type: boolean
-          description: The camera has no calibration, and the fields below are empty.
+          description: The camera has no calibration of this name, and the fields below are empty.
         sensor:
           type: string
           description: It holds only for frames with this sensor text, and this size in px.
@@ -9075,6 +9188,7 @@ components:
         - line
         - station
         - camera
+        - name
         - revision
         - by
         - at
@@ -9895,6 +10009,35 @@ components:
         - detail
         - product
         - serials
+    ConfirmToolsRequest:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The id of a result of the last two hours, from production or setup mode. It names the recipe, camera and view.
+        trueValues:
+          type: object
+          additionalProperties:
+            type: number
+            format: double
+          description: The known part's true values, by the name of the region. A tool with a known_value needs at least one.
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+    ConfirmToolsResponse:
+      type: object
+      properties:
+        bindings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Binding'
+          description: 'The new bindings. Empty: no tool was waiting.'
+        warning:
+          type: string
+          description: 'Names the nodes that the change has not reached. Empty: all have it.'
+      required:
+        - bindings
+        - warning
     ConfirmedDefect:
       type: object
       properties:
@@ -12552,6 +12695,22 @@ components:
       required:
         - entries
         - nextPageToken
+    ListBindingsResponse:
+      type: object
+      properties:
+        bindings:
+          type: array
+          items:
+            $ref: '#/components/schemas/Binding'
+          description: The bindings that hold for the active recipes.
+        unconfirmed:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnconfirmedImage'
+          description: From the station's latest 50 results.
+      required:
+        - bindings
+        - unconfirmed
     ListCalibrationsResponse:
       type: object
       properties:
@@ -14791,6 +14950,9 @@ components:
           description: The name of the caller's credential takes its place.
         reason:
           type: string
+        name:
+          type: string
+          description: 'Of the calibration. Empty: default.'
     RemoveClaimResponse:
       type: object
       properties: {}
@@ -17534,6 +17696,53 @@ components:
         - regions
         - budget
         - optics
+    UnconfirmedImage:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The id of the image's result.
+        recipe:
+          type: string
+        camera:
+          type: string
+          description: LINE/STATION/CAMERA.
+        view:
+          type: string
+        regions:
+          type: array
+          items:
+            $ref: '#/components/schemas/UnconfirmedRegion'
+      description: The latest image of a camera and view at which tools wait for a known part.
+      required:
+        - result
+        - recipe
+        - camera
+        - view
+        - regions
+    UnconfirmedRegion:
+      type: object
+      properties:
+        name:
+          type: string
+        tool:
+          type: string
+        cause:
+          type: string
+          description: other_camera, edited, imported, optics_changed, restored, no_calibration or upgrade. With upgrade the tool still judges parts; with any other cause it is UNDETERMINED.
+        knownValue:
+          type: string
+          description: 'The name of the value whose true number ConfirmTools needs. Empty: a good part is enough.'
+        unit:
+          type: string
+          description: The unit of that value. It may be empty.
+      description: A region whose tool waits for a known part.
+      required:
+        - name
+        - tool
+        - cause
+        - knownValue
+        - unit
     UndoContainmentRequest:
       type: object
       properties:
@@ -17883,7 +18092,7 @@ tags:
   - name: Containments
     description: 'Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is none of PLANNING, APPLYING and UNDOING.'
   - name: Gauging
-    description: Calibrations, control charts, and studies of a measurement system.
+    description: Calibrations, known parts, control charts, and studies of a measurement system.
   - name: Cameras
     description: The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that changes something needs `inProduction` and a reason.
   - name: Stations

@@ -48,7 +48,10 @@ func backupCommand(load func() (config.Config, error)) *cobra.Command {
 const restoreWarning = "Parts that were measured before may have failed since the backup:\n" +
 	"they need a new measurement, or 'assay release'.\n" +
 	"Job orders, model versions, keys and accounts are those of the backup:\n" +
-	"repeat later changes and revocations."
+	"repeat later changes and revocations.\n" +
+	"So are the calibrations, and a camera may have moved since. Tools with a scale, a colour or grey levels\n" +
+	"are UNDETERMINED until a known part confirms them: see 'assay stations confirm --help'.\n" +
+	"Settings that were tuned for the old PC, such as threads, memory limit and providers, are not restored."
 
 func restoreCommand(load func() (config.Config, error)) *cobra.Command {
 	return &cobra.Command{

@@ -21,8 +21,8 @@ type ToolKind struct {
 	// Parse reads and checks a tool's settings. It reports faults to them, and its result is then dropped. The caller
 	// sets Kind and Bit.
 	Parse func(Settings) inspection.Tool
-	// Elsewhere has the keys below Name that hold only for one camera, with their values at another plant. nil removes a key.
-	Elsewhere map[string]any
+	// Local lists the keys below Name that refer to this plant's cameras. An exported product does not have them.
+	Local []string
 }
 
 // kinds is written only while the program is initialised.

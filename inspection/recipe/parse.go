@@ -99,6 +99,7 @@ func read(source string, data []byte) *recipeParser {
 	d.image()
 	d.tiling()
 	d.scale()
+	d.setup()
 	d.report()
 	d.tools()
 	d.regions()
@@ -202,6 +203,18 @@ func (d *recipeParser) checkView(n *yaml.Node, field, view string) {
 		}
 	}
 	d.fail(n, field, suggest(view, d.recipe.Views)+", or add it to views", "%q is not among the recipe's views", view)
+}
+
+// setup reads the keys that say which cameras and calibrations the recipe's constants belong to.
+func (d *recipeParser) setup() {
+	d.recipe.Imported = d.root.flag("imported")
+	n := d.root.scalar("calibration", "a name", inspection.CalibrationNameRule, "!!str", "!!int", "!!float")
+	if n == nil {
+		return
+	}
+	if d.recipe.Calibration = n.Value; !inspection.IsCalibrationName(n.Value) {
+		d.fail(n, "calibration", inspection.CalibrationNameRule, "it is not a valid name")
+	}
 }
 
 func (d *recipeParser) scale() {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,11 +18,13 @@ type Renaming struct {
 }
 
 // Portable returns a recipe's text without what was measured with this plant's cameras, and without its predecessor.
+// Colours and grey levels stay, and the recipe is marked as imported so that they must be confirmed.
 // px_per_mm stays only if min_size_mm needs it. Comments stay, but not their alignment. The error is an Errors.
 func Portable(text []byte, to Renaming) ([]byte, error) {
 	text = content(text)
-	if errs := read("the recipe", text).errs; len(errs) > 0 {
-		return nil, errs
+	parsed := read("the recipe", text)
+	if len(parsed.errs) > 0 {
+		return nil, parsed.errs
 	}
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
@@ -31,6 +32,9 @@ func Portable(text []byte, to Renaming) ([]byte, error) {
 	}
 	root := document.Content[0]
 	setKey(root, "replaces", nil)
+	if parsed.recipe.MayHaveConstants() {
+		setKey(root, "imported", true)
+	}
 	if to.DropNumber {
 		setKey(root, "number", nil)
 	}
@@ -65,8 +69,8 @@ func moveTool(tool *yaml.Node, models map[string]string) {
 	}
 	for _, kind := range kinds {
 		_, settings := child(tool, kind.Name)
-		for _, key := range slices.Sorted(maps.Keys(kind.Elsewhere)) {
-			setKey(settings, key, kind.Elsewhere[key])
+		for _, key := range kind.Local {
+			setKey(settings, key, nil)
 		}
 	}
 }

@@ -32,8 +32,16 @@ type Schema struct {
 	// Cuts large images into tiles. Default: the model sees every image whole.
 	Tiling tilingKeys `yaml:"tiling"`
 	// The scale, which sizes in mm need. Write `view: number` lines if views differ, with `"*"` for every other view.
+	// A gauge uses it only at [the cameras for which it is confirmed](../how-to/gauging.md#confirm-with-a-known-part).
 	// Values: px/mm. Default: none.
 	PxPerMM float64 `yaml:"px_per_mm"`
+	// Which of its camera's [calibrations](../how-to/gauging.md#products-of-different-heights) a gauge uses in place of
+	// `px_per_mm`. At a camera without it, the gauge is UNDETERMINED. Values: a name, or `none`. Default: what the
+	// product has used at that camera so far; for a new product `none` if it has `px_per_mm`, and otherwise `default`.
+	Calibration string `yaml:"calibration"`
+	// An import sets this key. The recipe's scales, colours and grey levels then hold for no camera until a known part
+	// confirms them. Removing the key after the first release changes nothing.
+	Imported bool `yaml:"imported"`
 	// Areas that say where defects count, or which tool checks them. Default: the whole image counts.
 	Regions []regionKeys `yaml:"regions"`
 	// A rule for each label of the model; `"*"` covers every other label. Required unless there are `tools`.

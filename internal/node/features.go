@@ -36,7 +36,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		ResultImage: func(ctx context.Context, id inspection.ResultID) (inspection.Image, error) {
 			return testset.ReadImage(ctx, images, id)
 		},
-		Engine:  n.engine,
+		Engine:  n.bindings.ForReplays(n.engine),
 		Threads: cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
 		Models:  n.models.Repository(),
 		Tap:     &n.liveFrames,
@@ -65,6 +65,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		LocalTime: func() time.Time { return n.localTime(0) },
 		Store:     n.store,
 		Images:    images,
+
+		Calibration: n.bindings.CalibrationOfResult,
 	})
 	n.onClose(func(context.Context) error {
 		trials.Close()
@@ -89,6 +91,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		n.outbox.Feature(),
 		containment.New(n.store, replays, n.log).Feature(),
 		n.calibrations.Feature(n.store, testset.ReaderOf(images)),
+		n.bindings.Feature(trials.Rejudge),
 		study.Feature(n.store, sets, images),
 		spc.Feature(n.store, n.catalog),
 		n.plcPorts.Feature(),
@@ -99,8 +102,8 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 }
 
 // stamp notes what held when a frame was captured. Peers and replays judge it by the same.
-func (n *Node) stamp(f *inspection.Frame) {
-	f.Calibration = n.calibrations.At(f.Key.CameraName(), n.store.CaptureTime(f.Capture))
+func (n *Node) stamp(f *inspection.Frame, r *inspection.Recipe) {
+	f.Calibration = n.bindings.CalibrationAt(r, f, n.store.CaptureTime(f.Capture))
 	age := f.Capture.Age + time.Since(f.Capture.Received)
 	f.LocalTime = n.localTime(age)
 	// A file may have waited since yesterday, or its camera's clock may be wrong. Neither date can then be trusted.

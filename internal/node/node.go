@@ -26,6 +26,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/catalog"
 	"github.com/assay-vision/assay/internal/plant/catalog/registry"
@@ -62,6 +63,7 @@ type Node struct {
 	images       *images.Store
 	plant        *revisions.Log // the plant's configuration
 	calibrations *calibration.Revisions
+	bindings     *binding.Service
 	settings     *settings.Service
 	runtime      *ort.Runtime
 	engine       *inference.Engine
@@ -163,6 +165,10 @@ func (n *Node) openStore(ctx context.Context) error {
 	if n.plant, err = revisions.Open(ctx, st, filepath.Join(n.cfg.Node.DataDir, revisionsDir), n.log); err != nil {
 		return err
 	}
+	n.calibrations = calibration.NewRevisions(n.plant)
+	if n.bindings, err = binding.Open(ctx, st, n.plant, n.calibrations, n.log); err != nil {
+		return err
+	}
 	if err := n.openSettings(ctx); err != nil {
 		return err
 	}
@@ -200,7 +206,6 @@ func (n *Node) openEngine(context.Context) (err error) {
 	c := n.cfg.Inference
 	devices := n.deviceConfig()
 	runtime := withSimulatedGPU(withSleep(n.runtime), &devices)
-	n.calibrations = calibration.NewRevisions(n.plant)
 	n.engine, err = inference.New(inference.Config{
 		Calibration:   n.calibrations.Find,
 		Threads:       c.Threads,
@@ -239,8 +244,8 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
 	cfg.CutOff = n.cutOff.refusal
-	coordinator, err := pipeline.New(cfg, n.catalog.WaitForModel(n.inspector()), withFailpoint(n.recorder()),
-		imageSink{n.images}, n.log, n.reg)
+	inspector := n.catalog.WaitForModel(n.bindings.Guard(n.inspector()))
+	coordinator, err := pipeline.New(cfg, inspector, withFailpoint(n.recorder()), imageSink{n.images}, n.log, n.reg)
 	if err != nil {
 		return err
 	}

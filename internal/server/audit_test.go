@@ -198,6 +198,8 @@ var auditedRoutes = map[string][]string{
 	"containment.apply":      {"ApplyContainment"},
 	"containment.undo":       {"UndoContainment"},
 	"calibration.change":     {"CalibrateCamera", "RemoveCalibration"},
+	"binding.change":         {"ConfirmTools"},
+	"binding.reset":          {}, // a node writes it after a restore
 	"plc.change":             {"SetPlcPorts"},
 	"recipe.export":          {}, // it only reads
 	"study.create":           {"CreateStudy"},

@@ -78,10 +78,10 @@ type Certificates interface {
 type Deps struct {
 	// Frames.
 	Pipeline   ingest.Pipeline
-	Stamp      func(*inspection.Frame) // as in ingest.Deps; may be nil
-	PeerEngine ingest.Engine           // nil: other nodes send no frames
-	PeerWriter ingest.PeerWriter       // nil: this node writes for no other
-	PeerState  ingest.PeerState        // required with PeerEngine
+	Stamp      ingest.Stamp      // may be nil
+	PeerEngine ingest.Engine     // nil: other nodes send no frames
+	PeerWriter ingest.PeerWriter // nil: this node writes for no other
+	PeerState  ingest.PeerState  // required with PeerEngine
 
 	NodesBehind api.NodesBehind
 	Cameras     *cameras.Registry // nil: a private registry

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/internal/plant/binding"
 	"github.com/assay-vision/assay/internal/plant/calibration"
 	"github.com/assay-vision/assay/internal/plant/draft/draftservice"
 	"github.com/assay-vision/assay/internal/plant/plcports"
@@ -46,6 +47,8 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 	)
 	plant, err := revisions.Open(t.Context(), st, t.TempDir(), log)
 	noError(t, err)
+	bindings, err := binding.Open(t.Context(), st, plant, calibration.NewRevisions(plant), log)
+	noError(t, err)
 	echo := echoRecipe{&fakeCatalog{ready: true}}
 	return []api.Feature{
 		sets.Feature(log),
@@ -58,6 +61,7 @@ func allFeatures(t *testing.T, st *store.Store) []api.Feature {
 		deliveryFeature(t, st),
 		containment.New(st, replays, log).Feature(),
 		calibration.NewRevisions(plant).Feature(st, testset.ReaderOf(fakeImages{})),
+		bindings.Feature(nil),
 		study.Feature(st, sets, fakeImages{}),
 		spc.Feature(st, noRecipes{}),
 		plcports.New(plcports.Deps{Plant: plant, Nodes: func() []string { return nil }}).Feature(),

@@ -80,8 +80,11 @@ func readOutdated(d Dialect, p *partRow, fact *interlock.Fact) batchedRead {
 	modelsReplaced := replacedModels(instant)
 	recipeYAML := fmt.Sprintf(`(SELECT c.body FROM config_revisions c
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
-	recalibrated := fmt.Sprintf(`EXISTS (SELECT 1 FROM config_revisions c
-		WHERE c.kind = '%s' AND c.name = f.camera AND c.revision > f.calibration AND c.since < %s)`,
+	// Only a later revision of the same calibration replaces one. Its name follows the 64 digits of the digest.
+	recalibrated := fmt.Sprintf(`EXISTS (SELECT 1 FROM config_revisions used, config_revisions c
+		WHERE used.kind = '%s' AND used.name = f.camera AND used.revision = f.calibration
+		AND c.kind = used.kind AND c.name = used.name AND c.revision > used.revision
+		AND substr(c.digest, 65) = substr(used.digest, 65) AND c.since < %s)`,
 		inspection.RevisionCalibration, instant)
 	const ofFrame = "r.n, r.calibration, r.line || '/' || r.station || '/' || r.camera AS camera"
 	from := fmt.Sprintf("(SELECT %s FROM %s LIMIT %d) f", ofFrame, frames, maxPartResults) +

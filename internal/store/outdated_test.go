@@ -123,11 +123,26 @@ func TestIntegrationPassByAReplacedCalibrationDoesNotCount(t *testing.T) {
 	db := pgtest.Database(t)
 	a := startNode(t, db, "a")
 	before := entryAt("A", "BEFORE", good)
+	before.Frame.Calibration = 1
 	a.commit(before)
-	revise(t, a.store, inspection.RevisionCalibration, before.Key.CameraName().String(), "{}", 0)
+	// The second replaces the first. The third is for another product.
+	for base, name := range []string{"", "", "tall"} {
+		_, err := a.store.AddRevisions(t.Context(), inspection.ConfigChange{
+			Kind:   inspection.RevisionCalibration,
+			Name:   before.Key.CameraName().String(),
+			Base:   base,
+			Digest: fmt.Sprintf("%064d%s", base, name),
+			Body:   []byte("{}"),
+			Author: "Li",
+			Reason: "a test",
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	a.answers("A", "BEFORE", yes)
 	execShared(t, db, "UPDATE config_revisions SET since = since - 3600000000")
-	for revision, want := range []string{"an earlier calibration", yes} {
+	for revision, want := range []string{yes, "an earlier calibration", yes, yes} {
 		e := entryAt("A", fmt.Sprint("BY-", revision), good)
 		e.Frame.Calibration = revision
 		a.commit(e)

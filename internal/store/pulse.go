@@ -52,6 +52,7 @@ const (
 type pulse struct {
 	server   serverRow
 	revision uint64
+	accepted int64  // see RestoreMarks
 	stamps   string // TOPIC=STAMP, separated by spaces; a topic may have several
 
 	// Of the journal that was asked for.
@@ -65,6 +66,7 @@ func (p *pulse) columns() []Column {
 	return slices.Concat(p.server.columns(), []Column{
 		{"(" + lastRevisionSQL(postgresDialect{}) + ")", &p.revision},
 		{"(SELECT coalesce(string_agg(topic || '=' || stamp, ' ' ORDER BY stamp), '') FROM change_stamps)", &p.stamps},
+		{"accepted", &p.accepted},
 		{"coalesce(own_position, 0)", &p.position},
 		{"coalesce(own_renewed, 0)", &p.renewed},
 		{"coalesce(own_expires, 0)", &p.expires},
@@ -86,10 +88,10 @@ func pulseQuery(journal string) Query[pulse] {
 	}, pulseSQL, journal)
 }
 
-// version is Store.Version as of this pulse. It changes with the generation too, because a restore may take back a
-// change that no pulse has seen.
+// version is Store.Version as of this pulse. It changes with the generation and the acceptance too, because a restore
+// may take back a change that no pulse has seen.
 func (p *pulse) version(topic Topic) string {
-	version := fmt.Sprint(p.server.generation, " ", p.server.current)
+	version := fmt.Sprint(p.server.generation, " ", p.server.current, " ", p.accepted)
 	for stamp := range strings.FieldsSeq(p.stamps) {
 		if rest, ok := strings.CutPrefix(stamp, string(topic)+"="); ok {
 			version += " " + rest

@@ -192,3 +192,39 @@ func readLastStart(ctx context.Context, q RowSource) (start datadir.Start, revis
 	err = ReadRow(ctx, q, columns, "database_file, revision_counter")
 	return start, revision, err
 }
+
+// RestoreMarks are the traces that restores have left in the database. A restart or a failover changes none of them.
+// A zero field means that there is no such trace.
+type RestoreMarks struct {
+	Revision int64 `json:"revision,omitempty"` // the last revision before the last restore that held parts
+	// Opened is when a node last started on a restored SQLite database, even one without parts.
+	Opened inspection.Instant `json:"opened,omitempty"`
+	// Accepted is when an admin last accepted a restored PostgreSQL database, in microseconds since 1970.
+	Accepted int64 `json:"accepted,omitempty"`
+}
+
+// RestoreMarks reads the marks with one statement.
+func (s *Store) RestoreMarks(ctx context.Context) (RestoreMarks, error) {
+	marks, err := ReadFirst(ctx, s.nodePool, SelectRows(func(m *RestoreMarks) []Column {
+		own := Column{"floor_since", &m.Opened}
+		if s.cfg.shared() { // there, a failover can raise the floor too
+			own = Column{"(SELECT accepted FROM server WHERE one = 1)", &m.Accepted}
+		}
+		return []Column{{"(SELECT coalesce(max(revision), 0) FROM restores)", &m.Revision}, own}
+	}, "config_state WHERE one = 1"))
+	if err != nil {
+		return marks, fmt.Errorf("store: read whether the database was restored: %w", err)
+	}
+	return marks, nil
+}
+
+// RestoredSince reports whether the marks show a restore that earlier ones did not.
+func (m RestoreMarks) RestoredSince(earlier RestoreMarks) bool {
+	// The clock of a spare PC may be behind, so Opened need not grow.
+	return m.Revision > earlier.Revision || m.Accepted > earlier.Accepted || m.Opened != 0 && m.Opened != earlier.Opened
+}
+
+// Follow reports whether the last restore came after a result was recorded.
+func (m RestoreMarks) Follow(r *inspection.Result) bool {
+	return m.Revision != 0 && r.Number <= m.Revision || r.Received.UnixMicro() < m.Accepted
+}

@@ -709,7 +709,7 @@ export interface paths {
         put?: never;
         /**
          * Calibrate camera
-         * @description Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+         * @description Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode. If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
          */
         post: operations["calibrateCamera"];
         delete?: never;
@@ -729,7 +729,7 @@ export interface paths {
         put?: never;
         /**
          * Remove calibration
-         * @description Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters. FAILED_PRECONDITION outside setup mode.
+         * @description Removes one of a camera's calibrations. The tools that use it become UNDETERMINED. FAILED_PRECONDITION outside setup mode.
          */
         post: operations["removeCalibration"];
         delete?: never;
@@ -752,6 +752,46 @@ export interface paths {
         get: operations["getStudyImageView"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/bindings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List bindings
+         * @description Returns the tools that are bound to a station's cameras, and the tools that wait for a known part.
+         */
+        get: operations["listBindings"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/bindings/confirm": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Confirm tools
+         * @description Binds a recipe's unconfirmed tools to the camera that took an image of a known good part. The image is judged again by the active recipe. FAILED_PRECONDITION if the part does not measure as it should, or if the image is too old; no tool is then confirmed. INVALID_ARGUMENT if a true value is missing. The call may be repeated.
+         */
+        post: operations["confirmTools"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3558,6 +3598,21 @@ export interface components {
             /** @description SHA-256 of the entry and of the hash before it, in hex. */
             hash: string;
         };
+        /** @description States that the constants of a tool hold for a camera. */
+        Binding: {
+            recipe: string;
+            tool: string;
+            /** @description Empty for all views that the recipe does not name. */
+            view: string;
+            /** @description LINE/STATION/CAMERA. */
+            camera: string;
+            /** @description first_use, master, known_part or upgrade. */
+            origin: string;
+            /** @description Who confirmed the tool. Empty unless the origin is known_part. */
+            by: string;
+            /** Format: date-time */
+            at: string | null;
+        };
         /** @description A board that blocks a conveyor. */
         BlockingBoard: {
             line: string;
@@ -3634,15 +3689,19 @@ export interface components {
             dryRun?: boolean;
             /** @description The name of the caller's credential takes its place. */
             by?: string;
+            /** @description What recipes will call the calibration: up to 40 letters, digits, dots, hyphens and underscores. Empty: default. */
+            name?: string;
         };
         /** @description One revision of a camera's calibration. */
         Calibration: {
             line: string;
             station: string;
             camera: string;
+            /** @description What a recipe calls it, such as default. */
+            name: string;
             /**
              * Format: int32
-             * @description 0 after a dry run.
+             * @description Counts all calibrations of the camera. 0 after a dry run.
              */
             revision: number;
             by: string;
@@ -3650,7 +3709,7 @@ export interface components {
             at: string | null;
             /** @description Names the nodes that a change has not reached. Empty: all have it. */
             warning: string;
-            /** @description The camera has no calibration, and the fields below are empty. */
+            /** @description The camera has no calibration of this name, and the fields below are empty. */
             removed: boolean;
             /** @description It holds only for frames with this sensor text, and this size in px. */
             sensor: string;
@@ -4124,6 +4183,22 @@ export interface components {
             };
             /** @description The serials of the codes, if the region has several. */
             serials: string[];
+        };
+        ConfirmToolsRequest: {
+            /** @description The id of a result of the last two hours, from production or setup mode. It names the recipe, camera and view. */
+            result?: string;
+            /** @description The known part's true values, by the name of the region. A tool with a known_value needs at least one. */
+            trueValues?: {
+                [key: string]: number;
+            };
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+        };
+        ConfirmToolsResponse: {
+            /** @description The new bindings. Empty: no tool was waiting. */
+            bindings: components["schemas"]["Binding"][];
+            /** @description Names the nodes that the change has not reached. Empty: all have it. */
+            warning: string;
         };
         ConfirmedDefect: {
             /** @description The id of its result. */
@@ -5493,6 +5568,12 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListBindingsResponse: {
+            /** @description The bindings that hold for the active recipes. */
+            bindings: components["schemas"]["Binding"][];
+            /** @description From the station's latest 50 results. */
+            unconfirmed: components["schemas"]["UnconfirmedImage"][];
+        };
         ListCalibrationsResponse: {
             calibrations: components["schemas"]["Calibration"][];
         };
@@ -6696,6 +6777,8 @@ export interface components {
             /** @description The name of the caller's credential takes its place. */
             by?: string;
             reason?: string;
+            /** @description Of the calibration. Empty: default. */
+            name?: string;
         };
         RemoveClaimResponse: Record<string, never>;
         RemoveModelRequest: {
@@ -8256,6 +8339,27 @@ export interface components {
             /** @description Of the tried result. Empty for a file. */
             optics: components["schemas"]["Optics"] | null;
         };
+        /** @description The latest image of a camera and view at which tools wait for a known part. */
+        UnconfirmedImage: {
+            /** @description The id of the image's result. */
+            result: string;
+            recipe: string;
+            /** @description LINE/STATION/CAMERA. */
+            camera: string;
+            view: string;
+            regions: components["schemas"]["UnconfirmedRegion"][];
+        };
+        /** @description A region whose tool waits for a known part. */
+        UnconfirmedRegion: {
+            name: string;
+            tool: string;
+            /** @description other_camera, edited, imported, optics_changed, restored, no_calibration or upgrade. With upgrade the tool still judges parts; with any other cause it is UNDETERMINED. */
+            cause: string;
+            /** @description The name of the value whose true number ConfirmTools needs. Empty: a good part is enough. */
+            knownValue: string;
+            /** @description The unit of that value. It may be empty. */
+            unit: string;
+        };
         UndoContainmentRequest: {
             /** @description Required. */
             reason?: string;
@@ -8532,6 +8636,7 @@ export type ApplySettingsResponse = components['schemas']['ApplySettingsResponse
 export type ArmPhase = components['schemas']['ArmPhase'];
 export type ArmedStation = components['schemas']['ArmedStation'];
 export type AuditEntry = components['schemas']['AuditEntry'];
+export type Binding = components['schemas']['Binding'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
@@ -8567,6 +8672,8 @@ export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
 export type CodeReading = components['schemas']['CodeReading'];
+export type ConfirmToolsRequest = components['schemas']['ConfirmToolsRequest'];
+export type ConfirmToolsResponse = components['schemas']['ConfirmToolsResponse'];
 export type ConfirmedDefect = components['schemas']['ConfirmedDefect'];
 export type Containment = components['schemas']['Containment'];
 export type ContainmentCount = components['schemas']['ContainmentCount'];
@@ -8674,6 +8781,7 @@ export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResp
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
 export type ListArmedStationsResponse = components['schemas']['ListArmedStationsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
+export type ListBindingsResponse = components['schemas']['ListBindingsResponse'];
 export type ListCalibrationsResponse = components['schemas']['ListCalibrationsResponse'];
 export type ListCertificatesResponse = components['schemas']['ListCertificatesResponse'];
 export type ListChallengeEventsResponse = components['schemas']['ListChallengeEventsResponse'];
@@ -8889,6 +8997,8 @@ export type Truth = components['schemas']['Truth'];
 export type TryImageForm = components['schemas']['TryImageForm'];
 export type TryImageRequest = components['schemas']['TryImageRequest'];
 export type TryImageResponse = components['schemas']['TryImageResponse'];
+export type UnconfirmedImage = components['schemas']['UnconfirmedImage'];
+export type UnconfirmedRegion = components['schemas']['UnconfirmedRegion'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type UnprovenRecipe = components['schemas']['UnprovenRecipe'];
@@ -10639,6 +10749,69 @@ export interface operations {
             };
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    listBindings: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListBindingsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    confirmTools: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ConfirmToolsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ConfirmToolsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     listCharacteristics: {

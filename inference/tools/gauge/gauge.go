@@ -35,6 +35,7 @@ type measurement struct {
 	refusal            error
 
 	optics  inspection.Optics
+	masters masterSet
 	pxPerMM float64 // of the calibration; 0: none was used
 	edges   []inspection.Edge
 	warning string
@@ -52,6 +53,7 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 		minContrast: c.minContrast,
 	}
 	m := measurement{optics: c.opticsOf(crop)}
+	m.masters = c.masterSetOf(crop, m.optics)
 	if c.unit == "mm" || c.measure == angle {
 		if tool.lens, err = crop.Calibration(m.optics); err != nil {
 			return nil, err
@@ -130,7 +132,7 @@ func (c *checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	}
 	r.Edges = m.edges
 	r.Warning = m.warning
-	if scale, offset, err := c.conversion(m.optics, cmp.Or(m.pxPerMM, o.PxPerMM)); err != nil {
+	if scale, offset, err := c.conversion(&m, o.PxPerMM); err != nil {
 		r.Undetermined = err.Error()
 	} else {
 		r.Values = c.values(m, scale, offset)
@@ -170,9 +172,11 @@ const (
 	maxScaleError     = 0.02
 )
 
-// conversion returns the scale in units a px and the offset in units, by least squares over the masters.
-func (c *checker) conversion(o inspection.Optics, pxPerMM float64) (scale, offset float64, err error) {
-	masters, err := c.mastersFor(o)
+// conversion returns the scale in units a px and the offset in units, by least squares over the masters. typed is
+// the recipe's scale in px/mm.
+func (c *checker) conversion(of *measurement, typed float64) (scale, offset float64, err error) {
+	pxPerMM := cmp.Or(of.pxPerMM, typed)
+	masters, err := of.masters.at(pxPerMM, typed)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -183,7 +187,7 @@ func (c *checker) conversion(o inspection.Optics, pxPerMM float64) (scale, offse
 	case scale != 0:
 	case pxPerMM > 0:
 		scale = 1 / pxPerMM
-	case o.Camera == "":
+	case of.optics.Camera == "":
 		return 0, 0, errors.New(
 			"millimetres need a scale, and a file has none: add a master from the camera, or state px_per_mm",
 		)

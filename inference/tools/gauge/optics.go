@@ -29,22 +29,91 @@ func (c *checker) opticsOf(crop inspection.Crop) inspection.Optics {
 	return crop.Optics()
 }
 
-// mastersFor returns the masters that were measured with these optics. It fails if all are void.
-func (c *checker) mastersFor(o inspection.Optics) ([]master, error) {
-	if c.needsSetup && len(c.masters) == 0 {
-		return nil, errors.New("the gauge was set with another camera: add a master part, or remove needs_setup")
-	}
-	valid := slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool {
+// mastersFor returns the masters that were measured with these optics. If there are none, it borrows those of the
+// camera's last master, or else of the first master. A node then waits for a known part to confirm them.
+func (c *checker) mastersFor(o inspection.Optics) (masters []master, borrowed bool) {
+	masters = slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool {
 		if m.Camera == "" && m.Calibration == 0 {
 			m.Camera = o.Camera
 			m.Sensor = cmp.Or(m.Sensor, o.Sensor)
 		}
 		return m.optics() != o
 	})
-	if len(valid) == 0 && len(c.masters) > 0 {
-		return nil, fmt.Errorf("no master was measured with these optics (%v): take a new image of one, and add it", o)
+	if len(masters) > 0 || len(c.masters) == 0 {
+		return masters, false
 	}
-	return valid, nil
+	lender := c.masters[0].optics()
+	for _, m := range c.masters {
+		if m.Camera == o.Camera {
+			lender = m.optics()
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(c.masters), func(m master) bool { return m.optics() != lender }), true
+}
+
+// masterSet has the masters that apply to a frame.
+type masterSet struct {
+	masters []master
+	rescale bool    // they are borrowed, and their readings may be at another scale than the frame's
+	pxPerMM float64 // of their own calibration; 0: they had none
+	err     error
+}
+
+func (c *checker) masterSetOf(crop inspection.Crop, o inspection.Optics) masterSet {
+	masters, borrowed := c.mastersFor(o)
+	set := masterSet{masters: masters, rescale: borrowed && c.unit == "mm"}
+	if !set.rescale {
+		return set
+	}
+	if lens, err := crop.Calibration(masters[0].optics()); err != nil {
+		set.err = fmt.Errorf("no master was measured with these optics (%v): take a new image of one, and add it", o)
+	} else if lens != nil {
+		set.pxPerMM = lens.PxPerMM
+	}
+	return set
+}
+
+// at returns the masters with their readings at the frame's scale. typed is the recipe's scale. Both are in px/mm.
+func (s masterSet) at(pxPerMM, typed float64) ([]master, error) {
+	own := cmp.Or(s.pxPerMM, typed)
+	if !s.rescale || own == 0 || pxPerMM == 0 {
+		return s.masters, s.err
+	}
+	masters := slices.Clone(s.masters)
+	for i := range masters {
+		masters[i].Reading *= pxPerMM / own
+	}
+	return masters, s.err
+}
+
+// Constants implements inspection.ConstantUser. A gauge in px without masters has none, and neither has an angle
+// without a calibration. In an imported recipe they do, because the export may have removed masters.
+func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
+	masters, borrowed := c.mastersFor(o)
+	_, slope := regress(masters)
+	k := inspection.Constants{
+		Geometric:  c.unit == "mm" || c.measure == angle || len(masters) > 0,
+		LacksScale: c.unit == "mm" && r.Scale(view) == 0 && (slope == 0 || masters[0].Calibration != 0),
+		Mastered:   len(masters) > 0 && !borrowed,
+		Foreign:    borrowed || c.needsSetup && len(masters) == 0,
+		Proof:      inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true},
+	}
+	k.Proof.Within = inspection.MaxBias * 2 * c.tolerance
+	if c.measure == angle {
+		k.Proof.Unit = "°"
+	}
+	usesCalibration := k.Geometric && o.Calibration != 0
+	if c.unit == "mm" || usesCalibration || len(masters) > 0 || k.Foreign || r.Imported {
+		k.Values = c.unit
+	}
+	if c.unit == "mm" && r.Scale(view) > 0 {
+		k.Values += fmt.Sprintf(", %g px/mm", r.Scale(view))
+	}
+	for _, m := range masters {
+		k.Values += fmt.Sprintf(", %g at %g px", m.Size, m.Reading)
+		k.Mastered = k.Mastered && m.Camera != ""
+	}
+	return k
 }
 
 func checkLens(lens *inspection.Calibration, o inspection.Optics, size inspection.Size) error {

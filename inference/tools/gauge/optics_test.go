@@ -53,7 +53,11 @@ func TestMastersHoldOnlyForTheirOptics(t *testing.T) {
 		{Camera: "L/S/top", Sensor: "200x200+0+0 BinningVertical=2", Calibration: 3},
 	} {
 		f.Calibration.Sensor = f.Optics.Sensor
-		f.Judge(t, region, tool).Want(t, inspection.Undetermined, "no master was measured with these optics")
+		own := master{Size: 8, Reading: 80.6, Camera: calibrated.Camera, Sensor: calibrated.Sensor, Calibration: 3}
+		c := checker{unit: "mm", masters: []master{{Size: 7.7, Reading: 80.6}, own}}
+		if got := c.Constants(&inspection.Recipe{}, "", f.Optics); !got.Foreign || got.Mastered {
+			t.Errorf("%v: got %+v, want masters that wait for a known part", f.Optics, got)
+		}
 	}
 	f.Optics.Calibration = 0 // the master that names no camera
 	f.PxPerMM = 10

@@ -11,10 +11,10 @@ import (
 
 func init() {
 	recipe.RegisterTool(recipe.ToolKind{
-		Name:      "gauge",
-		Keys:      toolKeys{},
-		Parse:     parse,
-		Elsewhere: map[string]any{"masters": nil, "needs_setup": true},
+		Name:  "gauge",
+		Keys:  toolKeys{},
+		Parse: parse,
+		Local: []string{"masters"},
 	})
 }
 
@@ -56,11 +56,12 @@ type gaugeKeys struct {
 	// The second feature. Required for a distance or an angle.
 	To featureKeys `yaml:"to"`
 	// Parts of known size. They give the offset, and also the scale if their sizes differ by a fifth. Measure them again
-	// after any change of light, exposure or focus. Only those with the frame's camera, sensor and calibration count, and
-	// without one the frame is UNDETERMINED. A file has those of the last master. Default: none, and a width can be over 1 px off.
+	// after any change of light, exposure or focus. Only those with the frame's camera, sensor and calibration count.
+	// Without such a master, the gauge is UNDETERMINED until a known part confirms the others. A file has the optics
+	// of the last master. Default: none, and a width can be over 1 px off.
 	Masters []master `yaml:"masters"`
-	// The gauge is UNDETERMINED until it has a master. An import from another plant sets this. Remove it to measure
-	// without a master.
+	// The gauge is UNDETERMINED until it has a master, or a known part confirms it. Imports of 0.1.0 set this key, and
+	// later ones set `imported`.
 	NeedsSetup bool `yaml:"needs_setup"`
 }
 
@@ -82,7 +83,8 @@ type master struct {
 	Size float64 `yaml:"size"`
 	// The `reading` that this tool gave for it. Values: px. Required.
 	Reading float64 `yaml:"reading"`
-	// That took its image. Values: `LINE/STATION/CAMERA`. Default: any camera that was never calibrated.
+	// That took its image. Values: `LINE/STATION/CAMERA`. Default: the cameras without a calibration
+	// for which the tool is confirmed.
 	Camera string `yaml:"camera"`
 	// The region and binning, as in that image's result. Default: none, or any without `camera`.
 	Sensor string `yaml:"sensor"`

@@ -54,7 +54,7 @@ func Command(a *cli.App) *cobra.Command {
 			cli.ExitStatusHelp,
 		Example: "  assay stations live line-1/aoi --reason \"ten good and two bad parts were judged right\"",
 	})
-	cmd.AddCommand(setup, live)
+	cmd.AddCommand(setup, live, bindingsCommand(a), confirmCommand(a))
 	return cmd
 }
 

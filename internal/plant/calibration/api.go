@@ -1,6 +1,7 @@
 package calibration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,9 @@ func (s handlers) CalibrateCamera(
 		return nil, err
 	}
 	b := body{Camera: result.Frame.Key.CameraName()}
+	if b.Name, err = storedName(r.GetName()); err != nil {
+		return nil, err
+	}
 	if b.Fit, err = s.fit(ctx, id, r.GetPitchMm()); err != nil {
 		return refusal(r, err)
 	}
@@ -112,10 +116,17 @@ func (s handlers) RemoveCalibration(
 	r *assayv1.RemoveCalibrationRequest,
 ) (*assayv1.Calibration, error) {
 	camera := inspection.CameraName{Line: r.GetLine(), Station: r.GetStation(), Camera: r.GetCamera()}
-	if !access.Caller(ctx).CanAccessLine(camera.Line) || len(s.history(camera.String())) == 0 {
+	name, err := storedName(r.GetName())
+	if err != nil {
+		return nil, err
+	}
+	exists := slices.ContainsFunc(s.history(camera.String()), func(revision inspection.Revision) bool {
+		return nameOf(revision) == cmp.Or(name, inspection.DefaultCalibration)
+	})
+	if !access.Caller(ctx).CanAccessLine(camera.Line) || !exists {
 		return nil, fmt.Errorf("calibration of camera %.200q: %w", camera, inspection.ErrNotFound)
 	}
-	return s.save(ctx, body{Camera: camera}, r.GetBy(), r.GetReason())
+	return s.save(ctx, body{Camera: camera, Name: name}, r.GetBy(), r.GetReason())
 }
 
 func (s handlers) save(ctx context.Context, b body, by, reason string) (*assayv1.Calibration, error) {
@@ -124,7 +135,7 @@ func (s handlers) save(ctx context.Context, b body, by, reason string) (*assayv1
 		return nil, err
 	}
 	if !s.store.InSetup(b.Camera.Line, b.Camera.Station) {
-		return nil, fmt.Errorf("%w: the change voids the masters of camera %s, which would stop its line: "+
+		return nil, fmt.Errorf("%w: a change of the calibrations of camera %s can stop its line: "+
 			"switch the station to setup mode first", inspection.ErrRefused, b.Camera)
 	}
 	revision, err := s.add(ctx, b, by, reason)
@@ -163,6 +174,7 @@ func (b body) message(r inspection.Revision) *assayv1.Calibration {
 		Line:     b.Camera.Line,
 		Station:  b.Camera.Station,
 		Camera:   b.Camera.Camera,
+		Name:     cmp.Or(b.Name, inspection.DefaultCalibration),
 		Revision: int32(r.Number),
 		By:       r.Author,
 		At:       proto.FromTime(r.At),

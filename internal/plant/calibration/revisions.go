@@ -2,6 +2,7 @@
 package calibration
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -23,7 +24,8 @@ type Revisions struct {
 // body is that of a revision.
 type body struct {
 	Camera inspection.CameraName `json:"camera"`
-	Fit    *dotgrid.Fit          `json:"fit"` // nil: it was removed
+	Name   string                `json:"name,omitempty"` // empty: inspection.DefaultCalibration
+	Fit    *dotgrid.Fit          `json:"fit"`            // nil: it was removed
 }
 
 // NewRevisions returns the calibrations in a log.
@@ -33,15 +35,45 @@ func (r *Revisions) history(camera string) []inspection.Revision {
 	return r.plant.History(inspection.RevisionCalibration, camera)
 }
 
-// At returns the number of the revision that held when an image was taken, or 0.
-func (r *Revisions) At(camera inspection.CameraName, at inspection.CaptureTime) int {
-	for _, revision := range slices.Backward(r.history(camera.String())) {
-		// One that seems to lie in the future, as after a restore, was made before the frame all the same.
-		if cameBetween := at.Taken < revision.Since && revision.Since <= at.Received; !cameBetween {
+// nameOf returns the name of the calibration that a revision changes. See inspection.RevisionCalibration.
+func nameOf(r inspection.Revision) string {
+	return cmp.Or(r.Digest[min(len(r.Digest), 2*sha256.Size):], inspection.DefaultCalibration)
+}
+
+// Latest returns the number of the last revision that counts of one of a camera's calibrations, or 0.
+func (r *Revisions) Latest(camera, name string, counts func(inspection.Revision) bool) int {
+	for _, revision := range slices.Backward(r.history(camera)) {
+		if nameOf(revision) == name && counts(revision) {
 			return revision.Number
 		}
 	}
 	return 0
+}
+
+// NameOf returns the name of the calibration that optics have, or inspection.NoCalibration. It is empty for a revision
+// that this node does not know.
+func (r *Revisions) NameOf(o inspection.Optics) string {
+	if o.Calibration == 0 {
+		return inspection.NoCalibration
+	}
+	for _, revision := range slices.Backward(r.history(o.Camera)) {
+		if revision.Number == o.Calibration {
+			return nameOf(revision)
+		}
+	}
+	return ""
+}
+
+// storedName checks the name that a caller gives to a calibration, and returns it as body.Name has it.
+func storedName(name string) (string, error) {
+	switch {
+	case name == "" || name == inspection.DefaultCalibration:
+		return "", nil
+	case name == inspection.NoCalibration || !inspection.IsCalibrationName(name):
+		return "", fmt.Errorf("%w: %.80q cannot be the name of a calibration: %s, other than %q",
+			inspection.ErrInvalid, name, inspection.CalibrationNameRule, inspection.NoCalibration)
+	}
+	return name, nil
 }
 
 // Find implements inspection.Crop.Calibration.
@@ -84,7 +116,7 @@ func (r *Revisions) add(ctx context.Context, b body, by, reason string) (none in
 		Kind:   inspection.RevisionCalibration,
 		Name:   b.Camera.String(),
 		Base:   r.plant.Active(inspection.RevisionCalibration, b.Camera.String()).Number,
-		Digest: fmt.Sprintf("%x", sha256.Sum256(text)),
+		Digest: fmt.Sprintf("%x%s", sha256.Sum256(text), b.Name),
 		Body:   text,
 		Author: by,
 		Reason: reason,

@@ -322,12 +322,13 @@ func (s handlers) commit(
 
 // advice says what the new plant has to do.
 func (p *product) advice(r *inspection.Recipe) (notes []string) {
-	for _, kind := range recipe.ToolKinds() {
-		for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
-			if r.Tools[name].Kind == kind.Name && kind.Elsewhere != nil {
-				notes = append(notes, fmt.Sprintf("The %s %s is UNDETERMINED until it is set again.", kind.Name, name))
-			}
-		}
+	bound := map[string]inspection.Constants{}
+	for _, g := range r.Regions {
+		maps.Copy(bound, r.ConstantsOf(g.View, inspection.Optics{}))
+	}
+	for _, name := range slices.Sorted(maps.Keys(bound)) {
+		notes = append(notes,
+			fmt.Sprintf("The %s %s is UNDETERMINED until a known part confirms it.", r.Tools[name].Kind, name))
 	}
 	if len(r.PxPerMM) > 0 {
 		notes = append(notes, "px_per_mm is that of the other plant, because min_size_mm needs one: measure it again.")

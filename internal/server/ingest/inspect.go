@@ -257,9 +257,6 @@ func (st *stream) buildJob(
 	f.CleanNames()
 	f.Capture = st.camera.EstimateCapture(f, proto.ToSendTime(h.GetSent()), received)
 	f.Recipe = cmp.Or(f.Recipe, st.recipe)
-	if stamp := st.svc.deps.Stamp; stamp != nil {
-		stamp(f)
-	}
 
 	order, orderUncertainty := st.svc.deps.JobOrders.OrderAt(st.key.Line, st.key.Station, f.Capture, f.Recipe)
 	if !f.Simulated || f.Recipe == "" { // a simulated frame may use any recipe
@@ -288,6 +285,9 @@ func (st *stream) buildJob(
 	stated := f.View
 	if views := job.Recipe.PartSpec().Views; f.View == "" && len(views) == 1 {
 		f.View = views[0]
+	}
+	if stamp := st.svc.deps.Stamp; stamp != nil {
+		stamp(f, job.Recipe)
 	}
 	if !f.Simulated {
 		f.Capture.Conflict = st.camera.ClaimView(f.View)

@@ -75,6 +75,9 @@ type Statistics interface {
 	ObserveAnswer(job inspection.Job, a inspection.Answer)
 }
 
+// Stamp sets the Calibration and the LocalTime of a frame. It must not wait. The recipe may be nil.
+type Stamp func(*inspection.Frame, *inspection.Recipe)
+
 // Config sets the limits of camera streams. server.Config documents the fields.
 type Config struct {
 	Node          string
@@ -93,7 +96,7 @@ type Deps struct {
 	Cluster      Cluster
 	Statistics   Statistics                       // may be nil
 	Recording    func() readiness.RecordingStatus // must not wait
-	Stamp        func(*inspection.Frame)          // sets Calibration and LocalTime; must not wait; may be nil
+	Stamp        Stamp                            // may be nil
 	Cameras      *cameras.Registry
 	Stations     *arming.Stations // nil: no station is armed
 	SharedMemory *shm.Server      // nil: images come by gRPC only

@@ -38,6 +38,8 @@ type Deps struct {
 	Images  testset.Images
 
 	LocalTime func() time.Time // now, as inspection.Frame.LocalTime
+	// Calibration returns the Frame.Calibration that a recorded frame would have got with a recipe.
+	Calibration func(r *inspection.Recipe, f *inspection.Frame, received time.Time) int
 }
 
 // Service is safe for concurrent use.
@@ -147,7 +149,7 @@ func (s *Service) Try(
 		f.Lot = cmp.Or(f.Lot, stated.Lot)
 		f.Key = was.Frame.Key
 		f.Sensor = was.Frame.Sensor
-		f.Calibration = was.Frame.Calibration
+		f.Calibration = s.deps.Calibration(resolved.Recipe, &was.Frame, was.Received)
 		f.LocalTime = was.Frame.LocalTime
 	}
 	f.Recipe = resolved.Recipe.Name
@@ -160,6 +162,18 @@ func (s *Service) Try(
 		return inspection.ErrorJudgement(job, err, s.deps.Node, time.Now()), resolved.Recipe, nil
 	}
 	return j, resolved.Recipe, err
+}
+
+// Rejudge is Try for the image of a result and the active revision of a recipe. It also returns the optics with which
+// the image was measured.
+func (s *Service) Rejudge(
+	ctx context.Context,
+	name string,
+	id inspection.ResultID,
+) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error) {
+	f := inspection.Frame{Recipe: name}
+	j, r, err := s.Try(ctx, draft.Request{}, &f, id)
+	return j, r, f.Optics(), err
 }
 
 func (s *Service) load(

@@ -55,6 +55,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.DraftService/DiscardDraft",
 	"/assay.v1.JobService/SetJob", "/assay.v1.PlcPortService/SetPlcPorts",
 	"/assay.v1.CameraCalibrationService/CalibrateCamera", "/assay.v1.CameraCalibrationService/RemoveCalibration",
+	"/assay.v1.BindingService/ConfirmTools",
 	"/assay.v1.StudyService/CreateStudy", "/assay.v1.StudyService/WithdrawStudySample",
 	"/assay.v1.StudyService/AddStudySample", // and one image, written in pieces as for a test set
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",

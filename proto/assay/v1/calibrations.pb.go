@@ -92,13 +92,15 @@ type Calibration struct {
 	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	Camera  string                 `protobuf:"bytes,3,opt,name=camera,proto3" json:"camera,omitempty"`
-	// 0 after a dry run.
+	// What a recipe calls it, such as default.
+	Name string `protobuf:"bytes,23,opt,name=name,proto3" json:"name,omitempty"`
+	// Counts all calibrations of the camera. 0 after a dry run.
 	Revision int32                  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	By       string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
 	At       *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
 	// Names the nodes that a change has not reached. Empty: all have it.
 	Warning string `protobuf:"bytes,7,opt,name=warning,proto3" json:"warning,omitempty"`
-	// The camera has no calibration, and the fields below are empty.
+	// The camera has no calibration of this name, and the fields below are empty.
 	Removed bool `protobuf:"varint,8,opt,name=removed,proto3" json:"removed,omitempty"`
 	// It holds only for frames with this sensor text, and this size in px.
 	Sensor  string  `protobuf:"bytes,9,opt,name=sensor,proto3" json:"sensor,omitempty"`
@@ -177,6 +179,13 @@ func (x *Calibration) GetStation() string {
 func (x *Calibration) GetCamera() string {
 	if x != nil {
 		return x.Camera
+	}
+	return ""
+}
+
+func (x *Calibration) GetName() string {
+	if x != nil {
+		return x.Name
 	}
 	return ""
 }
@@ -416,7 +425,9 @@ type CalibrateCameraRequest struct {
 	// Only fit, in any mode.
 	DryRun bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// The name of the caller's credential takes its place.
-	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	// What recipes will call the calibration: up to 40 letters, digits, dots, hyphens and underscores. Empty: default.
+	Name          string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -486,14 +497,23 @@ func (x *CalibrateCameraRequest) GetBy() string {
 	return ""
 }
 
+func (x *CalibrateCameraRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type RemoveCalibrationRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	Camera  string                 `protobuf:"bytes,3,opt,name=camera,proto3" json:"camera,omitempty"`
 	// The name of the caller's credential takes its place.
-	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	By     string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Of the calibration. Empty: default.
+	Name          string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -559,6 +579,13 @@ func (x *RemoveCalibrationRequest) GetBy() string {
 func (x *RemoveCalibrationRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *RemoveCalibrationRequest) GetName() string {
+	if x != nil {
+		return x.Name
 	}
 	return ""
 }
@@ -667,11 +694,12 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\x06Optics\x12\x16\n" +
 	"\x06camera\x18\x01 \x01(\tR\x06camera\x12\x16\n" +
 	"\x06sensor\x18\x02 \x01(\tR\x06sensor\x12 \n" +
-	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xea\x04\n" +
+	"\vcalibration\x18\x03 \x01(\x05R\vcalibration\"\xfe\x04\n" +
 	"\vCalibration\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
-	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x1a\n" +
+	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x12\n" +
+	"\x04name\x18\x17 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x05R\brevision\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
@@ -697,19 +725,21 @@ const file_assay_v1_calibrations_proto_rawDesc = "" +
 	"\x11GetDotGridRequest\x12\x19\n" +
 	"\bpitch_mm\x18\x01 \x01(\x01R\apitchMm\"\x1b\n" +
 	"\aDotGrid\x12\x10\n" +
-	"\x03pdf\x18\x01 \x01(\fR\x03pdf\"\x99\x01\n" +
+	"\x03pdf\x18\x01 \x01(\fR\x03pdf\"\xad\x01\n" +
 	"\x16CalibrateCameraRequest\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x19\n" +
 	"\bpitch_mm\x18\x02 \x01(\x01R\apitchMm\x12#\n" +
 	"\rshow_outliers\x18\x05 \x01(\bR\fshowOutliers\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12\x0e\n" +
-	"\x02by\x18\x04 \x01(\tR\x02by\"\x88\x01\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x12\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"\x9c\x01\n" +
 	"\x18RemoveCalibrationRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
 	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"G\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04name\x18\x06 \x01(\tR\x04name\"G\n" +
 	"\x17ListCalibrationsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"U\n" +

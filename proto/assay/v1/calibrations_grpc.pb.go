@@ -33,10 +33,11 @@ const (
 type CameraCalibrationServiceClient interface {
 	// Returns a dot grid to print.
 	GetDotGrid(ctx context.Context, in *GetDotGridRequest, opts ...grpc.CallOption) (*DotGrid, error)
-	// Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid,
+	// Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid,
 	// or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+	// If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
 	CalibrateCamera(ctx context.Context, in *CalibrateCameraRequest, opts ...grpc.CallOption) (*Calibration, error)
-	// Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters.
+	// Removes one of a camera's calibrations. The tools that use it become UNDETERMINED.
 	// FAILED_PRECONDITION outside setup mode.
 	RemoveCalibration(ctx context.Context, in *RemoveCalibrationRequest, opts ...grpc.CallOption) (*Calibration, error)
 	// Returns the revisions of a station's cameras, the newest of each first.
@@ -99,10 +100,11 @@ func (c *cameraCalibrationServiceClient) ListCalibrations(ctx context.Context, i
 type CameraCalibrationServiceServer interface {
 	// Returns a dot grid to print.
 	GetDotGrid(context.Context, *GetDotGridRequest) (*DotGrid, error)
-	// Calibrates a camera from its image of a dot grid, and so voids its gauges' masters. INVALID_ARGUMENT without a grid,
+	// Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid,
 	// or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
+	// If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
 	CalibrateCamera(context.Context, *CalibrateCameraRequest) (*Calibration, error)
-	// Adds a revision without a calibration, so that the recipe's px_per_mm holds again. It also voids the masters.
+	// Removes one of a camera's calibrations. The tools that use it become UNDETERMINED.
 	// FAILED_PRECONDITION outside setup mode.
 	RemoveCalibration(context.Context, *RemoveCalibrationRequest) (*Calibration, error)
 	// Returns the revisions of a station's cameras, the newest of each first.

@@ -130,7 +130,12 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	testutil.WantText(t, s.b.MustAssay("export", "values", "--format", "dfq", "--out", "-"), "K2111/1 24.05\r\n")
 
 	s.setUp()
-	testutil.WantText(t, s.calibrate(2.02).Primary().Detail, "no master was measured with these optics")
+	wrongPitch := s.calibrate(2.02)
+	testutil.WantText(t, wrongPitch.Primary().Detail, "calibration or sensor region has changed")
+	_, refusal, _ := s.b.Assay("stations", "confirm", string(wrongPitch.ID), "--true", "rim=24")
+	testutil.WantText(t, refusal, "measures diameter 24.2")
+	_, refusal, _ = s.b.Assay("stations", "confirm", string(master.ID), "--true", "rim=24")
+	testutil.WantText(t, refusal, "older than the camera's calibration")
 	wider := testutil.TempFile(t, "disc.yaml", string(inspection.WithBase(2, []byte(discRecipe(0.1, masters)))))
 	report := s.b.MustAssay("replay", wider, "--since", "1h")
 	testutil.WantText(t, report, "Changed verdicts: 1.", "FAIL: 1 above_limit rim/diameter  PASS")
@@ -141,6 +146,10 @@ func TestFramesKeepTheirOwnCalibration(t *testing.T) {
 	if got := s.a.Result(s.a.Judge(s.cam, late).Answer.ID).Frame.Calibration; got != 0 {
 		t.Errorf("an image from before both calibrations got revision %d", got)
 	}
+
+	// The master of the first calibration still gives the offset, once a known part has shown that it fits.
+	s.b.MustAssay("stations", "confirm", string(s.calibrate(2).ID), "--true", "rim=24")
+	s.until("the confirmation", func(r inspection.Result) bool { return r.Primary().Verdict == inspection.Pass })
 }
 
 func TestStudyKeepsOnlyNewImagesOfOneSystem(t *testing.T) {

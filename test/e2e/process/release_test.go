@@ -66,6 +66,10 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				f.Start().WaitReady()
 				f.checkAnswers()
 				f.checkProduction()
+				if filepath.Base(release) == "0.1.0" { // it knew no bindings
+					status, _, _ := f.Assay("status")
+					testutil.WantText(t, status, "light at line-1/final/top", "the upgrade has bound it")
+				}
 			})
 		}
 		t.Run(filepath.Base(release)+"/backup", func(t *testing.T) {
@@ -76,6 +80,8 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 			f.Start().WaitReady()
 			f.MustAssay("release", "--all", "--reason", "nothing came after the backup")
 			f.checkAnswers()
+			status, _, _ := f.Assay("status")
+			testutil.WantText(t, status, "light at line-1/final/top", "may have been moved or calibrated")
 		})
 	}
 }

@@ -156,8 +156,8 @@ tags:
       Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is
       none of PLANNING, APPLYING and UNDOING.
   - name: Gauging
-    services: [CameraCalibrationService, CharacteristicService, StudyService]
-    description: Calibrations, control charts, and studies of a measurement system.
+    services: [CameraCalibrationService, BindingService, CharacteristicService, StudyService]
+    description: Calibrations, known parts, control charts, and studies of a measurement system.
   - name: Cameras
     services: [CameraService]
     description: >-

@@ -1,0 +1,16 @@
+package colour
+
+import (
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Constants implements inspection.ConstantUser. A part of the taught colour may use half of the limit. A camera that is
+// further off would pass colours that are clearly wrong.
+func (c checker) Constants(*inspection.Recipe, string, inspection.Optics) inspection.Constants {
+	return inspection.Constants{
+		Values: fmt.Sprintf("lab %g %g %g", c.taught[0], c.taught[1], c.taught[2]),
+		Proof:  inspection.Proof{Value: "delta_e", Within: c.limit / 2},
+	}
+}

@@ -1,0 +1,205 @@
+package binding
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// recentResults is how many of a station's results are searched for the latest image of each camera.
+const recentResults = 50
+
+// Feature serves the bindings, saves them in the background, and warns of the tools that wait for a known part.
+func (s *Service) Feature(rejudge Rejudge) api.Feature {
+	return api.Feature{
+		Mount: func(host *api.Host) {
+			assayv1.RegisterBindingServiceServer(host.GRPC, handlers{Host: host, Service: s, rejudge: rejudge})
+		},
+		Run:      s.run,
+		Warnings: s.warnings,
+	}
+}
+
+type handlers struct {
+	assayv1.UnsafeBindingServiceServer
+	*api.Host
+	*Service
+	rejudge Rejudge
+}
+
+func (h handlers) ConfirmTools(
+	ctx context.Context,
+	r *assayv1.ConfirmToolsRequest,
+) (*assayv1.ConfirmToolsResponse, error) {
+	id := inspection.ResultID(r.GetResult())
+	if err := api.ValidateID(id); err != nil {
+		return nil, err
+	}
+	result, err := api.ScopeResults(h.store).Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	by := api.AuthorName(ctx, r.GetBy())
+	if err := api.ValidateAuthor(by, ""); err != nil {
+		return nil, err
+	}
+	confirmed, err := h.confirm(ctx, h.rejudge, &result, r.GetTrueValues(), by)
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.ConfirmToolsResponse{Warning: h.Behind.Warning(ctx)}
+	for _, b := range confirmed {
+		resp.Bindings = append(resp.Bindings, b.message(result.Frame.Recipe))
+	}
+	return resp, nil
+}
+
+func (h handlers) ListBindings(
+	ctx context.Context,
+	r *assayv1.ListBindingsRequest,
+) (*assayv1.ListBindingsResponse, error) {
+	resp := &assayv1.ListBindingsResponse{}
+	names := h.recipesWithConstants()
+	if len(names) == 0 || r.GetLine() == "" || r.GetStation() == "" || !access.Caller(ctx).CanAccessLine(r.GetLine()) {
+		return resp, nil
+	}
+	for _, name := range names {
+		holding, _ := h.survey(name)
+		for _, b := range holding {
+			if strings.HasPrefix(b.Camera, r.GetLine()+"/"+r.GetStation()+"/") {
+				resp.Bindings = append(resp.Bindings, b.message(name))
+			}
+		}
+	}
+	page, err := h.store.List(ctx, inspection.Query{
+		Line:      r.GetLine(),
+		Station:   r.GetStation(),
+		Simulated: inspection.SimulatedInclude,
+		Limit:     recentResults,
+	})
+	seen := map[[2]string]bool{}
+	for _, result := range page.Results {
+		key := [2]string{result.Frame.Key.Camera, result.Frame.View}
+		hasImage := result.Image.State == inspection.ImageKept || result.Image.State == inspection.ImagePending
+		isThinnedOut := result.Frame.Simulated && !hasImage // setup mode keeps only some images of a fast camera
+		if seen[key] || !isFromCamera(&result) || isThinnedOut {
+			continue
+		}
+		seen[key] = true
+		if m := h.unconfirmedImage(&result); hasImage && len(m.GetRegions()) > 0 {
+			resp.Unconfirmed = append(resp.Unconfirmed, m)
+		}
+	}
+	slices.SortFunc(resp.Unconfirmed, func(a, b *assayv1.UnconfirmedImage) int {
+		return slices.Compare([]string{a.Camera, a.View}, []string{b.Camera, b.View})
+	})
+	return resp, err
+}
+
+// unconfirmedImage lists the regions that would wait for a known part if a result's image were taken now.
+func (s *Service) unconfirmedImage(result *inspection.Result) *assayv1.UnconfirmedImage {
+	f := &result.Frame
+	r := s.active(f.Recipe)
+	if r == nil {
+		return nil
+	}
+	o := f.Optics()
+	o.Calibration = s.choose(r, f.View, o, anyRevision)
+	m := &assayv1.UnconfirmedImage{Result: string(result.ID), Recipe: r.Name, Camera: o.Camera, View: f.View}
+	for _, t := range s.waiting(r, f.View, o) {
+		for _, g := range r.ToolRegions(f.View) {
+			if g.Tool != t.subject.Tool {
+				continue
+			}
+			region := &assayv1.UnconfirmedRegion{Name: g.Name, Tool: g.Tool, Cause: string(t.cause)}
+			if proof := t.constants.Proof; proof.Stated {
+				region.KnownValue = proof.Value
+				region.Unit = proof.Unit
+			}
+			m.Regions = append(m.Regions, region)
+		}
+	}
+	return m
+}
+
+// survey looks at an active recipe as the next frame of each of its cameras would. It returns the bindings that hold,
+// and the tools that wait for a known part. It knows the cameras that have a binding or have lately called this node.
+func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
+	r := s.active(name)
+	if r == nil {
+		return nil, nil
+	}
+	s.lock()
+	l := s.ledgerOf(name)
+	sensors := map[[2]string]string{} // by camera and view
+	for from := range s.assessments {
+		if from.recipe == name {
+			sensors[[2]string{from.optics.Camera, namedView(r, from.view)}] = from.optics.Sensor
+		}
+	}
+	s.mu.Unlock()
+	l = l.as(r)
+	for _, b := range l {
+		if key := [2]string{b.Camera, b.View}; b.Geometric || sensors[key] == "" {
+			sensors[key] = b.Sensor
+		}
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(sensors), comparePairs) {
+		o := inspection.Optics{Camera: key[0], Sensor: sensors[key]}
+		o.Calibration = s.choose(r, key[1], o, anyRevision)
+		s.lock()
+		for _, t := range s.assess(r, key[1], o) {
+			if b, ok := l.find(t.subject); ok && b.Values != "" && !t.isWithheld() {
+				holding = append(holding, b)
+			}
+			if t.cause != "" {
+				waiting = append(waiting, t)
+			}
+		}
+		s.mu.Unlock()
+	}
+	return holding, waiting
+}
+
+func comparePairs(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
+
+// warnings has one entry for each recipe and cause.
+func (s *Service) warnings(context.Context) (warnings []string) {
+	for _, name := range s.recipesWithConstants() {
+		_, waiting := s.survey(name)
+		places := map[cause][]string{}
+		for _, t := range waiting {
+			places[t.cause] = append(places[t.cause], t.subject.Tool+" at "+t.subject.Camera)
+		}
+		for _, c := range slices.Sorted(maps.Keys(places)) {
+			warnings = append(warnings, fmt.Sprintf("a tool of recipe %q is not confirmed (%s), because %s",
+				name, strings.Join(slices.Compact(places[c]), ", "), explanations[c]))
+		}
+	}
+	s.lock()
+	defer s.mu.Unlock()
+	if s.saveErr != nil {
+		warnings = append(warnings, fmt.Sprintf("a binding of a recipe to a camera is not saved yet: %v", s.saveErr))
+	}
+	return append(warnings, s.conflicts...)
+}
+
+func (b binding) message(recipe string) *assayv1.Binding {
+	return &assayv1.Binding{
+		Recipe: recipe,
+		Tool:   b.Tool,
+		View:   b.View,
+		Camera: b.Camera,
+		Origin: string(b.Origin),
+		By:     b.By,
+		At:     proto.FromTime(b.At),
+	}
+}

@@ -1,0 +1,321 @@
+package binding
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	_ "github.com/assay-vision/assay/inference/tools/brightness"
+	_ "github.com/assay-vision/assay/inference/tools/colour"
+	_ "github.com/assay-vision/assay/inference/tools/count"
+	_ "github.com/assay-vision/assay/inference/tools/gauge"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	ring  = "gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1}"
+	red   = "colour: {lab: [39, 56, 38], max_delta_e: 4}"
+	typed = "px_per_mm: 10"
+)
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// testNode is a Service on a real store, with the recipe "part". Its tools pass every frame.
+type testNode struct {
+	*Service
+	t    testing.TB
+	dir  string
+	view string
+}
+
+func newNode(t testing.TB) *testNode {
+	n := &testNode{t: t, dir: t.TempDir()}
+	n.restart()
+	t.Cleanup(func() { _ = n.store.Close() })
+	return n
+}
+
+func (n *testNode) restart() {
+	if n.Service != nil {
+		must(n.t, n.store.Close())
+	}
+	st, err := store.Open(n.t.Context(), store.Config{Dir: n.dir}, quiet, prometheus.NewRegistry())
+	must(n.t, err)
+	n.open(st)
+}
+
+func (n *testNode) open(st *store.Store) {
+	plant, err := revisions.Open(n.t.Context(), st, n.t.TempDir(), quiet)
+	must(n.t, err)
+	n.Service, err = Open(n.t.Context(), st, plant, calibration.NewRevisions(plant), quiet)
+	must(n.t, err)
+}
+
+func (n *testNode) restore() {
+	must(n.t, os.WriteFile(filepath.Join(n.dir, "RESTORED"), nil, 0o600))
+	n.restart()
+}
+
+func (n *testNode) revise(c inspection.ConfigChange) int {
+	c.Base = n.plant.Active(c.Kind, c.Name).Number
+	c.Author = "Li"
+	c.Reason = "a test"
+	active, err := n.plant.Submit(n.t.Context(), c)
+	must(n.t, err)
+	return active[0].Number
+}
+
+func (n *testNode) apply(name, tool, more string) {
+	const format = "name: part\nbudget: 1s\nimage: {size: [99, 99]}\n" +
+		"regions: [{name: r, tool: %s, box: [0, 0, 99, 99]}]\ntools: {%[1]s: {%s}}\n%s"
+	text := fmt.Appendf(nil, format, name, tool, more)
+	r, err := recipe.Parse("part.yaml", text, nil)
+	must(n.t, err)
+	n.revise(recipe.Change(r, text))
+}
+
+// calibrate returns the new revision of camera a.
+func (n *testNode) calibrate(name string) int {
+	c := inspection.ConfigChange{Kind: inspection.RevisionCalibration, Name: "L/S/a", Body: []byte(`{"fit": {}}`)}
+	c.Digest = fmt.Sprintf("%064d%s", len(n.plant.History(c.Kind, c.Name)), name)
+	return n.revise(c)
+}
+
+func (n *testNode) job(camera string) inspection.Job {
+	job := inspection.Job{Recipe: n.active("part")}
+	job.Frame.Key = inspection.FrameKey{Line: "L", Station: "S", Camera: camera}
+	job.Frame.View = n.view
+	job.Frame.Calibration = n.CalibrationAt(job.Recipe, &job.Frame, inspection.CaptureTime{})
+	return job
+}
+
+type passing struct{}
+
+func (passing) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
+	g := inspection.RegionResult{Name: "r", Tool: job.Recipe.Regions[0].Tool, Verdict: inspection.Pass}
+	return inspection.Judgement{
+		Verdict: inspection.Pass,
+		Source:  inspection.SourceModel,
+		Regions: []inspection.RegionResult{g},
+	}, nil
+}
+
+func (n *testNode) judge(job inspection.Job, want cause) {
+	n.t.Helper()
+	j, err := n.Guard(passing{}).Inspect(n.t.Context(), job)
+	must(n.t, err)
+	if (j.Verdict == inspection.Pass) != (want == "") || !strings.Contains(j.Detail, explanations[want]) {
+		n.t.Errorf("camera %s: got %v (%s), want the cause %q", job.Frame.Key.Camera, j.Verdict, j.Detail, want)
+	}
+}
+
+// want sends a frame, and then saves what it has bound.
+func (n *testNode) want(camera string, c cause) {
+	n.t.Helper()
+	n.judge(n.job(camera), c)
+	n.saveAll(n.t.Context())
+}
+
+// show confirms with a part that is truly 24 mm wide and has the taught colour, but is measured with an error.
+func (n *testNode) show(camera string, offBy float64) error {
+	job := n.job(camera)
+	j, _ := passing{}.Inspect(n.t.Context(), job)
+	for name, truth := range map[string]float64{"diameter": 24, "brightness": 24, "delta_e": 0} {
+		j.Regions[0].Values = append(j.Regions[0].Values, inspection.Value{Name: name, Number: new(truth + offBy)})
+	}
+	rejudge := func(
+		context.Context,
+		string,
+		inspection.ResultID,
+	) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error) {
+		return j, job.Recipe, job.Frame.Optics(), nil
+	}
+	result := &inspection.Result{Frame: job.Frame, Received: n.now()}
+	_, err := n.confirm(n.t.Context(), rejudge, result, map[string]float64{"r": 24}, "Li")
+	return err
+}
+
+func withMaster(keys string) string {
+	return strings.Replace(ring, "}", ", masters: [{size: 24, reading: 240"+keys+"}]}", 1)
+}
+
+func TestEachConstantHoldsForItsCamera(t *testing.T) {
+	for _, c := range []struct {
+		name, tool string
+		tooFarOff  float64
+	}{
+		{"a typed scale", ring, 0.04},
+		{"a master from a file", withMaster(""), -0.04},
+		{"a master from the camera", withMaster(", camera: L/S/a"), 0.04},
+		{"a colour", red, 2.1},
+		{"a brightness", "brightness: {min: 10, max: 60}", 6},
+		{"grey levels", "count: {object: dark, min: 1, diameter_px: 20, grey: [20, 60]}", 0},
+		{"a threshold", "count: {object: dark, min: 1, diameter_px: 20, threshold: 99}", 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			n := newNode(t)
+			n.apply("t", c.tool, typed)
+			evaluation := n.job("b")
+			evaluation.Frame.Simulated = true
+			n.judge(evaluation, "")
+			n.want("a", "")
+			n.restart()
+			if c.tooFarOff != 0 && n.show("b", c.tooFarOff) == nil {
+				t.Error("a part that measures wrongly has confirmed the camera")
+			}
+			n.want("b", otherCamera)
+			must(t, n.show("b", c.tooFarOff/2))
+			n.want("b", "")
+			n.want("a", "")
+
+			n.restore()
+			n.restart()
+			n.want("a", restored)
+			must(t, n.show("a", 0))
+			n.restart()
+			n.want("a", "")
+			n.want("b", restored)
+		})
+	}
+}
+
+func TestToolsWithoutConstantsWorkAtAnyCamera(t *testing.T) {
+	n := newNode(t)
+	inPixels := strings.Replace(ring, "mm", "px", 1)
+	for _, tool := range []string{inPixels, "count: {object: dark, min: 1, diameter_px: 20}"} {
+		n.apply("t", tool, typed)
+		n.want("a", "")
+		n.want("b", "")
+	}
+}
+
+func TestBindingsFollowEditsAndRollbacks(t *testing.T) {
+	n := newNode(t)
+	n.apply("old", ring, "px_per_mm: 9")
+	n.want("a", "")
+	n.apply("t", ring, typed)
+	n.want("b", otherCamera)
+	n.want("a", "")
+	must(t, n.show("b", 0))
+
+	n.apply("t", strings.Replace(ring, "0.15", "0.2", 1), typed)
+	n.want("a", "")
+	n.want("b", "")
+	n.apply("t", ring, "px_per_mm: 9.9")
+	must(t, n.show("b", 0))
+	n.want("a", edited)
+	n.apply("t", ring, typed)
+	n.want("a", "")
+}
+
+func TestOnlyANamedViewHasACameraOfItsOwn(t *testing.T) {
+	n := newNode(t)
+	n.apply("t", red, "")
+	n.view = "top"
+	n.want("a", "")
+	n.view = "side"
+	n.want("b", otherCamera)
+	n.apply("t", red, "views: [top, side]")
+	n.want("b", "")
+	n.want("a", otherCamera)
+	n.view = "top"
+	n.want("b", otherCamera)
+}
+
+func TestAnImportedRecipeNeverBindsByUse(t *testing.T) {
+	n := newNode(t)
+	n.apply("t", red, "imported: true")
+	n.want("a", imported)
+	n.apply("t", red, "")
+	n.want("a", imported)
+	must(t, n.show("a", 0))
+	n.want("a", "")
+}
+
+func TestACalibrationConcernsOnlyItsProducts(t *testing.T) {
+	n := newNode(t)
+	uses := func(revision int, c cause) {
+		t.Helper()
+		if got := n.job("a").Frame.Calibration; got != revision {
+			t.Errorf("got calibration %d, want %d", got, revision)
+		}
+		n.want("a", c)
+	}
+	n.apply("t", ring, typed)
+	n.calibrate("")
+	uses(0, "")
+	n.apply("t", ring, typed+"\ncalibration: tall")
+	uses(0, noCalibration)
+	if n.show("a", 0) == nil {
+		t.Error("a known part has made up for a missing calibration")
+	}
+	tall := n.calibrate("tall")
+	must(t, n.show("a", 0))
+	n.calibrate("flat")
+	unnamed := n.calibrate("")
+	uses(tall, "")
+	uses(n.calibrate("tall"), opticsChanged)
+
+	n.apply("t", withMaster(fmt.Sprint(", camera: L/S/a, calibration: ", unnamed)), typed)
+	uses(unnamed, "")
+	n.restore()
+	uses(unnamed, restored)
+	unnamed = n.calibrate("")
+	n.apply("t", withMaster(fmt.Sprint(", camera: L/S/a, calibration: ", unnamed)), typed)
+	uses(unnamed, "")
+}
+
+func TestANewRecipeDoesNotTrustARestoredCalibration(t *testing.T) {
+	n := newNode(t)
+	n.calibrate("")
+	n.restore()
+	n.apply("t", ring, "")
+	n.want("a", restored)
+}
+
+// Neither node can save its binding before the other has judged a frame, as in an outage of the database.
+func TestTheLaterOfTwoProvisionalBindingsEndsWithAWarning(t *testing.T) {
+	first := newNode(t)
+	first.apply("t", red, "")
+	second := &testNode{t: t}
+	second.open(first.store)
+	second.judge(second.job("b"), "")
+	first.want("a", "")
+	second.saveAll(t.Context())
+	second.want("b", otherCamera)
+	second.want("a", "")
+	if got := fmt.Sprint(second.warnings(t.Context())); !strings.Contains(got, "check the parts that it has passed") {
+		t.Errorf("got the warnings %s", got)
+	}
+}
+
+// BenchmarkBoundFrame measures all that bindings add to a frame of a calibrated camera.
+func BenchmarkBoundFrame(b *testing.B) {
+	n := newNode(b)
+	n.calibrate("")
+	n.apply("t", ring, "")
+	n.want("a", "")
+	job := n.job("a")
+	guard := n.Guard(passing{})
+	for b.Loop() {
+		job.Frame.Calibration = n.CalibrationAt(job.Recipe, &job.Frame, inspection.CaptureTime{})
+		_, _ = guard.Inspect(b.Context(), job)
+	}
+}

@@ -1,0 +1,119 @@
+package binding
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// CalibrationAt returns the value for Frame.Calibration: the revision, when the image was taken, of the calibration
+// that the recipe uses at the frame's camera. r may be nil. It does not wait.
+func (s *Service) CalibrationAt(r *inspection.Recipe, f *inspection.Frame, at inspection.CaptureTime) int {
+	return s.choose(r, f.View, f.Optics(), func(revision inspection.Revision) bool {
+		// A revision that seems to lie in the future, as after a restore, was made before the frame all the same.
+		return revision.Since <= at.Taken || at.Received < revision.Since
+	})
+}
+
+// CalibrationOfResult is CalibrationAt for a recorded frame, which may have been judged by another recipe.
+func (s *Service) CalibrationOfResult(r *inspection.Recipe, f *inspection.Frame, received time.Time) int {
+	recorded := f.Optics()
+	chosen := recorded
+	chosen.Calibration = s.choose(r, f.View, recorded, func(revision inspection.Revision) bool {
+		return revision.Number <= recorded.Calibration || !revision.At.After(received)
+	})
+	if s.calibrations.NameOf(chosen) == s.calibrations.NameOf(recorded) {
+		return recorded.Calibration
+	}
+	return chosen.Calibration
+}
+
+// ForReplays wraps the engine that replays use. A frame keeps its recorded calibration, unless the replayed recipe
+// names another one. The gate thus sees what a change of that name does.
+func (s *Service) ForReplays(next inspection.Inspector) inspection.Inspector {
+	return replayer{next, s}
+}
+
+type replayer struct {
+	next inspection.Inspector
+	*Service
+}
+
+// Inspect implements inspection.Inspector.
+func (p replayer) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	recorded := p.calibrations.NameOf(job.Frame.Optics())
+	isUnnamed := recorded == inspection.DefaultCalibration || recorded == inspection.NoCalibration
+	if wanted := job.Recipe.Calibration; wanted != recorded && (wanted != "" || !isUnnamed) {
+		job.Frame.Calibration = p.choose(job.Recipe, job.Frame.View, job.Frame.Optics(), anyRevision)
+	}
+	return p.next.Inspect(ctx, job)
+}
+
+func anyRevision(inspection.Revision) bool { return true }
+
+// choose returns the latest revision that counts of the calibration that a recipe uses at a camera, or 0.
+func (s *Service) choose(
+	r *inspection.Recipe,
+	view string,
+	o inspection.Optics,
+	counts func(inspection.Revision) bool,
+) int {
+	name := ""
+	if r != nil {
+		name = r.Calibration
+	}
+	o.Calibration = s.calibrations.Latest(o.Camera, cmp.Or(name, inspection.DefaultCalibration), counts)
+	if o.Calibration == 0 || name != "" || !r.MayHaveConstants() {
+		return o.Calibration
+	}
+	s.lock()
+	defer s.mu.Unlock()
+	key := source{r.Name, r.Digest, view, o}
+	if _, known := s.choices[key]; !known {
+		if len(s.choices) >= maxSources {
+			clear(s.choices)
+		}
+		s.choices[key] = s.usesDefault(r, view, o)
+	}
+	if !s.choices[key] {
+		return 0
+	}
+	return o.Calibration
+}
+
+// usesDefault reports whether a recipe that names no calibration uses the camera's default one, which o has. A product
+// that has been measured without a calibration goes on so, because the calibration may be for another height. mu must
+// be held.
+func (s *Service) usesDefault(r *inspection.Recipe, view string, o inspection.Optics) bool {
+	uncalibrated := r.ConstantsOf(view, inspection.Optics{Camera: o.Camera, Sensor: o.Sensor})
+	hasOwnScale := r.Scale(view) > 0
+	for tool, c := range r.ConstantsOf(view, o) {
+		if c.Mastered || uncalibrated[tool].LacksScale {
+			return true
+		}
+		hasOwnScale = hasOwnScale || uncalibrated[tool].Mastered
+	}
+	for _, b := range slices.Backward(s.ledgerOf(r.Name).as(r).at(o.Camera, namedView(r, view))) {
+		name := s.calibrations.NameOf(b.optics())
+		if b.Geometric && (name == inspection.DefaultCalibration || name == inspection.NoCalibration) {
+			return name == inspection.DefaultCalibration
+		}
+	}
+	return !hasOwnScale
+}
+
+func (s subject) optics() inspection.Optics {
+	return inspection.Optics{Camera: s.Camera, Sensor: s.Sensor, Calibration: s.Calibration}
+}
+
+// hasNamedCalibration reports whether a frame has the calibration that its recipe names, if it names one.
+func (s *Service) hasNamedCalibration(r *inspection.Recipe, o inspection.Optics) bool {
+	if r.Calibration == "" {
+		return true
+	}
+	lens, _ := s.calibrations.Find(o) // an unknown revision counts as a removed one
+	return s.calibrations.NameOf(o) == r.Calibration && (lens != nil || o.Calibration == 0)
+}

@@ -1,0 +1,153 @@
+package binding
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Rejudge judges the image of a result by the active revision of a recipe, whatever its bindings. It also returns that
+// revision, and the optics with which it has measured.
+type Rejudge func(
+	ctx context.Context,
+	recipe string,
+	id inspection.ResultID,
+) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error)
+
+// maxImageAge is how long an image is taken to show the camera's present state.
+const maxImageAge = inspection.SetupFrameAge
+
+func refused(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", inspection.ErrRefused, fmt.Sprintf(format, args...))
+}
+
+// confirm binds all waiting tools of a result's recipe and view to its camera, or none of them. truth has the known
+// part's true values by region.
+func (s *Service) confirm(
+	ctx context.Context,
+	rejudge Rejudge,
+	result *inspection.Result,
+	truth map[string]float64,
+	by string,
+) (confirmed ledger, _ error) {
+	if err := s.plant.Sync(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.checkImage(result); err != nil {
+		return nil, err
+	}
+	j, r, optics, err := rejudge(ctx, result.Frame.Recipe, result.ID)
+	if err != nil {
+		return nil, err
+	}
+	if optics.Calibration != s.choose(r, result.Frame.View, optics, anyRevision) {
+		return nil, refused("the image is older than the camera's calibration: take a new one")
+	}
+	for region := range truth {
+		if !slices.ContainsFunc(r.Regions, func(g inspection.Region) bool { return g.Name == region }) {
+			return nil, fmt.Errorf("%w: recipe %q has no region %.80q: check its name",
+				inspection.ErrInvalid, r.Name, region)
+		}
+	}
+	notes := []string{"the known part of result " + string(result.ID)}
+	for _, t := range s.waiting(r, result.Frame.View, optics) {
+		measured, err := t.checkKnownPart(&j, truth)
+		if err != nil {
+			return nil, err
+		}
+		notes = append(notes, measured...)
+		confirmed = append(confirmed, binding{subject: t.subject, Origin: byKnownPart, By: by, At: s.now()})
+	}
+	if len(confirmed) == 0 {
+		return nil, nil
+	}
+	reason := strings.Join(notes, "; ")
+	reason = strings.ToValidUTF8(reason[:min(len(reason), inspection.MaxReason)], "")
+	return confirmed, s.save(ctx, r.Name, confirmed, by, reason)
+}
+
+// waiting returns the tools of a view that need a known part.
+func (s *Service) waiting(r *inspection.Recipe, view string, o inspection.Optics) []toolState {
+	s.lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.assess(r, view, o)), func(t toolState) bool { return t.cause == "" })
+}
+
+// isFromCamera tells the results of production and of setup mode from those of an evaluation or a benchmark.
+func isFromCamera(r *inspection.Result) bool {
+	return !r.Frame.Simulated || slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Reason == inspection.ReasonSetup
+	})
+}
+
+// checkImage refuses an image that may not show what its camera sees now.
+func (s *Service) checkImage(r *inspection.Result) error {
+	s.lock()
+	marks := s.epoch.Marks
+	s.mu.Unlock()
+	const remedy = "take a new image of the known part"
+	switch {
+	case !isFromCamera(r):
+		return refused("the image is a simulated one: %s", remedy)
+	case r.Frozen():
+		return refused("the image equals the camera's previous one: %s", remedy)
+	case marks.Follow(r):
+		return refused("the image is older than the restore: %s", remedy)
+	case s.store.WallClock().Sub(r.Received) > maxImageAge:
+		return refused("the image is more than %.0f hours old: %s", maxImageAge.Hours(), remedy)
+	}
+	return nil
+}
+
+// checkKnownPart returns an error unless the tool has measured a known part as it should. The notes are for the audit
+// log. Passing is not enough: a camera that reads 1 % too little passes a part that is 1 % too large.
+func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]float64) (notes []string, _ error) {
+	const remedy = "check the part. If it is right, this camera needs its own calibration, master or recipe"
+	const rounding = 1e-9
+	tool := t.subject.Tool
+	proof := t.constants.Proof
+	switch {
+	case t.cause == noCalibration:
+		return nil, refused("tool %s: %s", tool, explanations[noCalibration])
+	case j.Source != inspection.SourceModel || !hasJudged(j.Regions, tool):
+		return nil, refused("the recipe cannot judge the image: %s", j.Detail)
+	}
+	for _, g := range j.Regions {
+		if g.Tool != tool {
+			continue
+		}
+		want, isStated := truth[g.Name]
+		if !proof.Stated {
+			want = 0
+		}
+		if v := valueOf(g, proof.Value); v.Number != nil && (isStated || !proof.Stated) {
+			note := fmt.Sprintf("region %s measures %s %g for a true %g", g.Name, v.Name, *v.Number, want)
+			if !(math.Abs(*v.Number-want) <= proof.Within+rounding) {
+				return nil, refused("%s, and may be off by %.3g at most: %s", note, proof.Within, remedy)
+			}
+			notes = append(notes, note)
+		}
+		if g.Verdict != inspection.Pass {
+			return nil, refused("the part does not pass in region %s (%s): %s", g.Name, j.Detail, remedy)
+		}
+	}
+	if proof.Value != "" && len(notes) == 0 {
+		return nil, fmt.Errorf("%w: tool %s needs the part's true %s: state it for one of the tool's regions",
+			inspection.ErrInvalid, tool, proof.Value)
+	}
+	return notes, nil
+}
+
+// valueOf returns a region's value by its name, or the zero value.
+func valueOf(g inspection.RegionResult, name string) inspection.Value {
+	for _, v := range g.Values {
+		if v.Name == name {
+			return v
+		}
+	}
+	return inspection.Value{}
+}

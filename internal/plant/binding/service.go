@@ -1,0 +1,251 @@
+package binding
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/plant/calibration"
+	"github.com/assay-vision/assay/internal/plant/revisions"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Service is a node's view of all bindings. It answers frames from memory, and is safe for concurrent use.
+type Service struct {
+	store        *store.Store
+	plant        *revisions.Log
+	calibrations *calibration.Revisions
+	log          *slog.Logger
+
+	recipes   sync.Map           // of parsedRecipe, by name
+	saving    sync.Mutex         // held while bindings are written to the database
+	claimed   syncutil.Broadcast // unsaved has a new binding
+	attempted syncutil.Broadcast // an attempt to save has ended
+
+	mu          sync.Mutex      // take it with lock
+	logChanged  <-chan struct{} // closed when stored and assessments are outdated
+	stored      map[string]ledger
+	assessments map[source][]toolState
+	choices     map[source]bool   // whether the default calibration applies
+	unsaved     map[string]ledger // by recipe: what this node has bound, and the database lacks
+	provisional map[string]bool   // the recipes that have judged frames by a first use that the database lacks
+	saveErr     error             // of the last attempt
+	conflicts   []string          // warnings about provisional bindings that another camera has preempted
+	epoch       epoch
+	epochSaved  bool
+}
+
+// source is where a frame comes from, and which revision of a recipe judges it.
+type source struct {
+	recipe, digest, view string
+	optics               inspection.Optics
+}
+
+// maxSources bounds the caches, because cameras choose the names of their views.
+const maxSources = 4096
+
+// toolState says whether one tool may judge the frames of a source.
+type toolState struct {
+	subject   subject // with the frame's own view
+	constants inspection.Constants
+	cause     cause // empty: the tool needs no known part
+	bound     bool
+	contested bool // its first use is not in the database yet, so another node may have bound another camera
+}
+
+func (t toolState) isWithheld() bool { return t.cause != "" && t.cause != upgraded }
+
+// Open reads the bindings. It notices a restore, and binds the recipes of an earlier release to the cameras that have
+// used them. Call it before the first frame, and then run Feature.
+func Open(
+	ctx context.Context,
+	st *store.Store,
+	plant *revisions.Log,
+	calibrations *calibration.Revisions,
+	log *slog.Logger,
+) (*Service, error) {
+	s := &Service{
+		store:        st,
+		plant:        plant,
+		calibrations: calibrations,
+		log:          log,
+		unsaved:      map[string]ledger{},
+		provisional:  map[string]bool{},
+		epochSaved:   true,
+	}
+	s.reread()
+	if err := s.adopt(ctx); err != nil {
+		return nil, fmt.Errorf("find the cameras that have used each recipe: %w", err)
+	}
+	isUpgrade := !st.OpenedRestored() && len(plant.AllActive(inspection.RevisionBinding)) == 0 &&
+		plant.Active(inspection.RevisionBindingEpoch, epochName).Number == 0
+	if err := s.followRestores(ctx, isUpgrade); err != nil {
+		return nil, err
+	}
+	s.saveAll(ctx) // a full disk must not keep the node from starting, so run tries again
+	return s, nil
+}
+
+// lock takes mu, and brings what is derived from the plant's log up to date.
+func (s *Service) lock() {
+	s.mu.Lock()
+	select {
+	case <-s.logChanged:
+		s.reread()
+	default:
+	}
+}
+
+// reread empties the caches. mu must be held.
+func (s *Service) reread() {
+	s.logChanged = s.plant.Changed()
+	s.stored = map[string]ledger{}
+	s.assessments = map[source][]toolState{}
+	s.choices = map[source]bool{}
+	var latest epoch
+	body := s.plant.Active(inspection.RevisionBindingEpoch, epochName).Body
+	if json.Unmarshal(body, &latest) == nil && latest.Number >= s.epoch.Number {
+		s.epoch = latest
+		s.epochSaved = true
+	}
+}
+
+// storedLedger returns a recipe's bindings in the plant's log. mu must be held.
+func (s *Service) storedLedger(name string) ledger {
+	l, ok := s.stored[name]
+	if !ok {
+		l = s.decode(s.plant.Active(inspection.RevisionBinding, name))
+		s.stored[name] = l
+	}
+	return l
+}
+
+func (s *Service) decode(r inspection.Revision) (l ledger) {
+	if err := json.Unmarshal(r.Body, &l); err != nil && r.Number != 0 {
+		s.log.Error("the bindings of a recipe cannot be read", "recipe", r.Name, "error", err)
+	}
+	return l
+}
+
+// ledgerOf returns all bindings of a recipe that count on this node. mu must be held.
+func (s *Service) ledgerOf(name string) ledger { return s.storedLedger(name).with(s.unsaved[name]) }
+
+// assess returns the state of each tool that has constants in a view, sorted by tool. The result is shared and
+// read-only. mu must be held.
+func (s *Service) assess(r *inspection.Recipe, view string, o inspection.Optics) []toolState {
+	key := source{r.Name, r.Digest, view, o}
+	if states, ok := s.assessments[key]; ok {
+		return states
+	}
+	c := circumstances{
+		ledger:                s.ledgerOf(r.Name).as(r),
+		imported:              r.Imported || s.parsed(r.Name).imported,
+		fromBackup:            slices.Contains(s.epoch.Recipes, r.Name),
+		calibrationFromBackup: o.Calibration != 0 && o.Calibration <= s.epoch.Calibrations[o.Camera],
+	}
+	c.calibrationProven = c.calibrationFromBackup && s.isProven(o)
+	isNewHere := len(s.storedLedger(r.Name).as(r).at(o.Camera, namedView(r, view))) == 0
+	var states []toolState
+	constants := r.ConstantsOf(view, o)
+	for _, tool := range slices.Sorted(maps.Keys(constants)) {
+		t := toolState{subject: newSubject(tool, view, o, constants[tool], s.epoch.Number), constants: constants[tool]}
+		named := t.subject
+		named.View = namedView(r, view)
+		b, bound := c.ledger.find(named)
+		t.bound = bound
+		t.contested = isNewHere && b.Origin == byFirstUse && b.Values != ""
+		switch {
+		case named.Geometric && !s.hasNamedCalibration(r, o):
+			t.cause = noCalibration
+		case !bound:
+			t.cause = c.objection(named, t.constants)
+		case b.Origin == byUpgrade && b.Values != "":
+			t.cause = upgraded
+		}
+		states = append(states, t)
+	}
+	if len(s.assessments) >= maxSources {
+		clear(s.assessments)
+	}
+	s.assessments[key] = states
+	return states
+}
+
+func newSubject(tool, view string, o inspection.Optics, c inspection.Constants, epoch int) subject {
+	s := subject{Tool: tool, View: view, Camera: o.Camera, Values: c.Values, Epoch: epoch, Geometric: c.Geometric}
+	if c.Geometric {
+		s.Sensor = o.Sensor
+		s.Calibration = o.Calibration
+	}
+	return s
+}
+
+// isProven reports whether a known part has confirmed a calibration since the last restore. mu must be held.
+func (s *Service) isProven(o inspection.Optics) bool {
+	proves := func(b binding) bool {
+		sameCalibration := b.Camera == o.Camera && b.Calibration == o.Calibration
+		return sameCalibration && b.Origin == byKnownPart && b.Epoch == s.epoch.Number
+	}
+	return slices.ContainsFunc(s.plant.AllActive(inspection.RevisionBinding), func(r inspection.Revision) bool {
+		return s.storedLedger(r.Name).has(proves)
+	})
+}
+
+// parsedRecipe is what the plant's log says of a recipe. The catalog cannot be asked, because it opens later.
+type parsedRecipe struct {
+	latest   *inspection.Recipe // its last revision with content; nil if this node cannot read that
+	digest   string             // of the active revision
+	imported bool               // its first revision was imported
+}
+
+func (s *Service) parsed(name string) (p parsedRecipe) {
+	history := s.plant.History(inspection.RevisionRecipe, name)
+	if len(history) == 0 {
+		return p
+	}
+	p.digest = history[len(history)-1].Digest
+	if known, ok := s.recipes.Load(name); ok && known.(parsedRecipe).digest == p.digest {
+		return known.(parsedRecipe)
+	}
+	for _, revision := range slices.Backward(history) {
+		if !recipe.IsRetirement(revision) {
+			p.latest, _ = recipe.FromRevision(revision) // the catalog reports the error
+			break
+		}
+	}
+	if p.latest.MayHaveConstants() {
+		first, err := recipe.FromRevision(history[0])
+		p.imported = err == nil && first.Imported
+	}
+	s.recipes.Store(name, p)
+	return p
+}
+
+// active returns the active revision of a recipe that may have constants, and otherwise nil.
+func (s *Service) active(name string) *inspection.Recipe {
+	if p := s.parsed(name); p.digest != inspection.RetiredDigest && p.latest.MayHaveConstants() {
+		return p.latest
+	}
+	return nil
+}
+
+// recipesWithConstants returns the recipes that have constants or bindings, including the retired ones.
+func (s *Service) recipesWithConstants() (names []string) {
+	for _, revision := range s.plant.AllActive(inspection.RevisionRecipe) {
+		r := s.parsed(revision.Name).latest
+		hasConstants := r.MayHaveConstants() && slices.ContainsFunc(r.Regions, func(g inspection.Region) bool {
+			return len(r.ConstantsOf(g.View, inspection.Optics{})) > 0
+		})
+		if hasConstants || s.plant.Active(inspection.RevisionBinding, revision.Name).Number != 0 {
+			names = append(names, revision.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,138 @@
+package node_test
+
+import (
+	"fmt"
+	"math"
+	"path/filepath"
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/node/backup"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+var ringRecipe = fmt.Sprintf(`name: ring
+budget: %v
+image: {size: [280, 280]}
+px_per_mm: 10
+regions: [{name: rim, tool: across, box: [0, 0, 280, 280]}]
+tools: {across: {gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1}}}
+`, testutil.LongBudget)
+
+// ringLine is a line whose camera stays with one node.
+type ringLine struct {
+	*testutil.Node
+	name    string
+	cam     *camera.Stream
+	pxPerMM float64
+	parts   float64
+}
+
+func newRingLine(n *testutil.Node, name string) *ringLine {
+	n.WaitRecipeReady("ring")
+	return &ringLine{Node: n, name: name, pxPerMM: 10, cam: n.NewCamera("top", func(c *camera.StreamConfig) {
+		c.Line = name
+		c.DialOptions = append(c.DialOptions, reachOnly(n))
+	})}
+}
+
+func (l *ringLine) frame(mm float64) inspection.Frame {
+	l.parts++
+	centre := 140 + math.Sin(l.parts)
+	pixels := tooltest.Render(280, 280, func(x, y float64) float64 {
+		return tooltest.Backlit(math.Hypot(x-centre, y-140) - l.pxPerMM*mm/2)
+	})
+	im := inspection.Image{Format: inspection.FormatRaw, PixelFormat: inspection.Mono8, Width: 280, Height: 280}
+	im.Stride = im.Width
+	im.Data = inspection.NewBuffer(nil, pixels.Bytes)
+	return inspection.Frame{Recipe: "ring", Image: im}
+}
+
+func (l *ringLine) want(mm float64, reason inspection.Reason) inspection.ResultID {
+	l.T.Helper()
+	answer := l.Judge(l.cam, l.frame(mm)).Answer
+	if j := answer.Judgement; j.Reason != reason || (j.Verdict == inspection.Pass) != (reason == "") {
+		l.T.Errorf("%g mm at %s: got %v %s (%s), want the reason %q", mm, l.name, j.Verdict, j.Reason, j.Detail, reason)
+	}
+	return answer.ID
+}
+
+// confirm shows a known part, and returns what the command prints.
+func (l *ringLine) confirm(mm float64) string {
+	l.T.Helper()
+	id := l.want(mm, inspection.ReasonUnconfirmed)
+	l.WaitImageKept(id)
+	stdout, stderr, _ := l.Assay("stations", "confirm", string(id), "--true", fmt.Sprint("rim=", mm))
+	return stdout + stderr
+}
+
+func TestATypedScaleHoldsForOneOfTwoLines(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := testutil.NewNode(t)
+	a.WriteRecipe("ring.yaml", ringRecipe)
+	first := newRingLine(joinCluster(a, "a", db).Start(), "line-1")
+	twin := newRingLine(joinCluster(testutil.NewNode(t), "b", db, a).Start(), "line-2")
+	frames := []inspection.Frame{first.frame(24), twin.frame(24)}
+	tickets := []*camera.Ticket{first.Send(first.cam, frames[0]), twin.Send(twin.cam, frames[1])}
+	firstWon := first.WaitAnswer(tickets[0]).Answer.Judgement.Verdict == inspection.Pass
+	if twinWon := twin.WaitAnswer(tickets[1]).Answer.Judgement.Verdict == inspection.Pass; twinWon == firstWon {
+		t.Fatalf("both cameras passed their part: %t; want that exactly one does", twinWon)
+	}
+	if !firstWon {
+		first, twin = twin, first
+	}
+
+	twin.pxPerMM = 9.9
+	twin.want(24.35, inspection.ReasonUnconfirmed)
+	twin.want(25, inspection.ReasonUnconfirmed)
+	testutil.WantText(t, twin.confirm(24.14), "may be off by 0.03 at most")
+	testutil.WantText(t, twin.MustAssay("stations", "bindings", twin.name+"/aoi"), "other_camera", "diameter mm")
+	twin.pxPerMM = 10
+	testutil.WantText(t, twin.confirm(24.3), "does not pass")
+	testutil.WantText(t, twin.confirm(24.1), "known_part")
+	testutil.WantText(t, twin.MustAssay("audit"), "binding.change")
+	twin.want(24, "")
+	twin.want(24.35, inspection.ReasonDefect)
+	first.want(24, "")
+
+	_, err := store.Accept(t.Context(), store.Config{Dir: a.DataPath(), Shared: a.Config.Record.Database()})
+	testutil.NoError(t, err)
+	for _, l := range []*ringLine{first, twin} {
+		testutil.WaitFor(t, "the restore of the database ends the binding", func() bool {
+			return l.Judge(l.cam, l.frame(24)).Answer.Judgement.Reason == inspection.ReasonUnconfirmed
+		})
+	}
+}
+
+func TestAfterARestoreAnOversizePartDoesNotPass(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t)
+	n.WriteRecipe("ring.yaml", ringRecipe)
+	old := newRingLine(n.Start(), "line-1")
+	before := old.want(24, "")
+	testutil.CloseCamera(t, old.cam)
+	n.Stop()
+	file := filepath.Join(t.TempDir(), "backup.tar.zst")
+	testutil.NoError(t, backup.WriteFile(t.Context(), n.DataPath(), file, false))
+	spare := testutil.NewNode(t)
+	spare.Config.Node.DataDir = testutil.ShortTempDir(t)
+	_, err := backup.Restore(t.Context(), file, spare.DataPath())
+	testutil.NoError(t, err)
+
+	l := newRingLine(spare.Start(), "line-1")
+	status, _, _ := l.Assay("status")
+	testutil.WantText(t, status, "across at line-1/aoi/top", "moved or calibrated")
+	l.pxPerMM = 9.9 // the camera was moved after the backup
+	l.want(24.35, inspection.ReasonUnconfirmed)
+	_, refusal, _ := l.Assay("stations", "confirm", string(before), "--true", "rim=24")
+	testutil.WantText(t, refusal, "older than the restore")
+	testutil.WantText(t, l.confirm(24.14), "may be off by")
+	l.pxPerMM = 10
+	testutil.WantText(t, l.confirm(24.1), "known_part")
+	l.want(24, "")
+}
