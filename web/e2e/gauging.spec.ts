@@ -41,6 +41,8 @@ function drawCircles(circles: number[][]): string {
   return canvas.toDataURL().split(',')[1]
 }
 
+const dots = Array.from({ length: 16 * 12 }, (_, i) => [1 + 2 * (i % 16), 1 + 2 * (i >> 4), 0.8])
+
 const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true })
 
 test('from a dot grid to a type 1 study and a control chart', async ({ node, page, review }) => {
@@ -54,12 +56,8 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
   // Light makes each part look 0.1 mm smaller than it is.
   const part = (mm: number) =>
     draw([[16 + Math.sin(count) / 2, 11.7 + count / 100, mm - 0.1 + 0.004 * Math.sin(count ** 2)]])
-  const take = async (files: string[], status = 0) => {
-    await node.stream(
-      files,
-      { line: 'L1', station: 'gauge', camera: 'top', recipe: 'washer' },
-      status,
-    )
+  const take = async (files: string[], status = 0, line = 'L1') => {
+    await node.stream(files, { line, station: 'gauge', camera: 'top', recipe: 'washer' }, status)
   }
   const latestIsStored = () =>
     expect
@@ -81,11 +79,6 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
 
     const image = review.dialog.getByRole('img')
     let before = (await image.getAttribute('src'))!
-    const dots = Array.from({ length: 16 * 12 }, (_, i) => [
-      1 + 2 * (i % 16),
-      1 + 2 * (i >> 4),
-      0.8,
-    ])
     const bumped = dots.map(([x, y, size]) => [x === 13 && y === 11 ? x + 0.3 : x, y, size])
     await take([await draw(bumped)], notJudged)
     await expect(image).not.toHaveAttribute('src', before)
@@ -214,5 +207,35 @@ test('from a dot grid to a type 1 study and a control chart', async ({ node, pag
     await expect(review.imagePane.getByTestId('edge')).toBeVisible()
     await expect(review.imagePane.getByText(/^16\.2\d* mm$/)).toBeVisible()
     await review.screenshot('gauging-review')
+  })
+
+  await test.step('confirm a twin line with a known part', async () => {
+    await node.post('v1/stations', { line: 'L2', station: 'gauge', by: 'Li' })
+    await take([await draw(dots)], notJudged, 'L2')
+    await review.navigate('stations/L2/gauge')
+    await review.button('Calibrate a camera').click()
+    await page.getByLabel('Dot pitch').fill('2')
+    await review.button('Check this image').click()
+    await expect(review.dialog).toContainText('This adds the calibration default')
+    await review.button('Save the calibration').click()
+    await expect(card(page, 'Calibration')).toContainText('1 In use')
+
+    const offer = card(page, 'Confirm with a known part')
+    await expect(offer).toContainText('were set with another camera')
+    const image = offer.getByRole('img', { name: 'The latest image' })
+    const before = (await image.getAttribute('src'))!
+    await node.cli(['stations', 'live', 'L2/gauge', '--reason=calibrated'])
+    await take([await part(16.1)], notJudged, 'L2')
+    await expect(image).not.toHaveAttribute('src', before)
+    await offer.getByLabel('True rim diameter, mm').fill('16')
+    await review.button('Confirm with this part').click()
+    await expect(offer).toContainText('may be off by 0.04 at most')
+    await offer.scrollIntoViewIfNeeded()
+    await auditConsole(review, 'gauging-known-part', { quick: true })
+    await offer.getByLabel('True rim diameter, mm').fill('16.1')
+    await review.button('Confirm with this part').click()
+    await expect(page.getByText('the camera is confirmed')).toBeVisible()
+    await take([await part(16)], 0, 'L2')
+    expect(await node.results('line=L2&verdict=PASS')).toHaveLength(1)
   })
 })

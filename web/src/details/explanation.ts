@@ -15,6 +15,7 @@ const causes: Record<string, keyof Texts['causes'] | 'late'> = {
   UNKNOWN_RECIPE: 'setup',
   CHANGEOVER: 'setup',
   MODEL_NOT_READY: 'setup',
+  UNCONFIRMED: 'unconfirmed',
   DEADLINE: 'late',
   OVERLOADED: 'late',
 }

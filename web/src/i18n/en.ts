@@ -427,6 +427,7 @@ export const en = (part: string) => ({
   causes: {
     none: 'The model found no defect.',
     quality: 'The image does not have the expected brightness, sharpness or size.',
+    unconfirmed: 'An engineer must confirm this camera with a known part, on the station’s page.',
     frozen: 'The camera sent the same image twice.',
     position: `The ${part} was not in its usual position.`,
     image: 'No usable image arrived.',

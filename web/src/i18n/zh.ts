@@ -394,6 +394,7 @@ export const zh = (part: string): Texts => ({
   causes: {
     none: '模型未发现缺陷。',
     quality: '图像的亮度、清晰度或尺寸不符合要求。',
+    unconfirmed: '工程师需在工位页面上用已知样件确认此相机。',
     frozen: '相机重复发送了同一幅图像。',
     position: `${part}不在正常位置。`,
     image: '没有收到可用的图像。',

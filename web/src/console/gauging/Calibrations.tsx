@@ -9,7 +9,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { Calibration, Station } from '../../wire.gen.ts'
 import { inSetup, nameOf } from '../stations/api.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
-import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
+import { Card, ErrorText, Field, Note, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
@@ -20,13 +20,15 @@ import { useChosenFrame } from './useChosenFrame.tsx'
 
 const previewWidth = 900
 
+const isSame = (a: Calibration, b: Calibration) => a.camera === b.camera && a.name === b.name
+
 /** The revisions of a station's cameras. In production, a station without any shows nothing. */
 export function Calibrations({ station }: { station: Station }) {
   const { isEngineer, operator } = useApp()
   const { calibration: text, camera } = useTexts(texts)
   const list = useResource(apiURL('/v1/calibrations', { query: nameOf(station) }), 15_000)
   const [calibrating, setCalibrating] = useState(false)
-  const [removing, setRemoving] = useState('')
+  const [removing, setRemoving] = useState<Calibration>()
   const [warning, setWarning] = useState('')
   const rows = list.value?.calibrations ?? []
   const canChange = isEngineer && inSetup(station)
@@ -36,10 +38,16 @@ export function Calibrations({ station }: { station: Station }) {
     setWarning(to.warning)
     list.reload()
   }
-  const isActive = (c: Calibration) => !c.removed && c === rows.find((it) => it.camera === c.camera)
+  const isActive = (c: Calibration) => !c.removed && c === rows.find((it) => isSame(it, c))
   const remove = (reason: string) =>
     call('POST /v1/calibrations/remove', {
-      body: { ...nameOf(station), camera: removing, by: operator, reason },
+      body: {
+        ...nameOf(station),
+        camera: removing!.camera,
+        name: removing!.name,
+        by: operator,
+        reason,
+      },
     }).then(changed)
   const calibrate = canChange && (
     <button className="button-secondary" onClick={() => setCalibrating(true)}>
@@ -56,6 +64,7 @@ export function Calibrations({ station }: { station: Station }) {
         empty={text.none}
         columns={[
           { title: camera, cell: (c) => <b>{c.camera}</b> },
+          { title: text.name, cell: (c) => c.name },
           {
             title: text.revision,
             cell: (c) => (
@@ -77,7 +86,7 @@ export function Calibrations({ station }: { station: Station }) {
             cell: (c) =>
               canChange &&
               isActive(c) && (
-                <button className="button-secondary" onClick={() => setRemoving(c.camera)}>
+                <button className="button-secondary" onClick={() => setRemoving(c)}>
                   {text.remove}
                 </button>
               ),
@@ -87,17 +96,18 @@ export function Calibrations({ station }: { station: Station }) {
       {calibrating && (
         <CalibrateDialog
           station={station}
+          existing={rows}
           onSaved={changed}
           onClose={() => setCalibrating(false)}
         />
       )}
       {removing && (
         <FormDialog
-          title={text.removeOf(removing)}
+          title={text.removeOf(`${removing.camera} (${removing.name})`)}
           submit={text.remove}
           withReason
           onSubmit={remove}
-          onClose={() => setRemoving('')}
+          onClose={() => setRemoving(undefined)}
         >
           <p>{text.voids}</p>
         </FormDialog>
@@ -114,6 +124,7 @@ async function downloadGrid(pitch: number): Promise<void> {
 
 function CalibrateDialog(props: {
   station: Station
+  existing: Calibration[]
   onSaved(saved: Calibration): void
   onClose(): void
 }) {
@@ -121,12 +132,20 @@ function CalibrateDialog(props: {
   const { calibration: text, latestImage } = useTexts(texts)
   const { frame, chooser } = useChosenFrame(props.station)
   const [pitch, setPitch] = useState('5')
+  const [name, setName] = useState('')
   // What was checked is saved, however many images have come since.
   const [checked, setChecked] = useState<{ result: string; fit: Calibration }>()
   const { busy, error, run } = useRequest()
   const fit = (result: string, dryRun: boolean) =>
     longCall('POST /v1/calibrations', {
-      body: { result, pitchMm: Number(pitch), dryRun, showOutliers: true, by: operator },
+      body: {
+        result,
+        name: name.trim(),
+        pitchMm: Number(pitch),
+        dryRun,
+        showOutliers: true,
+        by: operator,
+      },
     })
   const check = async () => setChecked({ result: frame!.id, fit: await fit(frame!.id, true) })
   const save = async () => {
@@ -166,6 +185,15 @@ function CalibrateDialog(props: {
             </button>
           </div>
           {chooser}
+          <Field label={text.name} hint={text.nameHint}>
+            <input
+              placeholder="default"
+              maxLength={40}
+              disabled={busy}
+              value={name}
+              onChange={(e) => setName(e.target.value)}
+            />
+          </Field>
         </>
       )}
       {shown && (
@@ -175,7 +203,9 @@ function CalibrateDialog(props: {
         </div>
       )}
       {checked && <FitSummary fit={checked.fit} />}
-      {checked && !checked.fit.refusal && <p>{text.voids}</p>}
+      {checked && !checked.fit.refusal && (
+        <Consequence fit={checked.fit} existing={props.existing} />
+      )}
       <ErrorText error={error} />
       <div className="button-row end">
         <button className="button-secondary" onClick={props.onClose}>
@@ -196,4 +226,11 @@ function CalibrateDialog(props: {
       </div>
     </Dialog>
   )
+}
+
+/** Says whether saving adds a calibration or replaces one. */
+function Consequence({ fit, existing }: { fit: Calibration; existing: Calibration[] }) {
+  const text = useTexts(texts).calibration
+  if (existing.some((it) => isSame(it, fit))) return <Note tone="warning">{text.voids}</Note>
+  return <p>{text.adds(fit.name)}</p>
 }

@@ -9,6 +9,7 @@ import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
 import type { Station } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
 import { Calibrations } from '../gauging/Calibrations.tsx'
+import { KnownPart } from '../gauging/KnownPart.tsx'
 import { Studies } from '../gauging/Studies.tsx'
 import { Card, Loaded, Note, Page, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
@@ -81,6 +82,7 @@ export function StationPage({ name, side, canTeach, isAdmin, onChanged }: Props)
         {({ stations: [station] }) => (
           <>
             <Notes station={station} />
+            <KnownPart station={station} />
             {!inSetup(station) && <RunScreen {...nameOf(station)} />}
             <Unproven recipes={recipesOf(station)} />
             <Checks station={station} onChanged={changed} />

@@ -18,8 +18,11 @@ export const en = {
     made: 'Made',
     remove: 'Remove',
     removeOf: (camera: string) => `Remove the calibration of ${camera}`,
-    voids:
-      'The gauge masters of this camera become void, in all products. Take new images of them afterwards, and add them again.',
+    voids: 'The products that use this calibration stop passing until a known part confirms them.',
+    adds: (name: string) =>
+      `This adds the calibration ${name}, and changes no product that is already measured here. To use it, enter its name under “Budget and limits” on the product’s page.`,
+    name: 'Name',
+    nameHint: 'Give each height of product its own calibration.',
     steps: [
       'Print a grid that shows at least 12 dots across the image, or use a chessboard of at least 8 × 8 squares. Check both of its lengths with a calliper.',
       'Glue it to a flat plate. Lay it at the height of the edges that you measure.',
@@ -39,6 +42,28 @@ export const en = {
       `${points} found. Error on those left out of the fit: ${error} px, at worst ${worst} px.`,
     fieldOfView: (width: string, height: string) =>
       `The camera sees about ${width} × ${height} mm. If not, the pitch is wrong. Gauges measure only within the outline.`,
+  },
+  knownPart: {
+    title: 'Confirm with a known part',
+    subject: (recipe: string, camera: string, tools: string) =>
+      `Product ${recipe} at camera ${camera}: ${tools}`,
+    causes: byValue({
+      other_camera: 'The scale, colour or grey levels were set with another camera.',
+      edited: 'The scale, colour or grey levels were edited, and several cameras use them.',
+      imported: 'The product was imported, so it was set with another camera.',
+      optics_changed: 'The camera’s calibration or sensor region has changed.',
+      restored: 'A backup was restored, and the camera may have moved since that backup.',
+      no_calibration:
+        'The camera lacks the calibration that the product names. Calibrate it under that name.',
+      upgrade: 'The upgrade has bound the product to this camera without a check.',
+    }),
+    stopped: 'No part passes for now.',
+    askEngineer: 'Ask an engineer to confirm the camera.',
+    instruction:
+      'Place a good part that was checked elsewhere, and trigger the camera. Confirm when the image shows that part.',
+    trueValue: (name: string, unit: string) => `True ${name}${unit && `, ${unit}`}`,
+    confirm: 'Confirm with this part',
+    confirmed: 'The known part measures as it should, so the camera is confirmed.',
   },
   study: {
     title: 'Gauge studies',

@@ -17,7 +17,11 @@ export const zh: typeof en = {
     made: '标定时间',
     remove: '移除',
     removeOf: (camera) => `移除 ${camera} 的标定`,
-    voids: '所有产品中此相机的测量标准件都将失效。之后请重新拍摄并添加。',
+    voids: '使用此标定的产品在用已知样件确认之前不会判为合格。',
+    adds: (name) =>
+      `将新增标定 ${name}，已在此测量的产品不受影响。如需使用，请在产品的“时限和限值”页填写其名称。`,
+    name: '名称',
+    nameHint: '不同高度的产品请分别标定。',
     steps: [
       '打印点阵，图像每个方向应至少有 12 个点；也可使用至少 8 × 8 格的棋盘格。请用卡尺核对两个方向的长度。',
       '将其贴在平板上，放在与被测边缘相同的高度。',
@@ -36,6 +40,25 @@ export const zh: typeof en = {
       `找到 ${points}。未参与拟合的点的误差：${error} 像素，最大 ${worst} 像素。`,
     fieldOfView: (width, height) =>
       `相机视野约为 ${width} × ${height} 毫米；如不符，则点间距有误。仅在轮廓线内测量。`,
+  },
+  knownPart: {
+    title: '用已知样件确认',
+    subject: (recipe, camera, tools) => `产品 ${recipe}，相机 ${camera}：${tools}`,
+    causes: {
+      other_camera: '比例、颜色或灰度是用另一台相机设置的。',
+      edited: '比例、颜色或灰度已被修改，且有多台相机在使用。',
+      imported: '此产品是导入的，由另一台相机设置。',
+      optics_changed: '相机的标定或传感器区域已改变。',
+      restored: '已从备份恢复，备份之后相机可能被移动过。',
+      no_calibration: '相机没有产品所指定的标定。请以该名称标定相机。',
+      upgrade: '升级时产品未经检查即绑定到此相机。',
+    },
+    stopped: '目前不会有产品判为合格。',
+    askEngineer: '请工程师确认此相机。',
+    instruction: '放入已在别处检验过的合格样件，然后触发相机。图像显示该样件后再确认。',
+    trueValue: (name, unit) => `${name} 真值${unit && `（${unit}）`}`,
+    confirm: '用此样件确认',
+    confirmed: '已知样件的测量结果正确，相机已确认。',
   },
   study: {
     title: '测量系统分析',

@@ -3,7 +3,7 @@ import { Card } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
 import { useEditing } from './context.ts'
-import { ChoiceSetting, FlagSetting, NumberSetting } from './controls.tsx'
+import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
 import { keysAt, listAt, millisecondsOf } from './recipe.ts'
 
@@ -76,6 +76,13 @@ export function LimitsTab({ judgement }: { judgement?: Judgement }) {
           />
           {keysAt(recipe, ['px_per_mm']).length === 0 && (
             <NumberSetting label={text.scale} path={['px_per_mm']} step={0.1} />
+          )}
+          {keysAt(recipe, ['tools']).length > 0 && (
+            <TextSetting
+              label={text.calibration}
+              hint={text.calibrationHint}
+              path={['calibration']}
+            />
           )}
           <ChoiceSetting
             label={text.spotCheck}

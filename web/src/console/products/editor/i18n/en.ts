@@ -70,9 +70,6 @@ export const en = {
   objects: { dark: 'Dark', bright: 'Bright' },
   automatic: 'automatic',
   gauge: {
-    needsSetup:
-      'This gauge was set at another plant. It gives no value until it has a master part from here.',
-    withoutMaster: 'Measure without a master',
     unit: 'Unit',
     direction: 'Scan direction, °',
     directionHint: '0 is to the right, 90 is down.',
@@ -216,6 +213,8 @@ export const en = {
   defectsAndImages: 'Defects and good parts',
   maxDefects: 'Reject with more defects than',
   scale: 'Scale, px per mm',
+  calibration: 'Calibration',
+  calibrationHint: 'Its name on the station’s page. Gauges then use it in place of the scale.',
   spotCheck: 'Passed parts that are spot-checked',
   keep: 'Passed parts whose image is kept',
   shares: {

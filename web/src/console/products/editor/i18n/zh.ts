@@ -60,8 +60,6 @@ export const zh: typeof en = {
   objects: { dark: '暗', bright: '亮' },
   automatic: '自动',
   gauge: {
-    needsSetup: '此量具是在其他工厂设置的。添加本厂的样件之前不会给出数值。',
-    withoutMaster: '不使用样件直接测量',
     unit: '单位',
     direction: '扫描方向（°）',
     directionHint: '0 为向右，90 为向下。',
@@ -197,6 +195,8 @@ export const zh: typeof en = {
   defectsAndImages: '缺陷与良品',
   maxDefects: '缺陷总数超过即拒收',
   scale: '比例（像素/毫米）',
+  calibration: '标定',
+  calibrationHint: '填写工位页面上的标定名称。量具将使用该标定，而不使用比例。',
   spotCheck: '合格品抽检比例',
   keep: '合格品存图比例',
   shares: {

@@ -33,7 +33,6 @@ function GaugeSettings({ path, region }: ToolFormProps) {
     )
   return (
     <>
-      <NeedsSetup path={[...path, 'gauge']} />
       {hasFeatures && <Note tone="neutral">{text.featuresHint}</Note>}
       <div className="pair">
         <ChoiceSetting
@@ -100,24 +99,6 @@ function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
         />
       )}
     </div>
-  )
-}
-
-function NeedsSetup({ path }: { path: Path }) {
-  const text = useTexts(texts).gauge
-  const { recipe, changeText } = useEditing()
-  const key = [...path, 'needs_setup']
-  if (!valueAt(recipe, key) || listAt(recipe, [...path, 'masters']).length > 0) return null
-  return (
-    <>
-      <Note tone="warning">{text.needsSetup}</Note>
-      <button
-        className="button-secondary"
-        onClick={() => changeText((yaml) => removeValue(yaml, key))}
-      >
-        {text.withoutMaster}
-      </button>
-    </>
   )
 }
 
