@@ -12,91 +12,90 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// answering returns a poster to a server that says the first byte of an image, after wait.
-func answering(t *testing.T, wait func(), window int) *httpLoadClient {
-	t.Helper()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// roundTripFunc is a server without a network, so that a test can run on the clock of synctest.
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// answering returns the client of a server that calls serve, and then answers with the first byte of the image. An
+// error from serve stands for a broken connection.
+func answering(serve func() error, window int) *httpLoadClient {
+	server := func(r *http.Request) (*http.Response, error) {
+		if err := serve(); err != nil {
+			return nil, err
+		}
 		body, _ := io.ReadAll(r.Body)
-		wait()
-		fmt.Fprintf(w, "%d", body[0])
-	}))
-	p := &httpLoadClient{
-		client: s.Client(),
-		url:    s.URL,
+		answer := httptest.NewRecorder()
+		fmt.Fprintf(answer, "%d", body[0])
+		return answer.Result(), nil
+	}
+	return &httpLoadClient{
+		client: &http.Client{Transport: roundTripFunc(server)},
+		url:    "http://peer.invalid",
 		bodies: [][]byte{{3}, {4}},
 		check: func(img int, answer []byte) (bool, error) {
 			return string(answer) == []string{"3", "5"}[img], nil
 		},
 		window: window,
 	}
-	t.Cleanup(s.Close)
-	return p
+}
+
+func takeOneSecond() error {
+	time.Sleep(time.Second)
+	return nil
 }
 
 func TestHTTPLoadClientKeepsWindowFull(t *testing.T) {
-	const window = 3
-	var now, most atomic.Int64
-	all := make(chan struct{}, window) // the first answer comes when all are there
-	p := answering(t, func() {
-		if n := now.Add(1); n > most.Load() {
-			most.Store(n)
+	synctest.Test(t, func(t *testing.T) {
+		out, err := answering(takeOneSecond, 3).runClosedLoop(t.Context(), 4*time.Second)
+		if err != nil || len(out) != 12 {
+			t.Fatalf("got %d answers, %v; want three in each of four seconds", len(out), err)
 		}
-		if len(all) < window {
-			select {
-			case all <- struct{}{}:
-			default:
-			}
-			for len(all) < window {
-				runtime.Gosched()
+		for _, o := range out {
+			if !o.Answered || !o.Judged || o.Correct != (o.FrameIndex == 0) {
+				t.Errorf("got %+v; want it answered, and image 1 wrong", o)
 			}
 		}
-		now.Add(-1)
-	}, window)
-	out, err := p.runClosedLoop(t.Context(), 20*time.Millisecond)
-	if err != nil || most.Load() != window {
-		t.Fatalf("got %d requests at once, %v; want %d", most.Load(), err, window)
-	}
-	for _, o := range out {
-		if !o.Answered || !o.Judged || o.Correct != (o.FrameIndex == 0) {
-			t.Errorf("got %+v; want it answered, and image 1 wrong", o)
-		}
-	}
+	})
 }
 
-// One connection, held by the first image until the others are too late: they are not sent.
+// The first image occupies the only connection until the other images are too late, so they are not sent.
 func TestHTTPLoadClientSkipsExpiredImages(t *testing.T) {
-	const budget = 5 * time.Millisecond
-	p := answering(t, func() { <-time.After(4 * budget) }, 1)
-	out, err := p.runOpenLoop(t.Context(),
-		loadgen.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}}, budget)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := loadgen.NewReport(out)
-	if r.Frames != 3 || r.Answered != 1 || r.Unsent != 2 || r.Good != 0 {
-		t.Errorf("got %+v; want one late answer, and two that were not sent", r)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		// All images are due at once, because Play sleeps in a system call, during which the fake clock stands still.
+		table := make(loadgen.Schedule, 3)
+		out, err := answering(takeOneSecond, 1).runOpenLoop(t.Context(), table, 250*time.Millisecond)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := loadgen.NewReport(out)
+		if r.Frames != 3 || r.Answered != 1 || r.Unsent != 2 || r.Good != 0 {
+			t.Errorf("got %+v; want one late answer, and two that were not sent", r)
+		}
+	})
 }
 
 // A connection that breaks costs its image and not the run; a server that answers nothing is an error.
 func TestHTTPLoadClientSurvivesBrokenConnection(t *testing.T) {
 	var n atomic.Int64
-	p := answering(t, func() {
+	p := answering(func() error {
 		if n.Add(1) == 2 {
-			panic(http.ErrAbortHandler)
+			return io.ErrUnexpectedEOF
 		}
+		return nil
 	}, 1)
 	table := loadgen.Schedule{{At: 0}, {At: 1}, {At: 2}}
 	out, err := p.runOpenLoop(t.Context(), table, time.Minute)
 	if r := loadgen.NewReport(out); err != nil || r.Answered != 2 || r.Missing != 1 {
 		t.Errorf("got %+v, %v; want two answers and one image without", r, err)
 	}
-	p = answering(t, func() { panic(http.ErrAbortHandler) }, 1)
+	p = answering(func() error { return io.ErrUnexpectedEOF }, 1)
 	if _, err := p.runOpenLoop(t.Context(), table, time.Minute); err == nil {
 		t.Error("a server that answers nothing gave no error")
 	}
