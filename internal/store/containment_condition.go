@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
 )
 
@@ -76,14 +75,6 @@ func containmentCandidates(d Dialect, p *partRow) Query[frameOfRun] {
 	return SelectRows(func(f *frameOfRun) []Column {
 		return []Column{{"r.n", &f.frame}, {"r.part", &f.run}}
 	}, from, args...)
-}
-
-// candidateQueries returns the text of containmentCandidates for each way in which a run is identified.
-func candidateQueries(d Dialect) (texts []string) {
-	for _, p := range []trace.Run{{Serial: "any"}, {Serial: "any", Carrier: true}, {RunID: "any"}} {
-		texts = append(texts, containmentCandidates(d, &partRow{Run: p}).Text)
-	}
-	return texts
 }
 
 // containmentFact says whether a containment refuses a run. candidates are of containmentCandidates.

@@ -145,7 +145,7 @@ func loadResultIDs(ctx context.Context, q Querier, ps []*partRow) error {
 	for _, p := range ps {
 		reads = append(reads, p.readResultIDs(q.Dialect())...)
 	}
-	return reads.run(ctx, reusingStatements(q))
+	return reads.run(ctx, q)
 }
 
 func newPartFilter(d Dialect, q trace.RunQuery) (*filterSQL, error) {

@@ -17,8 +17,6 @@ type ReadPool struct {
 	store  *Store
 	db     *sql.DB
 	exists *sql.Stmt // is there a result with this id, or a gap that holds it
-	// prepared has, by text, the queries that SQLite takes much longer to parse than to run. They are closed with db.
-	prepared map[string]*sql.Stmt
 }
 
 func (s *Store) openReader(ctx context.Context, path string, cfg Config, conns int) (*ReadPool, error) {
@@ -26,17 +24,7 @@ func (s *Store) openReader(ctx context.Context, path string, cfg Config, conns i
 	if err != nil {
 		return nil, err
 	}
-	pool, err := s.newReader(ctx, db)
-	if err != nil {
-		return nil, err
-	}
-	pool.prepared = map[string]*sql.Stmt{}
-	for _, text := range candidateQueries(sqliteDialect{}) {
-		if pool.prepared[text], err = db.PrepareContext(ctx, text); err != nil { //nolint:sqlclosecheck // db closes it
-			return nil, errors.Join(fmt.Errorf("store: prepare to read the database: %w", err), db.Close())
-		}
-	}
-	return pool, nil
+	return s.newReader(ctx, db)
 }
 
 func (s *Store) newReader(ctx context.Context, db *sql.DB) (*ReadPool, error) {
@@ -50,35 +38,12 @@ func (s *Store) newReader(ctx context.Context, db *sql.DB) (*ReadPool, error) {
 }
 
 // sqliteSnapshot is a read transaction on SQLite.
-type sqliteSnapshot struct {
-	tx       *sql.Tx
-	prepared map[string]*sql.Stmt // see readPool
-	stmts    map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
-}
+type sqliteSnapshot struct{ tx *sql.Tx }
 
 func (sqliteSnapshot) Dialect() Dialect { return sqliteDialect{} }
 
-// reusingStatements is for a query that runs for each row of a page. Only SQLite's readers do not keep theirs anyway.
-func reusingStatements(q Querier) Querier {
-	if s, ok := q.(sqliteSnapshot); ok {
-		return sqliteSnapshot{s.tx, s.prepared, map[string]*sql.Stmt{}}
-	}
-	return q
-}
-
-func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...any) (_ *sql.Rows, err error) {
-	if stmt := p.prepared[query]; stmt != nil {
-		return p.tx.StmtContext(ctx, stmt).QueryContext(ctx, args...) //nolint:sqlclosecheck // tx closes it
-	}
-	if p.stmts == nil {
-		return p.tx.QueryContext(ctx, query, args...)
-	}
-	if p.stmts[query] == nil {
-		if p.stmts[query], err = p.tx.PrepareContext(ctx, query); err != nil { //nolint:sqlclosecheck // tx closes it
-			return nil, err
-		}
-	}
-	return p.stmts[query].QueryContext(ctx, args...)
+func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	return p.tx.QueryContext(ctx, query, args...)
 }
 
 // Snapshot runs fn in a read transaction with a consistent view.
@@ -105,7 +70,7 @@ func (p *ReadPool) Snapshot(ctx context.Context, fn func(q Querier) error) (err 
 			err = rerr
 		}
 	}()
-	return s.mapClosed(fn(sqliteSnapshot{tx: tx, prepared: p.prepared}))
+	return s.mapClosed(fn(sqliteSnapshot{tx: tx}))
 }
 
 // QueryContext runs one statement outside any transaction, which saves PostgreSQL three more.

@@ -57,10 +57,14 @@ func dsn(path string, cfg Config, readOnly bool) string {
 
 // openPool opens a pool of connections. The driver connects when it is first used.
 func openPool(path string, cfg Config, conns int, readOnly bool) (*sql.DB, error) {
-	db, err := sql.Open("sqlite", dsn(path, cfg, readOnly))
+	connector, err := sqlite.NewConnector(dsn(path, cfg, readOnly))
 	if err != nil {
 		return nil, fmt.Errorf("open database %s: %w", path, err)
 	}
+	if readOnly { // the writer keeps its statements itself
+		connector = cachingConnector{connector}
+	}
+	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(conns)
 	db.SetMaxIdleConns(conns)
 	return db, nil

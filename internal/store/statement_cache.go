@@ -1,0 +1,105 @@
+package store
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/golang-lru/simplelru"
+)
+
+// cachedStatements is the number of prepared statements that a reading SQLite connection keeps. The number is bounded
+// because a client's filters decide the text of some queries.
+const cachedStatements = 128
+
+// cachingConnector opens SQLite connections that keep their recently used statements prepared. SQLite takes about three
+// times as long to parse the interlock's queries as to run them, and its driver would parse each query at every call.
+type cachingConnector struct{ driver.Connector }
+
+// sqliteConn is what database/sql uses of the driver's connection.
+type sqliteConn interface {
+	driver.Conn
+	driver.ConnBeginTx
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.SessionResetter
+	driver.Validator
+}
+
+// Connect implements driver.Connector.
+func (c cachingConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	idle, err := simplelru.NewLRU(cachedStatements, nil)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn, ok := opened.(sqliteConn)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("SQLite's driver %T prepares no statements", opened), opened.Close())
+	}
+	return &cachingConn{sqliteConn: conn, idle: idle}, nil
+}
+
+// cachingConn needs no lock, because database/sql serialises all calls to a connection and to its rows.
+type cachingConn struct {
+	sqliteConn
+	// idle maps the text of a query to its driver.Stmt. A statement leaves the cache while its rows are open, so that a
+	// nested query with the same text gets a statement of its own.
+	idle *simplelru.LRU
+}
+
+// QueryContext implements driver.QueryerContext.
+func (c *cachingConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	stmt, err := c.take(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := stmt.(driver.StmtQueryContext).QueryContext(ctx, args)
+	if err != nil {
+		_ = stmt.Close() // SQLite would only repeat the query's error
+		return nil, err
+	}
+	return &cachedRows{Rows: rows, conn: c, query: query, stmt: stmt}, nil
+}
+
+func (c *cachingConn) take(ctx context.Context, query string) (driver.Stmt, error) {
+	if stmt, ok := c.idle.Peek(query); ok {
+		c.idle.Remove(query)
+		return stmt.(driver.Stmt), nil
+	}
+	return c.PrepareContext(ctx, query)
+}
+
+// shrinkTo closes the least recently used statements until at most size of them are left.
+func (c *cachingConn) shrinkTo(size int) (err error) {
+	for c.idle.Len() > size {
+		_, stmt, _ := c.idle.RemoveOldest()
+		err = errors.Join(err, stmt.(driver.Stmt).Close())
+	}
+	return err
+}
+
+// Close closes the statements first, because SQLite keeps the database file open for as long as one of them exists.
+func (c *cachingConn) Close() error { return errors.Join(c.shrinkTo(0), c.sqliteConn.Close()) }
+
+// cachedRows are the rows of a statement that was taken from the cache.
+type cachedRows struct {
+	driver.Rows
+	conn  *cachingConn
+	query string
+	stmt  driver.Stmt
+}
+
+// Close returns the statement to the cache.
+func (r *cachedRows) Close() error {
+	if err := r.Rows.Close(); err != nil || r.conn.idle.Contains(r.query) {
+		return errors.Join(err, r.stmt.Close())
+	}
+	err := r.conn.shrinkTo(cachedStatements - 1)
+	r.conn.idle.Add(r.query, r.stmt)
+	return err
+}
