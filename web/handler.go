@@ -17,6 +17,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -42,10 +43,13 @@ func Handler() http.Handler {
 
 // file is one file of the page in both forms in which it is sent.
 type file struct {
-	plain, zipped []byte // zipped: nil where that saves nothing
-	contentType   string
-	tag           string
-	cache         string
+	plain []byte
+	// zipped compresses the file at its first call, because compressing all files took a sixth of a node's start. It
+	// returns nil where compression saves too little.
+	zipped      func() []byte
+	contentType string
+	tag         string
+	cache       string
 }
 
 // serve reads a built page into memory. Its files are small, and are asked for by everyone who opens it.
@@ -57,7 +61,7 @@ func serve(dist fs.FS) (http.Handler, error) {
 		}
 		data, err := fs.ReadFile(dist, name)
 		if err == nil {
-			files["/"+name], err = newFile(name, data)
+			files["/"+name] = newFile(name, data)
 		}
 		return err
 	})
@@ -105,9 +109,10 @@ func sendPage(w http.ResponseWriter, r *http.Request, index file) {
 	}
 }
 
-func newFile(name string, data []byte) (file, error) {
+func newFile(name string, data []byte) file {
 	f := file{
 		plain:       data,
+		zipped:      sync.OnceValue(func() []byte { return compress(data) }),
 		contentType: cmp.Or(mime.TypeByExtension(path.Ext(name)), "application/octet-stream"),
 		cache:       "no-cache",
 	}
@@ -115,18 +120,16 @@ func newFile(name string, data []byte) (file, error) {
 		f.cache = "public, max-age=31536000, immutable"
 	}
 	f.tag = fmt.Sprintf("%x", sha256.Sum256(data))
+	return f
+}
+
+func compress(data []byte) []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	if _, err := z.Write(data); err != nil {
-		return f, err
+	if _, err := z.Write(data); err != nil || z.Close() != nil || b.Len() >= len(data)*9/10 {
+		return nil
 	}
-	if err := z.Close(); err != nil {
-		return f, err
-	}
-	if b.Len() < len(data)*9/10 {
-		f.zipped = b.Bytes()
-	}
-	return f, nil
+	return b.Bytes()
 }
 
 func (f file) send(w http.ResponseWriter, r *http.Request) {
@@ -135,11 +138,11 @@ func (f file) send(w http.ResponseWriter, r *http.Request) {
 	tag := f.tag
 	h.Set("Content-Type", f.contentType)
 	h.Set("Cache-Control", f.cache)
-	if f.zipped != nil {
+	if zipped := f.zipped(); zipped != nil {
 		h.Set("Vary", "Accept-Encoding")
 		if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") && r.Header.Get("Range") == "" {
 			h.Set("Content-Encoding", "gzip")
-			body, tag = f.zipped, tag+"-gzip"
+			body, tag = zipped, tag+"-gzip"
 		}
 	}
 	h.Set("ETag", `"`+tag+`"`)
