@@ -26,7 +26,8 @@ if [[ "${1:-}" =~ ^(test|check)$ ]] && [ -z "${CHROMIUM:-}" ]; then
   fi
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
-if [[ "${1:-}" =~ ^(test|check|postgres|chaos|containers|arm64)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
+if [[ "${1:-}" =~ ^(test|check|postgres|chaos|containers|arm64)$ ]] &&
+  ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = check ]; then debian_packages+=(gerbv); fi # assay template runs it

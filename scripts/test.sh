@@ -39,9 +39,8 @@ partly_concurrent=(
 # A report of a race needs no debug information.
 race=(-race -gcflags=all=-dwarf=false '-gcflags=modernc.org/...=-dwarf=false -race=false -d=checkptr=0')
 
-# With fewer garbage collections, compiler, linker and vet need an eighth to a fifth less CPU time. -toolexec gives the
-# setting to them and not to the tests.
-tools=('-toolexec=env GOGC=400 GOMEMLIMIT=2GiB')
+# With fewer garbage collections, the Go tools and the tests need less CPU time. The limit keeps large heaps in bounds.
+export GOGC=400 GOMEMLIMIT=2GiB
 # gold links a test that uses OpenCV in two thirds of the time.
 linker=()
 if command -v ld.gold >/dev/null; then linker=(-ldflags=-extldflags=-fuse-ld=gold); fi
@@ -95,7 +94,7 @@ go_test() { # NAME, flags of go test, packages
   [ "${TEST_CACHE:-}" != off ] || cache=(-count=1)
   go_results+=("$results/go-$1.json")
   go tool -modfile=scripts/tools/go.mod gotestsum --format pkgname --format-hide-empty-pkg \
-    --jsonfile "$results/go-$1.json" -- -vet=off -timeout=30m "${cache[@]}" "${tools[@]}" "${linker[@]}" "${@:2}"
+    --jsonfile "$results/go-$1.json" -- -vet=off -timeout=30m "${cache[@]}" "${linker[@]}" "${@:2}"
 }
 
 # Prints the folders of the packages outside test/e2e, without those that the arguments name. The longest come first.
@@ -124,7 +123,7 @@ is_integration='^func TestIntegration'
 not_quick() { packages_without | tests_matching "$is_slow|$is_integration"; }
 
 # go vet's check of unkeyed fields is left to golangci-lint, which knows the exceptions that we make.
-vet() { go vet "${tools[@]}" -composites=false ./...; }
+vet() { go vet -composites=false ./...; }
 
 quick_go_tests() {
   local packages guard=()
@@ -171,8 +170,8 @@ smoke_go_tests() {
 
 # Links the programs into build/DIR, where an unchanged one need not be linked again.
 build_into() { # DIR
-  go list "${tools[@]}" -export ./... >/dev/null
-  go build "${tools[@]}" -ldflags='-s -w' -o "build/$1/" ./cmd/...
+  go list -export ./... >/dev/null
+  go build -ldflags='-s -w' -o "build/$1/" ./cmd/...
 }
 
 # Without our tags gocv is not compiled: this is what somebody gets who types `go build ./...` without OpenCV.
@@ -183,7 +182,7 @@ build_untagged() {
 # Nobody runs this program, so it is compiled without optimisation, which is quicker.
 build_for_windows() {
   GOOS=windows CGO_ENABLED=0 GOFLAGS=$ASSAY_GOFLAGS_UNTAGGED \
-    go build "${tools[@]}" -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o build/assay.exe ./cmd/assay
+    go build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o build/assay.exe ./cmd/assay
 }
 
 # internal/testutil finds them there. Built now, they cost no test a part of its time limit.
@@ -192,7 +191,7 @@ build_test_programs() { build_into test-programs; }
 build_all_test_programs() {
   scripts/web.sh
   build_test_programs
-  go build "${tools[@]}" -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint \
+  go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint \
     -o build/test-programs-assay_failpoint/ ./cmd/assayd
 }
 
@@ -205,7 +204,7 @@ opcua() {
 
 # Set-up and the static checks often leave a core idle. What does not compile yet is left to its own stage.
 compile_ahead() { # flags of go list, packages
-  nice -n 19 go list "${tools[@]}" -e -export "$@" &>/dev/null &
+  nice -n 19 go list -e -export "$@" &>/dev/null &
 }
 
 # The page is embedded in the node, so it is built before anything is compiled.
