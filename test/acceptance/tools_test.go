@@ -99,29 +99,60 @@ func knownParts(t *testing.T, dir, column string) (parts []knownPart) {
 	return parts
 }
 
+// inLight returns the image of a part at another brightness. White clips, as it does in a camera.
+func (p knownPart) inLight(gain float64) inspection.Image {
+	lit := image.NewGray(p.pixels.Rect)
+	for i, grey := range p.pixels.Pix {
+		lit.Pix[i] = uint8(min(int(gain*float64(grey)+0.5), math.MaxUint8))
+	}
+	return codetest.Raw(lit)
+}
+
+// withParticle names the edges on which a particle stands out by more than 0.1 mm. All other edges must pass.
+var withParticle = []string{"12.png dark", "14.png dark", "15.png bright"}
+
 // diameterErrors sets a gauge from masters, and returns the standard deviation and the worst of its errors in um.
+// It also checks each verdict, at the masters' brightness and at 0.8 and 1.2 times that brightness.
 func diameterErrors(t *testing.T, scale, object string, masters, parts []knownPart) (sd, worst float64) {
 	var list strings.Builder
-	measure := func(parts []knownPart) []inspection.Judgement {
+	measure := func(parts []knownPart, gain float64) []inspection.Judgement {
 		var images []inspection.Image
 		for _, p := range parts {
-			images = append(images, codetest.Raw(p.pixels))
+			images = append(images, p.inLight(gain))
 		}
 		return judgeWhole(t, scale, fmt.Sprintf("gauge: {measure: diameter, object: %s, unit: mm, nominal: 15, "+
 			"tolerance: 15, max_deviation: 0.1, masters: [%s]}", object, &list), images...)
 	}
-	for i, j := range measure(masters) {
+	for i, j := range measure(masters, 1) {
 		fmt.Fprintf(&list, "{size: %g, reading: %g},", masters[i].mm, valueOf(t, j, "reading"))
 	}
 	var sum, squares float64
-	for i, j := range measure(parts) {
+	usual := measure(parts, 1)
+	for i, j := range usual {
 		um := 1000 * (valueOf(t, j, "diameter") - parts[i].mm)
 		sum += um
 		squares += um * um
 		worst = max(worst, math.Abs(um))
-		if j.Verdict != inspection.Pass {
-			t.Logf("%s is %v: %s", parts[i].file, j.Verdict, j.Detail)
+		if isGood := !slices.Contains(
+			withParticle,
+			parts[i].file+" "+object,
+		); isGood != (j.Verdict == inspection.Pass) {
+			t.Errorf("%s is %v (%s), want PASS: %v", parts[i].file, j.Verdict, j.Detail, isGood)
 		}
+	}
+	for _, gain := range []float64{0.8, 1.2} {
+		moved := map[string]float64{}
+		for i, j := range measure(parts, gain) {
+			if j.Verdict != usual[i].Verdict {
+				t.Errorf("%s at %g times the brightness: got %v (%s), want %v",
+					parts[i].file, gain, j.Verdict, j.Detail, usual[i].Verdict)
+			}
+			for _, name := range []string{"diameter", "deviation"} {
+				moved[name] = max(moved[name], 1000*math.Abs(valueOf(t, j, name)-valueOf(t, usual[i], name)))
+			}
+		}
+		t.Logf("at %g times the brightness, the diameter moves by up to %.1f um, and the deviation by up to %.1f um",
+			gain, moved["diameter"], moved["deviation"])
 	}
 	n := float64(len(parts))
 	return math.Sqrt((squares - sum*sum/n) / (n - 1)), worst

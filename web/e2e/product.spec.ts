@@ -256,9 +256,12 @@ test('a gauge is set from a master, a colour from a good part, and objects are c
   await review.button(/^Box 1/).click()
   await reference(page).press('ArrowRight')
   await page.getByLabel('Box 2: Shape').selectOption('circle')
+  await page.getByLabel('Box 2: Which edge').selectOption('inner')
+  await page.getByLabel('Side of a good part').selectOption('behind')
   await auditConsole(review, 'product-distance', { quick: true })
   await tab(page, 'YAML').click()
   await expect(page.locator('.cm-content')).toContainText('[205, 310, 237, 330]')
+  await expect(page.locator('.cm-content')).toContainText(/edge: inner.*side: behind/s)
   await tab(page, 'Regions').click()
   await review.button(/^plate/).click()
 

@@ -2,6 +2,7 @@ package gauge
 
 import (
 	"math"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -23,105 +24,128 @@ type caliper struct {
 
 	steps, clipped int // that were found, and those of them that reach white
 
-	profile, slope []float64 // reused
+	polarity float64 // of the current feature: 1 for a bright object, and -1 for a dark object
+
+	// These buffers are reused from scan to scan.
+	profile, slope []float64
+	found          []step
 }
 
 func (c *caliper) toFrame(p point) point { return c.turn*p + c.shift }
 
-// sighting says what a scan shows.
-type sighting int
-
-const (
-	noEdge sighting = iota
-	severalEdges
-	oneEdge
-)
-
-const (
-	// levelSlope is the share of the steepest slope at which a step ends.
-	levelSlope = 0.15
-	// rivalSlope is the share from which another step makes a scan ambiguous.
-	rivalSlope = 0.7
-	// margin is how many samples the slope needs on each side.
-	margin = 2
-)
-
-// find returns where the steepest step into the object crosses the middle of its two levels. Unlike a fixed threshold,
-// that place does not move with the light.
-func (c *caliper) find(s scan, bright bool) (point, sighting) {
-	steepest := c.sample(s, bright)
-	if steepest < 0 {
-		return 0, noEdge
-	}
-	p := c.profile
-	peak := c.slope[steepest]
-	first := steepest
-	for c.slope[first] > levelSlope*peak {
-		first--
-	}
-	last := steepest
-	for c.slope[last] > levelSlope*peak {
-		last++
-	}
-	low := p[first]
-	high := p[last]
-	isCutOff := first < margin || last >= len(p)-margin
-	if isCutOff || high-low < c.minContrast {
-		return 0, noEdge
-	}
-	c.steps++
-	if max(high, -low) > math.MaxUint8-1 {
-		c.clipped++
-	}
-	seen := oneEdge
-	for i, slope := range c.slope {
-		if slope > rivalSlope*peak && (i < first || i > last) {
-			seen = severalEdges
-		}
-	}
-	middle := (low + high) / 2
-	i := first
-	for p[i+1] < middle {
-		i++
-	}
-	return s.at(s.from + float64(i) + (middle-p[i])/(p[i+1]-p[i])), seen
+// hit is the edge point of one scan.
+type hit struct {
+	scan
+	position float64 // along the scan; for a gap, where the point was expected
+	isGap    bool
 }
 
-// sample fills profile and slope, one value a px, so that they rise into the object. The slope is 0 within the margins.
-// It returns the index of the steepest rise, or -1.
-func (c *caliper) sample(s scan, bright bool) (steepest int) {
-	sign := -1.0
-	if bright {
-		sign = 1
+// hit returns the step with an index as the edge point of a scan. A negative index gives a gap.
+func (c *caliper) hit(s scan, steps []step, index int, expected float64) hit {
+	if index < 0 {
+		return hit{scan: s, position: expected, isGap: true}
 	}
-	p := c.profile[:0]
-	at := c.toFrame(s.at(s.from)) - complex(0.5, 0.5) // from the centre of the first pixel
-	step := c.turn * s.direction
-	f := &c.frame
-	for t := s.from; t <= s.to; t++ {
-		x := int(real(at))
-		y := int(imag(at))
-		if f.Channels == 1 && x > 0 && y > 0 && x < f.Width-1 && y < f.Height-1 { // the usual case, without a call
-			four := f.Bytes[y*f.Width+x:]
-			upper := mix(float64(four[0]), float64(four[1]), real(at)-float64(x))
-			lower := mix(float64(four[f.Width]), float64(four[f.Width+1]), real(at)-float64(x))
-			p = append(p, sign*mix(upper, lower, imag(at)-float64(y)))
-		} else {
-			p = append(p, sign*c.bilinear(real(at), imag(at)))
+	c.steps++
+	if steps[index].after > math.MaxUint8-1 || -steps[index].before > math.MaxUint8-1 {
+		c.clipped++
+	}
+	return hit{scan: s, position: steps[index].at}
+}
+
+// Positions between pixels are fixed-point numbers, because sampling takes much of a gauge's time.
+const (
+	fractionBits = 24
+	onePx        = 1 << fractionBits
+)
+
+// sample fills profile and slope, one value a px, so that they rise into the object. The slope is 0 within the margins.
+func (c *caliper) sample(s scan) {
+	n := 0
+	if s.to >= s.from {
+		n = int(s.to-s.from) + 1
+	}
+	p := slices.Grow(c.profile[:0], n)[:n]
+	at := c.toPixels(s.at(s.from))
+	stride := c.turn * s.direction
+	if c.isInGreyFrame(at) && c.isInGreyFrame(at+scaled(stride, float64(n))) {
+		x := int64(real(at) * onePx)
+		y := int64(imag(at) * onePx)
+		dx := int64(real(stride) * onePx)
+		dy := int64(imag(stride) * onePx)
+		pixels := c.frame.Bytes
+		pitch := int64(c.frame.Width)
+		scale := c.polarity / (onePx * onePx)
+		for i := range p {
+			first := y>>fractionBits*pitch + x>>fractionBits
+			upper := mixFixed(int64(pixels[first]), int64(pixels[first+1]), x)
+			lower := mixFixed(int64(pixels[first+pitch]), int64(pixels[first+pitch+1]), x)
+			p[i] = scale * float64(mixFixed(upper, lower, y))
+			x += dx
+			y += dy
 		}
-		at += step
+	} else {
+		for i := range p {
+			p[i] = c.levelAt(s.at(s.from + float64(i)))
+		}
+	}
+	slope := slices.Grow(c.slope[:0], n)[:n]
+	clear(slope)
+	for i := margin; i < n-margin; i++ {
+		slope[i] = p[i+2] + p[i+1] - p[i-1] - p[i-2]
 	}
 	c.profile = p
-	c.slope = append(c.slope[:0], make([]float64, len(p))...)
-	steepest = -1
-	peak := 0.0
-	for i := margin; i < len(p)-margin; i++ {
-		if c.slope[i] = p[i+2] + p[i+1] - p[i-1] - p[i-2]; c.slope[i] > peak {
-			peak = c.slope[i]
-			steepest = i
-		}
+	c.slope = slope
+}
+
+// mixFixed interpolates by the fraction of a fixed-point position. The result is scaled by onePx.
+func mixFixed(a, b, position int64) int64 { return a<<fractionBits + (b-a)*(position&(onePx-1)) }
+
+// toPixels maps a point of the template into the frame, counted from the centre of the first pixel.
+func (c *caliper) toPixels(p point) point { return c.toFrame(p) - complex(0.5, 0.5) }
+
+func (c *caliper) isInGreyFrame(p point) bool {
+	f := &c.frame
+	return f.Channels == 1 && real(p) > 1 && imag(p) > 1 && real(p) < float64(f.Width-2) &&
+		imag(p) < float64(f.Height-2)
+}
+
+// levelAt returns the level at a point of the template, with the same sign as the profile.
+func (c *caliper) levelAt(p point) float64 {
+	at := c.toPixels(p)
+	if !c.isInGreyFrame(at) {
+		return c.polarity * c.bilinear(real(at), imag(at))
 	}
-	return steepest
+	x := int(real(at))
+	y := int(imag(at))
+	four := c.frame.Bytes[y*c.frame.Width+x:]
+	upper := mix(float64(four[0]), float64(four[1]), real(at)-float64(x))
+	lower := mix(float64(four[c.frame.Width]), float64(four[c.frame.Width+1]), real(at)-float64(x))
+	return c.polarity * mix(upper, lower, imag(at)-float64(y))
+}
+
+// place returns the box in the frame around points of the template, with a margin so that a single point can be seen.
+func (c *caliper) place(points ...point) inspection.Box {
+	const marginPx = 6
+	var area inspection.Area
+	for _, p := range points {
+		area.Polygon = append(area.Polygon, pointOf(c.toFrame(p)))
+	}
+	b := area.Bounds()
+	return inspection.Box{
+		X1: max(math.Round(b.X1-marginPx), 0),
+		Y1: max(math.Round(b.Y1-marginPx), 0),
+		X2: min(math.Round(b.X2+marginPx), float64(c.frame.Width)),
+		Y2: min(math.Round(b.Y2+marginPx), float64(c.frame.Height)),
+	}
+}
+
+// extremes returns points of the template whose box in the frame holds an edge.
+func (c *caliper) extremes(e *edge) []point {
+	if !e.seen.isCircle() {
+		return e.ends[:]
+	}
+	corner := complex(e.seen.radius, e.seen.radius) / c.turn
+	return []point{e.seen.centre - corner, e.seen.centre + corner}
 }
 
 // bilinear returns the luma between pixels. The border repeats outwards, so it makes no edge.

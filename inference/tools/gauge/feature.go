@@ -2,7 +2,6 @@ package gauge
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"math/cmplx"
 	"slices"
@@ -16,18 +15,21 @@ type feature struct {
 	bright    bool
 	direction point   // of an edge's scans, or from a circle's centre to the start of its arc
 	arcDeg    float64 // 0: it is straight
+	choice    string  // among several edges: inner or outer; empty: there must be only one
+	isContour bool    // the edge need not be straight, as on a thread
 }
 
 // edge is a feature that was found.
 type edge struct {
 	shape
-	points  []point // all, also those that do not fit
+	points  []point // all, also those that do not fit, and the outlines of burrs and chips
 	inliers []point
-	hasGap  bool
 
-	// The fields above may be rectified. These two are always in px of the template.
-	seen shape
-	ends [2]point
+	// The fields above may be rectified. The following fields are always in px of the template.
+	found []point // the same points as in points
+	gaps  []point // where the edge was not seen
+	seen  shape
+	ends  [2]point
 }
 
 const (
@@ -42,84 +44,153 @@ const (
 	minArcDeg = 130
 )
 
-// find scans the whole area coarsely, and then densely along the shape that this gave.
-func (f feature) find(c *caliper, region inspection.Region) (edge, error) {
+// find returns every edge that runs along the whole feature. It scans the area coarsely, and then densely along each
+// shape that this gave.
+func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
 	area := inspection.Area{Polygon: region.Polygon}
 	if f.box != (inspection.Box{}) {
 		area = inspection.BoxArea(f.box)
 		if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
-			return edge{}, errors.New("the box of from or to reaches beyond the region: move it inside")
+			return nil, errors.New("the box of from or to reaches beyond the region: move it inside")
 		}
 	}
-	b := area.Bounds()
-	middle := complex(b.X1+b.X2, b.Y1+b.Y2) / 2
-	coarse, err := f.trace(f.scans(area, shape{centre: middle}, coarseScans), func(s scan) (point, sighting) {
-		return c.find(s, f.bright)
-	})
+	c.polarity = -1
+	if f.bright {
+		c.polarity = 1
+	}
+	from, to := project(area, f.direction*1i)
+	if f.isContour { // one scan a px, so that none of a thread's crests falls between two scans
+		return f.contours(c, f.readAll(c, area, max(int(to-from), coarseScans)))
+	}
+	courses, err := f.survey(f.readAll(c, area, coarseScans))
 	if err != nil {
-		return edge{}, err
+		return nil, err
 	}
-	if !area.Contains(inspection.Point{X: real(coarse.centre), Y: imag(coarse.centre)}) {
-		return edge{}, errors.New("the middle of the edge or circle lies outside the region: draw the region around it")
+	if len(courses) > 1 && f.choice == "" {
+		return nil, errSeveralEdges
 	}
-	extent := coarse.radius * f.arcDeg * degree
-	if f.arcDeg == 0 {
-		from, to := project(area, f.direction*1i)
-		extent = to - from
+	edges := make([]edge, len(courses))
+	for i, along := range courses {
+		if !area.Contains(pointOf(along.centre)) {
+			return nil, errors.New(
+				"the middle of the edge or circle lies outside the region: draw the region around it",
+			)
+		}
+		extent := to - from
+		if along.isCircle() {
+			extent = along.radius * f.arcDeg * degree
+		}
+		dense := f.scans(area, along.shape, max(int(extent/pitchPx), coarseScans))
+		if edges[i], err = f.edgeOf(c, f.trace(c, dense, along), along); err != nil {
+			return nil, err
+		}
 	}
-	dense := f.scans(area, coarse.shape, max(int(extent/pitchPx), coarseScans))
-	e, err := c.traceRectified(f, dense, func(s scan) (point, sighting) {
-		expected := coarse.crossing(s)
+	return edges, nil
+}
+
+// readAll reads up to n scans through an area to their ends.
+func (f feature) readAll(c *caliper, area inspection.Area, n int) []line {
+	lines := make([]line, 0, n)
+	for _, s := range f.scans(area, shape{centre: middleOf(area.Bounds())}, n) {
+		lines = append(lines, c.read(s, f))
+	}
+	return lines
+}
+
+// trace returns the edge point of each scan, which is the real step that is nearest to the expected shape. A step with
+// the edge's own contrast is no texture, so the rest of the scan is then left to caliper.patches.
+func (f feature) trace(c *caliper, scans []scan, along course) []hit {
+	hits := make([]hit, len(scans))
+	reach := max(reachPx, math.Ceil(2*max(along.blur[0], along.blur[1])))
+	contrast := max(rivalShare*along.contrast, c.minContrast)
+	for i, s := range scans {
+		expected := along.crossing(s)
 		near := s
-		near.from = max(s.from, expected-reachPx)
-		near.to = min(s.to, expected+reachPx)
-		if p, seen := c.find(near, f.bright); seen != noEdge {
-			return p, seen
+		near.from = max(s.from, expected-reach)
+		near.to = min(s.to, expected+reach)
+		steps := c.stepsOf(near)
+		index := nearest(steps, expected, contrast)
+		if index < 0 {
+			steps = c.read(s, f).entries
+			index = nearest(steps, expected, 0)
 		}
-		return c.find(s, f.bright) // a large burr, or a soft edge
-	})
-	if err != nil {
+		hits[i] = c.hit(s, steps, index, expected)
+	}
+	return hits
+}
+
+// edgeOf fits the feature to its edge points, and adds the burrs and chips that touch them.
+func (f feature) edgeOf(c *caliper, hits []hit, along course) (edge, error) {
+	e := edge{found: make([]point, 0, len(hits))}
+	for _, h := range hits {
+		if h.isGap {
+			e.gaps = append(e.gaps, h.at(h.position))
+		} else {
+			e.found = append(e.found, h.at(h.position))
+		}
+	}
+	if err := c.checkCalibrated(e.found); err != nil {
 		return e, err
 	}
+	e.points = slices.Clip(c.rectify(e.found))
+	pitch := pitchPx
+	if f.isContour {
+		pitch = 1
+		e.inliers = e.points
+		along.shape = f.fit(e.found)
+	} else {
+		e.inliers = inliers(e.points, f.fit)
+	}
+	if !isMost(len(e.inliers), len(hits)) {
+		return e, errFewEdges(len(e.inliers), len(hits))
+	}
+	e.shape = f.fitExactly(e.inliers)
 	if e.seen = e.shape; c.lens != nil {
-		e.seen = coarse.shape
+		e.seen = along.shape
 	}
-	for i, s := range [...]scan{dense[0], dense[len(dense)-1]} {
-		e.ends[i] = s.at(e.seen.crossing(s))
+	for i, h := range [...]hit{hits[0], hits[len(hits)-1]} {
+		e.ends[i] = h.at(e.seen.crossing(h.scan))
 	}
+	outline, open := c.patches(hits, pitch, along)
+	e.found = append(e.found, outline...)
+	e.points = append(e.points, c.rectify(outline)...)
+	e.gaps = append(e.gaps, open...)
 	return e, nil
 }
 
-// trace fits the feature to what the scans show.
-func (f feature) trace(scans []scan, find func(scan) (point, sighting)) (e edge, err error) {
-	e.points = make([]point, 0, len(scans))
-	unambiguous := make([]point, 0, len(scans))
-	for _, s := range scans {
-		p, seen := find(s)
-		if seen == noEdge {
-			e.hasGap = true
-			continue
-		}
-		e.points = append(e.points, p)
-		if seen == oneEdge {
-			unambiguous = append(unambiguous, p)
-		}
-	}
-	fit := fitCircle
+// fit is the quick fit of the feature's shape.
+func (f feature) fit(points []point) shape {
 	if f.arcDeg == 0 {
-		fit = func(points []point) shape { return fitLine(points, f.direction) }
+		return fitLine(points, f.direction)
 	}
-	e.inliers = inliers(unambiguous, fit)
-	share := float64(len(e.inliers)) / float64(max(len(scans), 1))
-	if share < minFitting {
-		return e, fmt.Errorf("only %.0f %% of the scan lines have one clear edge that fits: "+
-			"check the region, the light, and whether the object is dark or bright", math.Floor(100*share))
+	return fitCircle(points)
+}
+
+// fitExactly minimises the squared distances from the feature's shape.
+func (f feature) fitExactly(points []point) shape {
+	if f.arcDeg == 0 {
+		return f.fit(points)
 	}
-	e.shape = fit(e.inliers)
-	if f.arcDeg > 0 {
-		e.shape = refineCircle(e.shape, e.inliers)
+	return refineCircle(f.fit(points), points)
+}
+
+// choose returns the edge that the key `edge` asks for. fromMiddle gives an edge's distance from the feature's middle.
+func (f feature) choose(edges []edge, fromMiddle func(shape) float64) *edge {
+	chosen := &edges[0]
+	for i := range edges {
+		if isFurther := fromMiddle(edges[i].shape) > fromMiddle(chosen.shape); isFurther == (f.choice == outer) {
+			chosen = &edges[i]
+		}
 	}
-	return e, nil
+	return chosen
+}
+
+// outwards grows with the distance from the middle of a circle, or of the object behind a straight edge.
+func (f feature) outwards(s shape) float64 {
+	if s.isCircle() {
+		return s.radius
+	}
+	return -dot(s.centre, f.direction)
 }
 
 // scans returns up to n scans through an area: rays towards the centre of a circle, or else parallel lines. Of the

@@ -128,6 +128,9 @@ func refineCircle(s shape, points []point) shape {
 	return s
 }
 
+// alwaysKeptPx is the distance from a shape within which no point is an outlier.
+const alwaysKeptPx = 2
+
 // inliers returns the points near the shape with the least median distance (Rousseeuw 1984). It drops those beyond
 // three robust standard deviations, but none within 2 px.
 func inliers(points []point, fit func([]point) shape) []point {
@@ -135,7 +138,6 @@ func inliers(points []point, fit func([]point) shape) []point {
 		minPoints     = 6
 		tries         = 32
 		sigmaOfMedian = 1.4826
-		alwaysKeptPx  = 2
 	)
 	if len(points) < minPoints {
 		return nil
@@ -145,27 +147,37 @@ func inliers(points []point, fit func([]point) shape) []point {
 	least := math.Inf(1)
 	triple := make([]point, 3)
 	distances := make([]float64, min(len(points), 31))
+	medianFrom := func(s shape) float64 {
+		for i := range distances {
+			distances[i] = math.Abs(s.depth(points[i*len(points)/len(distances)]))
+		}
+		return quantile(distances, 0.5)
+	}
 	for range tries {
 		for i := range triple {
 			triple[i] = points[random.IntN(len(points))]
 		}
 		candidate := fit(triple)
-		for i := range distances {
-			distances[i] = math.Abs(candidate.depth(points[i*len(points)/len(distances)]))
-		}
-		slices.Sort(distances)
-		if median := distances[len(distances)/2]; median < least {
+		if median := medianFrom(candidate); median < least {
 			least = median
 			best = candidate
+		}
+		if 3*sigmaOfMedian*least < alwaysKeptPx/4.0 { // a better shape would keep the same points
+			break
 		}
 	}
 	if math.IsInf(least, 1) {
 		return nil
 	}
-	limit := max(3*sigmaOfMedian*least, alwaysKeptPx)
 	near := func(s shape) []point {
+		limit := max(3*sigmaOfMedian*medianFrom(s), alwaysKeptPx)
 		return slices.DeleteFunc(slices.Clone(points), func(p point) bool { return !(math.Abs(s.depth(p)) <= limit) })
 	}
-	// The median prefers a shape that hugs one half of an oval part. A second fit wins back the other half.
-	return near(fit(near(best)))
+	// The median prefers a shape that hugs one half of an oval part. Further fits win back the other half.
+	kept := near(best)
+	for before := 0; len(kept) > before && len(kept) < len(points); {
+		before = len(kept)
+		kept = near(fit(kept))
+	}
+	return kept
 }

@@ -1,5 +1,5 @@
 // Package gauge is the kind of tool that measures a width, a circle, a distance or an angle. Its calipers find edges
-// between the pixels of the original frame. See ADR 0096.
+// between the pixels of the original frame. See ADR 0096 and ADR 0113.
 package gauge
 
 import (
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"math/cmplx"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -18,11 +19,15 @@ const ClassEdgeGap = "edge_gap"
 // WarningOverexposed says that most edges reach white. They then move with the light.
 const WarningOverexposed = "overexposed"
 
+// WarningUnsigned says that the recipe does not give the good part's side, so that a mirror image gets the same value.
+const WarningUnsigned = "unsigned"
+
 type checker struct {
 	measure, unit      string
 	nominal, tolerance float64
 	maxDeviation       float64
 	minContrast        float64
+	side               float64 // the sign of the good part's distance or angle; 0: the boxes give it
 	features           []feature
 	masters            []master
 	needsSetup         bool
@@ -33,6 +38,8 @@ type measurement struct {
 	reading, deviation float64
 	hasGap             bool
 	refusal            error
+
+	readingPlace, deviationPlace, gapPlace inspection.Box // in the frame
 
 	optics  inspection.Optics
 	masters masterSet
@@ -65,7 +72,7 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 	if tool.lens != nil {
 		m.pxPerMM = tool.lens.PxPerMM
 	}
-	edges := make([]edge, len(c.features))
+	edges := make([][]edge, len(c.features))
 	for i, f := range c.features {
 		if edges[i], m.refusal = f.find(&tool, crop.Region()); m.refusal != nil {
 			return m, nil
@@ -74,51 +81,99 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 	return c.between(edges, &tool, m), nil
 }
 
-// between completes a measurement from its edges.
-func (c *checker) between(edges []edge, tool *caliper, m measurement) measurement {
+// between completes a measurement from the edges of each feature.
+func (c *checker) between(edges [][]edge, tool *caliper, m measurement) measurement {
 	if 2*tool.clipped > tool.steps {
 		m.warning = WarningOverexposed
 	}
-	if c.measure == width { // so that a taper shows as a deviation
-		makeParallel(&edges[0], &edges[1])
+	chosen := c.choose(edges)
+	var extremes []point
+	for _, e := range chosen {
+		m.edges = append(m.edges, tool.outline(*e))
+		extremes = append(extremes, tool.extremes(e)...)
 	}
-	for _, e := range edges {
-		m.edges = append(m.edges, tool.outline(e))
-		m.hasGap = m.hasGap || e.hasGap
-		for _, p := range e.points {
-			m.deviation = max(m.deviation, math.Abs(e.depth(p)))
-		}
-	}
-	if c.measure == centreX || c.measure == centreY {
-		edges[0].centre = tool.position(edges[0])
-	}
-	m.reading = c.read(edges[0].shape, edges[len(edges)-1].shape)
-	if c.measure == width && m.reading <= 0 {
+	m.readingPlace = tool.place(extremes...)
+	a := chosen[0]
+	b := chosen[len(chosen)-1]
+	// The bore of a tube has the opposite shade of its walls, so the scans of each side find the bore's far edge.
+	if c.isWidth() && a.depth(b.centre) <= 0 && min(len(edges[0]), len(edges[1])) == 1 {
 		m.refusal = errors.New("the object lies outside its two edges: swap dark and bright, or move the region")
+		return m
 	}
+	c.read(a, b, tool, &m)
+	m.checkForm(slices.Concat(edges...), tool)
 	return m
 }
 
-func (c *checker) read(a, b shape) float64 {
+func (c *checker) isWidth() bool {
+	return c.measure == width || c.measure == largestWidth || c.measure == smallestWidth
+}
+
+// choose returns the edge that is measured, for each feature.
+func (c *checker) choose(edges [][]edge) (chosen []*edge) {
+	for i, f := range c.features {
+		fromMiddle := f.outwards
+		if c.isWidth() {
+			var positions []float64
+			for _, e := range slices.Concat(edges...) {
+				positions = append(positions, f.outwards(e.shape))
+			}
+			middle := (slices.Min(positions) + slices.Max(positions)) / 2
+			fromMiddle = func(s shape) float64 { return math.Abs(f.outwards(s) - middle) }
+		}
+		chosen = append(chosen, f.choose(edges[i], fromMiddle))
+	}
+	return chosen
+}
+
+// read sets the reading. It makes the edges of a width parallel, so that a taper shows as a deviation.
+func (c *checker) read(a, b *edge, tool *caliper, m *measurement) {
 	switch c.measure {
 	case width:
-		return a.depth(b.centre)
+		makeParallel(a, b)
+		m.reading = math.Abs(a.depth(b.centre))
+	case largestWidth, smallestWidth:
+		alignToAxis(a, b)
+		reading, contacts := envelope(a, b, c.measure == largestWidth)
+		m.reading = reading
+		m.readingPlace = tool.place(contacts...)
 	case diameter:
-		return 2 * a.radius
+		m.reading = 2 * a.radius
 	case centreX:
-		return real(a.centre)
+		m.reading = real(tool.position(*a))
 	case centreY:
-		return imag(a.centre)
-	case angle:
-		return 180 - math.Abs(cmplx.Phase(b.normal/a.normal))/degree
+		m.reading = imag(tool.position(*a))
+	default:
+		if a.isCircle() && b.isCircle() {
+			m.reading = length(a.centre - b.centre)
+			return
+		}
+		reading, hasSign := c.signed(a.shape, b.shape)
+		m.reading = reading
+		if !hasSign && !c.isSymmetric() {
+			m.warning = WarningUnsigned
+		}
 	}
-	switch {
-	case !a.isCircle():
-		return math.Abs(a.depth(b.centre))
-	case !b.isCircle():
-		return math.Abs(b.depth(a.centre))
+}
+
+// checkForm finds the worst deviation and the gaps. It takes all edges, and not only those that are measured, so that
+// the key `edge` never hides a burr.
+func (m *measurement) checkForm(edges []edge, tool *caliper) {
+	var worst point
+	var gaps []point
+	for _, e := range edges {
+		gaps = append(gaps, e.gaps...)
+		for i, p := range e.points {
+			if off := math.Abs(e.depth(p)); off >= m.deviation {
+				m.deviation = off
+				worst = e.found[i]
+			}
+		}
 	}
-	return length(a.centre - b.centre)
+	m.deviationPlace = tool.place(worst)
+	if m.hasGap = len(gaps) > 0; m.hasGap {
+		m.gapPlace = tool.place(gaps...)
+	}
 }
 
 // Judge converts the reading. It gives the reading also without a scale, because a master needs it.
@@ -139,10 +194,13 @@ func (c *checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	}
 	if c.measure != angle {
 		reading := inspection.Value{Name: "reading", Number: inspection.Rounded(m.reading, 3), Unit: "px"}
+		reading.Place = m.readingPlace
 		r.Values = append(r.Values, reading)
 	}
 	if m.hasGap {
-		r.Defects = []inspection.RegionDefect{{Class: ClassEdgeGap, Detail: "the edge has a gap", Review: true}}
+		r.Defects = []inspection.RegionDefect{
+			{Class: ClassEdgeGap, Detail: "the edge has a gap", Review: true, Place: m.gapPlace},
+		}
 	}
 	return r
 }
@@ -156,13 +214,17 @@ func (c *checker) values(m measurement, scale, offset float64) []inspection.Valu
 		Unit:   c.unit,
 		Min:    inspection.Rounded(c.nominal-c.tolerance, exact),
 		Max:    inspection.Rounded(c.nominal+c.tolerance, exact),
+		Place:  m.readingPlace,
 	}
 	if c.measure == angle {
 		v.Number = inspection.Rounded(m.reading, 3)
 		v.Unit = "°"
 	}
 	deviation := inspection.Rounded(scale*m.deviation, decimals)
-	return []inspection.Value{v, {Name: "deviation", Number: deviation, Unit: c.unit, Max: &c.maxDeviation}}
+	return []inspection.Value{
+		v,
+		{Name: "deviation", Number: deviation, Unit: c.unit, Max: &c.maxDeviation, Place: m.deviationPlace},
+	}
 }
 
 // Light and focus move an edge by a few px, and a typed scale may be slightly off. More is a typing error.

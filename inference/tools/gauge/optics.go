@@ -124,24 +124,27 @@ func checkLens(lens *inspection.Calibration, o inspection.Optics, size inspectio
 		lens.Size, lens.Sensor, size, o.Sensor)
 }
 
-// traceRectified is feature.trace in the calibrated plane, if there is one. It maps points, and never the image.
-func (c *caliper) traceRectified(f feature, scans []scan, find func(scan) (point, sighting)) (edge, error) {
+// rectify maps points of the template into the calibrated plane, if there is one. It never maps the image.
+func (c *caliper) rectify(points []point) []point {
 	if c.lens == nil {
-		return f.trace(scans, find)
+		return points
 	}
-	isOutside := false
-	e, err := f.trace(scans, func(s scan) (point, sighting) {
-		p, seen := find(s)
-		p = c.toFrame(p)
-		isOutside = isOutside || seen != noEdge && !c.lens.Dots.Contains(pointOf(p))
-		return (rectified(c.lens, p) - c.shift) / c.turn, seen // upright again, so that directions hold
-	})
-	if isOutside {
-		return e, errors.New(
+	mapped := make([]point, len(points))
+	for i, p := range points {
+		mapped[i] = (rectified(c.lens, c.toFrame(p)) - c.shift) / c.turn // upright again, so that directions hold
+	}
+	return mapped
+}
+
+// checkCalibrated refuses points of the template that the calibration does not cover.
+func (c *caliper) checkCalibrated(points []point) error {
+	isOutside := func(p point) bool { return !c.lens.Dots.Contains(pointOf(c.toFrame(p))) }
+	if c.lens != nil && slices.ContainsFunc(points, isOutside) {
+		return errors.New(
 			"an edge lies outside the calibrated area: move the part, or let the dot grid fill the image",
 		)
 	}
-	return e, err
+	return nil
 }
 
 // position returns the centre of a circle on the part. The pose is not rectified, so the lens must be taken as it is

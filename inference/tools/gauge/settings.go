@@ -28,7 +28,9 @@ type toolKeys struct {
 type gaugeKeys struct {
 	// For a width, draw the region across both edges. For a circle's diameter or centre, draw it around the circle. Leave
 	// 10 px beyond each edge. A centre is in the coordinates of the regions. A distance or an angle needs `from` and `to`.
-	// Values: `width`, `diameter`, `centre_x`, `centre_y`, `distance`, `angle`. Required.
+	// The largest width is taken over the outermost points of both sides, such as a thread's crests, and the smallest
+	// width over the innermost points, such as a neck.
+	// Values: `width`, `largest_width`, `smallest_width`, `diameter`, `centre_x`, `centre_y`, `distance`, `angle`. Required.
 	Measure string `yaml:"measure"`
 	// Of all lengths. Millimetres need a calibrated camera, else `px_per_mm`, or masters of two sizes.
 	// Values: `mm`, `px`. Required.
@@ -38,20 +40,32 @@ type gaugeKeys struct {
 	// A value further from `nominal`, either way, is FAIL. Values: in `unit`, or degrees. Required.
 	Tolerance float64 `yaml:"tolerance"`
 	// An edge point further from the fitted shape is FAIL: a burr, a notch or a taper. Where the edge has a gap, the
-	// defect is `edge_gap`, with REVIEW. Only the steepest step of a scan line counts, so translucent flash can pass.
+	// defect is `edge_gap`, with REVIEW. A burr or chip counts in any shade that differs from its surroundings by
+	// `min_contrast`, and by more than their texture. For the largest or smallest width, the fitted shape is a straight
+	// line along each side, so allow for the depth of the thread or neck.
 	// Values: in `unit`. Required.
 	MaxDeviation float64 `yaml:"max_deviation"`
 	// How the area between the edges, or within the circle, looks. Values: `dark`, `bright`. Required without `from`.
 	Object string `yaml:"object"`
+	// Which edge is measured where several run along the whole feature, as at a chamfer or a glass tube. The inner edge
+	// is nearest to the feature's middle, and the outer edge is furthest. `max_deviation` applies to all of the edges.
+	// Values: `inner`, `outer`. Default: none, and several edges are UNDETERMINED.
+	Edge string `yaml:"edge"`
+	// The good part's side, on which a distance from an edge or an angle is positive. Its mirror image is negative. For a
+	// distance, the other feature lies ahead of the edge or behind it, seen in the edge's scan direction. For an angle,
+	// the direction into the object turns clockwise or anticlockwise from the first edge to the second.
+	// Values: `ahead`, `behind`, `clockwise`, `anticlockwise`. Default: the side that the boxes and their scan directions
+	// show. If they show none, the value has no sign, the result has the warning `unsigned`, and the gate objects.
+	Side string `yaml:"side"`
 	// In which a width is scanned: 0 is to the right, and 90 is down. Values: degrees, -360 to 360. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
 	// The part of a circle that is scanned, clockwise from the right. Values: `[from, to]` in degrees, 130 to 360 apart.
 	// Default: all of it.
 	ArcDeg []float64 `yaml:"arc_deg"`
-	// A weaker step is no edge. Values: grey values, 5 to 250. Default: 20.
+	// A weaker step is no edge, and no burr or chip. Values: grey values, 5 to 250. Default: 20.
 	MinContrast float64 `yaml:"min_contrast"`
 	// The first feature. A distance is between the centres of two circles, or else at a right angle to the first edge. An
-	// angle is that of the object between two edges, from 0 to 180. Required for a distance or an angle.
+	// angle is that of the object between two edges, up to 180. See `side` for the sign. Required for a distance or an angle.
 	From featureKeys `yaml:"from"`
 	// The second feature. Required for a distance or an angle.
 	To featureKeys `yaml:"to"`
@@ -72,6 +86,9 @@ type featureKeys struct {
 	Box []float64 `yaml:"box"`
 	// How the area behind the edge, or within the circle, looks. Values: `dark`, `bright`. Required.
 	Object string `yaml:"object"`
+	// Which of several edges is measured. Of straight edges, the inner one lies deepest in the object.
+	// Values: `inner`, `outer`. Default: the gauge's `edge`.
+	Edge string `yaml:"edge"`
 	// In which an edge is scanned, into the object. Values: degrees, -360 to 360. Default: 0.
 	DirectionDeg float64 `yaml:"direction_deg"`
 	// The part of a circle that is scanned. Values: `[from, to]` in degrees. Default: all of it.
@@ -100,6 +117,15 @@ const (
 	centreY  = "centre_y"
 	distance = "distance"
 	angle    = "angle"
+
+	largestWidth  = "largest_width"
+	smallestWidth = "smallest_width"
+)
+
+// Which of several edges is measured.
+const (
+	inner = "inner"
+	outer = "outer"
 )
 
 const (
@@ -110,13 +136,14 @@ const (
 
 func parse(tool recipe.Settings) inspection.Tool {
 	s := tool.Mapping("gauge", gaugeKeys{})
-	s.Require("measure", "write width, diameter, centre_x, centre_y, distance or angle")
+	s.Require("measure", "write width, largest_width, smallest_width, diameter, centre_x, centre_y, distance or angle")
 	s.Require("unit", "write mm or px")
 	s.Require("nominal", "write the middle of the tolerance")
 	s.Require("tolerance", "write how far the value may lie from nominal, either way")
 	s.Require("max_deviation", "write the height of the largest burr that may pass")
+	measures := []string{width, largestWidth, smallestWidth, diameter, centreX, centreY, distance, angle}
 	c := &checker{
-		measure:      s.Choice("measure", width, diameter, centreX, centreY, distance, angle),
+		measure:      s.Choice("measure", measures...),
 		unit:         s.Choice("unit", "mm", "px"),
 		needsSetup:   s.Flag("needs_setup"),
 		nominal:      s.Number("nominal", -longest, longest),
@@ -125,20 +152,26 @@ func parse(tool recipe.Settings) inspection.Tool {
 		minContrast:  cmp.Or(s.Number("min_contrast", 5, 250), 20),
 	}
 	switch c.measure {
-	case width:
-		forbid(s, "from", "to")
+	case width, largestWidth, smallestWidth:
+		forbid(s, "from", "to", "side")
 		near := parseFeature(s, false)
+		near.isContour = c.measure != width
 		far := near
 		far.direction = -near.direction
 		c.features = []feature{near, far}
 	case diameter, centreX, centreY:
-		forbid(s, "from", "to")
+		forbid(s, "from", "to", "side")
 		c.features = []feature{parseFeature(s, true)}
 	case distance:
 		c.features = parsePair(s, "edge", "circle")
+		c.side = parseSide(s, "ahead", "behind")
+		if len(c.features) == 2 && c.features[0].arcDeg > 0 && c.features[1].arcDeg > 0 {
+			forbid(s, "side")
+		}
 	case angle:
 		forbid(s, "masters")
 		c.features = parsePair(s, "edge")
+		c.side = parseSide(s, "clockwise", "anticlockwise")
 	}
 	for _, m := range s.Mappings("masters", master{}) {
 		m.Require("size", "write the master's true dimension")
@@ -154,8 +187,13 @@ func parse(tool recipe.Settings) inspection.Tool {
 	return inspection.Tool{Checker: c}
 }
 
+func parseSide(s recipe.Settings, positive, negative string) float64 {
+	return map[string]float64{positive: 1, negative: -1}[s.Choice("side", positive, negative)]
+}
+
 func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 	forbid(s, "object", "direction_deg", "arc_deg")
+	choice := s.Choice("edge", inner, outer)
 	for _, key := range []string{"from", "to"} {
 		if !s.Require(key, "write a feature, as in {shape: edge, box: [10, 10, 60, 90], object: dark}") {
 			continue
@@ -164,6 +202,7 @@ func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 		of.Require("shape", "write edge or circle")
 		of.Require("box", "write [left, top, right, bottom] within the region")
 		f := parseFeature(of, of.Choice("shape", shapes...) == "circle")
+		f.choice = cmp.Or(f.choice, choice)
 		f.box = of.Box("box")
 		pair = append(pair, f)
 	}
@@ -172,7 +211,7 @@ func parsePair(s recipe.Settings, shapes ...string) (pair []feature) {
 
 func parseFeature(s recipe.Settings, round bool) feature {
 	s.Require("object", "write dark or bright")
-	f := feature{bright: s.Choice("object", "dark", "bright") == "bright"}
+	f := feature{bright: s.Choice("object", "dark", "bright") == "bright", choice: s.Choice("edge", inner, outer)}
 	if !round {
 		forbid(s, "arc_deg")
 		f.direction = cmplx.Rect(1, degree*s.Number("direction_deg", -360, 360))

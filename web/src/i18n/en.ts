@@ -72,6 +72,7 @@ export const en = (part: string) => ({
   textRead: 'Text read',
   measured: 'Measured',
   calibration: 'Calibration',
+  unsigned: 'A mirror image would get the same value. Choose the side of a good part.',
   overexposed: 'The edges are overexposed, so they move with the light.',
   valueLimits: {
     min: (min: number) => `(minimum ${min})`,

@@ -64,6 +64,7 @@ export const zh = (part: string): Texts => ({
   textRead: '读取内容',
   measured: '测量值',
   calibration: '标定版本',
+  unsigned: '镜像件会得到相同的数值。请选择良品所在的一侧。',
   overexposed: '边缘过曝，其位置会随光照变化。',
   valueLimits: {
     min: (min) => `（下限 ${min}）`,

@@ -156,6 +156,9 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
       {regions.some(({ warning }) => warning === 'overexposed') && (
         <Note tone="warning">{t.overexposed}</Note>
       )}
+      {regions.some(({ warning }) => warning === 'unsigned') && (
+        <Note tone="warning">{t.unsigned}</Note>
+      )}
       {imageStats?.pose && (
         <p className="muted">
           {text.located(imageStats.pose.angle.toFixed(1), imageStats.pose.score.toFixed(2))}

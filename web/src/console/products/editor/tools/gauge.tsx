@@ -15,6 +15,8 @@ const firstLimits = { tolerance: 0.1, max_deviation: 0.1 }
 
 const features = ['from', 'to']
 
+const widths = ['width', 'largest_width', 'smallest_width'] as const
+
 function GaugeSettings({ path, region }: ToolFormProps) {
   const { gauge: text, object, objects } = useTexts(texts)
   const { recipe, changeText } = useEditing()
@@ -23,6 +25,7 @@ function GaugeSettings({ path, region }: ToolFormProps) {
   const measure = textAt(recipe, at('measure'))
   const degrees = measure === 'angle' ? ' °' : ''
   const hasFeatures = valueAt(recipe, at('from')) !== undefined
+  const hasStraightEdge = features.some((key) => textAt(recipe, [...at(key), 'shape']) === 'edge')
   // A tolerance of 2 px must not become one of 2 mm.
   const setUnit = (unit: string) =>
     changeText((yaml) =>
@@ -43,11 +46,15 @@ function GaugeSettings({ path, region }: ToolFormProps) {
         />
         <NumberSetting label={text.nominal + degrees} {...limit('nominal')} />
         <NumberSetting label={text.tolerance + degrees} {...limit('tolerance')} />
-        <NumberSetting label={text.maxDeviation} {...limit('max_deviation')} />
+        <NumberSetting
+          label={text.maxDeviation}
+          hint={measure.endsWith('_width') ? text.profileHint : undefined}
+          {...limit('max_deviation')}
+        />
         {!hasFeatures && (
           <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
         )}
-        {measure === 'width' && (
+        {widths.some((width) => width === measure) && (
           <NumberSetting
             label={text.direction}
             hint={text.directionHint}
@@ -55,7 +62,25 @@ function GaugeSettings({ path, region }: ToolFormProps) {
             placeholder="0"
           />
         )}
+        <NumberSetting label={text.minContrast} path={at('min_contrast')} placeholder="20" />
       </div>
+      <ChoiceSetting
+        label={text.edge}
+        hint={text.edgeHint}
+        path={at('edge')}
+        options={[['', text.onlyEdge], ...Object.entries(text.edges)]}
+      />
+      {hasStraightEdge && (
+        <ChoiceSetting
+          label={text.side}
+          hint={text.sideHint}
+          path={at('side')}
+          options={[
+            ['', text.sideFromBoxes],
+            ...Object.entries(measure === 'angle' ? text.turns : text.sides),
+          ]}
+        />
+      )}
       {hasFeatures &&
         features.map((key, i) => (
           <Feature key={key} path={at(key)} number={i + 1} canBeRound={measure !== 'angle'} />
@@ -72,10 +97,12 @@ function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
   const { recipe, changeText } = useEditing()
   const at = (key: string) => [...props.path, key]
   const named = (label: string) => `${box(props.number)}: ${label}`
+  const gauge = props.path.slice(0, -1)
+  // The side is relative to the first straight edge, and two circles have none.
   const setShape = (shape: string) =>
     changeText((yaml) =>
       removeValue(
-        setValue(yaml, at('shape'), shape),
+        setValue(removeValue(yaml, [...gauge, 'side']), at('shape'), shape),
         at(shape === 'edge' ? 'arc_deg' : 'direction_deg'),
       ),
     )
@@ -90,6 +117,11 @@ function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
         />
       )}
       <ChoiceSetting label={named(object)} path={at('object')} options={Object.entries(objects)} />
+      <ChoiceSetting
+        label={named(text.edge)}
+        path={at('edge')}
+        options={[['', text.edgeAsAbove], ...Object.entries(text.edges)]}
+      />
       {textAt(recipe, at('shape')) === 'edge' && (
         <NumberSetting
           label={named(text.direction)}
@@ -171,7 +203,7 @@ export default {
   name: 'gauge',
   Form: GaugeSettings,
   boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
-  presets: (['width', 'diameter', 'centre_x', 'centre_y', 'distance', 'angle'] as const).map(
+  presets: ([...widths, 'diameter', 'centre_x', 'centre_y', 'distance', 'angle'] as const).map(
     (measure) => ({
       name: measure,
       title: (text) => text.newTools[measure],
@@ -179,6 +211,7 @@ export default {
         gauge: {
           measure,
           ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
+          ...(measure === 'angle' && { side: 'clockwise' }),
           unit: 'px',
           nominal: 0,
           ...firstLimits,

@@ -1,0 +1,129 @@
+package gauge
+
+import (
+	"errors"
+	"math"
+	"slices"
+)
+
+// contours finds edges that follow no shape, such as the side of a thread or a neck. With no shape to group the steps
+// by, the first step of each line belongs to the first edge, the second step to the second edge, and so on.
+func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
+	if len(lines) < coarseScans/2 {
+		return nil, errors.New("too few scan lines cross the whole region: draw it longer, and along the part")
+	}
+	counts := make([]float64, len(lines))
+	withEdge := 0
+	for i, l := range lines {
+		counts[i] = float64(len(l.entries))
+		withEdge += min(len(l.entries), 1)
+	}
+	edges := make([]edge, int(quantile(counts, 1-minFitting)))
+	if len(edges) == 0 {
+		return nil, errFewEdges(withEdge, len(lines))
+	}
+	if len(edges) > 1 && f.choice == "" {
+		return nil, errSeveralEdges
+	}
+	if len(edges) == 1 {
+		rest := make([][]step, len(lines))
+		for i, l := range lines {
+			rest[i] = slices.DeleteFunc(slices.Clone(l.entries), func(s step) bool { return s == l.steepest })
+		}
+		if err := f.checkRest(lines, rest, 1); err != nil {
+			return nil, err
+		}
+	}
+	for rank := range edges {
+		var seen []sighting
+		for i, l := range lines {
+			if len(l.entries) == len(edges) {
+				seen = append(seen, sighting{&lines[i], l.entries[rank]})
+			}
+		}
+		along := newCourse(shape{normal: f.direction}, seen)
+		hits := make([]hit, len(lines))
+		previous := seen[0].step.at
+		for i, l := range lines {
+			index := rank
+			if len(l.entries) != len(edges) { // dust, a hole or a burr: stay with the edge of the previous line
+				if index = nearest(l.entries, previous, faintShare*along.contrast); index < 0 {
+					index = nearest(l.entries, previous, 0)
+				}
+			}
+			hits[i] = c.hit(l.scan, l.entries, index, previous)
+			previous = hits[i].position
+		}
+		var err error
+		if edges[rank], err = f.edgeOf(c, hits, along); err != nil {
+			return nil, err
+		}
+	}
+	return edges, nil
+}
+
+// envelope returns the distance between two parallel jaws that touch the outermost points of two parallel edges, or
+// their innermost points, and the two points of contact. The points need not face each other, because the crests of a
+// thread lie opposite its roots. Like those of a real caliper, the jaws settle on the points by tilting a little.
+func envelope(a, b *edge, outermost bool) (distance float64, contacts []point) {
+	const (
+		maxTilt = 3 * degree
+		rounds  = 30
+	)
+	sign := -1.0
+	if outermost {
+		sign = 1
+	}
+	across := scaled(a.normal, sign*math.Copysign(1, a.depth(b.centre)))
+	span := func(tilt float64) float64 {
+		axis := across * complex(1, tilt)
+		first := furthest(a.points, -axis)
+		second := furthest(b.points, axis)
+		contacts = append(contacts[:0], a.found[first], b.found[second])
+		return dot(b.points[second]-a.points[first], axis)
+	}
+	low := -maxTilt
+	high := maxTilt
+	for range rounds { // ternary search, because span is convex
+		left := mix(low, high, 1.0/3)
+		right := mix(low, high, 2.0/3)
+		if span(left) < span(right) {
+			high = right
+		} else {
+			low = left
+		}
+	}
+	// Two points that face each other, as at a neck, leave the tilt open. Tilting would then only shorten the distance.
+	const settledPx = 0.1
+	if span(0)-span(low) < settledPx {
+		low = 0
+	}
+	distance = sign * span(low) / math.Hypot(1, low)
+	return distance, contacts
+}
+
+// furthest returns the index of the point that lies furthest in a direction.
+func furthest(points []point, direction point) (index int) {
+	for i, p := range points {
+		if dot(p-points[index], direction) > 0 {
+			index = i
+		}
+	}
+	return index
+}
+
+// alignToAxis turns two contours parallel to the line midway between them, which is the axis of a turned part.
+func alignToAxis(a, b *edge) {
+	opposite := slices.Clone(b.inliers)
+	slices.Reverse(opposite) // the scans of the second edge run the other way
+	middles := make([]point, min(len(a.inliers), len(opposite)))
+	for i := range middles {
+		middles[i] = scaled(a.inliers[i]+opposite[i], 0.5)
+	}
+	fit := func(points []point) shape { return fitLine(points, a.normal) }
+	if straight := inliers(middles, fit); isMost(len(straight), len(middles)) {
+		middles = straight
+	}
+	a.normal = fit(middles).normal
+	b.normal = -a.normal
+}

@@ -1,0 +1,279 @@
+package gauge
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// A burr or a chip in a shade of its own leaves a step where the edge should be, so the edge points do not show it.
+// This file finds such a fault as a patch that touches the edge, differs from the surface around it by more than that
+// surface's texture, and is bounded by a step. See ADR 0113.
+
+const (
+	// maxTextureShare is the share of the edge's contrast above which nothing counts as texture.
+	maxTextureShare = 0.6
+	// opaqueShare is the share of the edge's contrast from which a patch counts however small it is.
+	opaqueShare = 0.5
+	// blurredShare is the share of the minimum contrast that a patch must show, because blur weakens a small patch.
+	blurredShare = 0.8
+	// medianSamples is the number of lines from which a median along the edge is estimated.
+	medianSamples = 47
+)
+
+// surface is the ground or the object on one side of an edge, unrolled along that edge.
+type surface struct {
+	*caliper
+	hits       []hit
+	pitch      int     // of the scans, in px
+	sign       float64 // the direction along the scans that leads away from the edge
+	blur, room float64 // see course
+	maxTexture float64 // in grey levels
+	opaque     float64 // in grey levels
+
+	shading   []float64 // what uneven light adds on each line
+	usual     []float64 // the median level at each depth, as far as it was needed
+	low, high float64   // the levels between which the texture stays
+	visited   [][]bool  // by line and depth
+}
+
+// cell is a place on a surface. Its depth is in px, and 0 lies just beyond the blur of the line's edge point.
+type cell struct{ line, depth int }
+
+// patches returns the outlines of the burrs and chips on both sides of an edge. It also returns the points where one of
+// them reaches the end of a scan, so that its true size is unknown.
+func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []point) {
+	for side, sign := range sides {
+		s := surface{
+			caliper:    c,
+			hits:       hits,
+			pitch:      pitch,
+			sign:       sign,
+			blur:       along.blur[side],
+			room:       along.room[side],
+			maxTexture: maxTextureShare * along.contrast,
+			opaque:     opaqueShare * along.contrast,
+			shading:    make([]float64, len(hits)),
+		}
+		if s.room < s.blur { // the next edge follows at once, as on a thin wire
+			continue
+		}
+		if sign > 0 && along.isCircle() { // near the centre, one chip would lie on all scans
+			s.room = min(s.room, s.blur+along.radius/2)
+		}
+		for _, seed := range s.seeds(along.isCircle()) {
+			border, ends := s.grow(seed)
+			outline = append(outline, border...)
+			open = append(open, ends...)
+		}
+	}
+	return outline, open
+}
+
+func (s *surface) along(c cell) float64 {
+	return s.hits[c.line].position + s.sign*(s.blur+float64(c.depth))
+}
+
+func (s *surface) contains(c cell) bool {
+	if c.line < 0 || c.line >= len(s.hits) || c.depth < 0 {
+		return false
+	}
+	t := s.along(c)
+	return t >= s.hits[c.line].from && t <= s.hits[c.line].to
+}
+
+func (s *surface) level(c cell) float64 {
+	return s.levelAt(s.hits[c.line].at(s.along(c))) - s.shading[c.line]
+}
+
+// usualAt returns the median level at a depth. Whatever runs along the whole edge, such as a halo, is part of it.
+func (s *surface) usualAt(depth int) float64 {
+	for d := len(s.usual); d <= depth; d++ {
+		levels := make([]float64, 0, medianSamples)
+		for i := range medianSamples {
+			if c := (cell{i * len(s.hits) / medianSamples, d}); d == 0 || s.contains(c) {
+				levels = append(levels, s.level(c))
+			}
+		}
+		if 2*len(levels) < medianSamples { // only the lines into the corners of the region are so long
+			s.usual = append(s.usual, s.usual[d-1])
+			continue
+		}
+		previous := math.Inf(-1)
+		if d > 0 {
+			previous = s.usual[d-1]
+		}
+		s.usual = append(s.usual, s.median(levels, previous))
+	}
+	return s.usual[depth]
+}
+
+// median sorts levels, and returns their median. If a fault covers half of the edge, the median would lie on the fault's
+// flank. The result is then whichever of the two shades is nearer to a preferred level.
+func (s *surface) median(levels []float64, preferred float64) float64 {
+	low := quantile(levels, 0.42)
+	high := quantile(levels, 0.58)
+	middle := levels[len(levels)/2]
+	switch {
+	case high-low <= s.minContrast/2 || min(middle-low, high-middle) < (high-low)/5:
+		return middle
+	case preferred > (low+high)/2:
+		return high
+	}
+	return low
+}
+
+// excess returns by how much a cell differs from the usual level, or 0 if noise or texture explains the difference.
+func (s *surface) excess(c cell) float64 {
+	level := s.level(c)
+	usual := s.usualAt(c.depth)
+	off := level - usual
+	if usual < s.low || usual > s.high { // the texture is shifted here, as in a shadow along the whole edge
+		level = (s.low+s.high)/2 + off
+	}
+	isTexture := level > s.low && level < s.high && math.Abs(off) < s.maxTexture
+	if isTexture || math.Abs(off) < blurredShare*s.minContrast {
+		return 0
+	}
+	return off
+}
+
+// seeds returns the cells next to the edge that stand out from the surface, the strongest first.
+func (s *surface) seeds(isRound bool) (seeds []cell) {
+	levels := make([]float64, len(s.hits))
+	for i := range levels {
+		levels[i] = s.level(cell{line: i})
+	}
+	if slices.Max(levels)-slices.Min(levels) < blurredShare*s.minContrast {
+		return nil
+	}
+	s.fitShading(levels, isRound)
+	standsOut := func(c cell) bool { return s.contains(c) && s.excess(c) != 0 }
+	for i := range s.hits {
+		if c := (cell{line: i}); standsOut(c) {
+			seeds = append(seeds, c)
+		}
+	}
+	if len(seeds) == 0 {
+		return nil
+	}
+	s.measureTexture()
+	s.visited = make([][]bool, len(s.hits))
+	seeds = slices.DeleteFunc(seeds, func(c cell) bool { return !standsOut(c) })
+	slices.SortFunc(seeds, func(a, b cell) int { return cmp.Compare(math.Abs(s.excess(b)), math.Abs(s.excess(a))) })
+	return seeds
+}
+
+// visit marks a cell, and reports whether it was unmarked.
+func (s *surface) visit(c cell) bool {
+	for len(s.visited[c.line]) <= c.depth {
+		s.visited[c.line] = append(s.visited[c.line], false)
+	}
+	isNew := !s.visited[c.line][c.depth]
+	s.visited[c.line][c.depth] = true
+	return isNew
+}
+
+// isFringe reports whether a seed lies next to an earlier, stronger patch, so that it shows only that patch's blur.
+func (s *surface) isFringe(seed cell) bool {
+	beside := s.visited[max(seed.line-1, 0):min(seed.line+2, len(s.visited))]
+	return slices.ContainsFunc(beside, func(depths []bool) bool { return len(depths) > 0 && depths[0] })
+}
+
+// belongs reports whether a cell has at least half of a patch's excess.
+func (s *surface) belongs(c cell, strength float64) bool {
+	return s.contains(c) && s.excess(c)/strength >= 0.5
+}
+
+// isFibre reports whether a patch is both translucent and thin at a cell, like the lint that clings to most real parts.
+// The test for thinness is a morphological opening with two rectangles: a stub, and a longer but narrower needle.
+func (s *surface) isFibre(c cell, strength float64) bool {
+	const (
+		stubPx        = 8
+		needleWidthPx = 4
+		needleDepthPx = 12
+	)
+	isNeedle := func() bool { return c.depth >= needleDepthPx && s.holds(c, strength, needleWidthPx, needleDepthPx) }
+	return math.Abs(s.excess(c)) < s.opaque && !s.holds(c, strength, stubPx, stubPx) && !isNeedle()
+}
+
+// holds reports whether a patch holds a rectangle that reaches from a cell towards the edge. The edge may cut it short.
+func (s *surface) holds(c cell, strength float64, widthPx, depthPx int) bool {
+	spacing := length(s.hits[1].at(s.along(c)) - s.hits[0].at(s.along(c))) // the rays of a circle diverge
+	lines := int(math.Round(float64(widthPx) / max(spacing, float64(s.pitch))))
+	run := 0
+	for j := c.line - lines + 1; j < c.line+lines && run < lines; j++ {
+		i := min(max(j, -1-j), 2*len(s.hits)-1-j) // mirrored at both ends, because a patch may go on beyond them
+		run++
+		tip := max(int(math.Round(s.sign*(s.along(c)-s.along(cell{line: i})))), 0)
+		for depth := tip; depth > max(tip-depthPx, -1) && run > 0; depth-- {
+			if !s.belongs(cell{i, depth}, strength) {
+				run = 0
+			}
+		}
+	}
+	return run == lines
+}
+
+// neighbours has the diagonals too, so that a slanting sliver stays in one piece.
+var neighbours = [...]cell{{0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 2}, {-1, 2}}
+
+// grow finds the patch around a seed by region growing, down to half of the seed's excess. It returns the results of
+// outlineOf, or nothing for a patch that fades out without a step, such as a soft shadow.
+func (s *surface) grow(seed cell) (outline, open []point) {
+	const (
+		fadedShare = 0.2  // of the seed's excess, which is all that is left just beyond a step
+		ribShare   = 0.15 // of the range of the texture, which may be left as well
+		sharpShare = 0.4  // of the border
+		rootPx     = 10   // only the border up to this depth counts, so that a patch cannot vanish by growing
+	)
+	if s.isFringe(seed) || !s.visit(seed) {
+		return nil, nil
+	}
+	strength := s.excess(seed)
+	faded := fadedShare + ribShare*(s.high-s.low)/math.Abs(strength)
+	reach := int(math.Ceil(s.blur))
+	var border, sharp float64
+	patch := []cell{seed}
+	for i := 0; i < len(patch); i++ {
+		c := patch[i]
+		for _, d := range neighbours {
+			next := cell{c.line + d.line, c.depth + d.depth}
+			if s.belongs(next, strength) {
+				if s.visit(next) {
+					patch = append(patch, next)
+				}
+				continue
+			}
+			beyond := cell{c.line + d.line*(1+reach/s.pitch), c.depth + d.depth*reach}
+			if d.line*d.depth == 0 && c.depth < rootPx && s.contains(beyond) {
+				border++
+				if (s.level(beyond)-s.usualAt(beyond.depth))/strength < faded {
+					sharp++
+				}
+			}
+		}
+	}
+	if sharp < sharpShare*border {
+		return nil, nil
+	}
+	return s.outlineOf(patch, strength)
+}
+
+// outlineOf returns the deepest point of a patch on each scan, and those of the points at which a scan ends.
+func (s *surface) outlineOf(patch []cell, strength float64) (outline, open []point) {
+	slices.SortFunc(patch, func(a, b cell) int { return cmp.Or(a.line-b.line, b.depth-a.depth) })
+	done := -1
+	for _, c := range patch {
+		if c.line == done || s.hits[c.line].isGap || s.isFibre(c, strength) {
+			continue
+		}
+		done = c.line
+		p := s.hits[c.line].at(s.along(c))
+		outline = append(outline, p)
+		if !s.contains(cell{c.line, c.depth + 1}) {
+			open = append(open, p)
+		}
+	}
+	return outline, open
+}

@@ -1,0 +1,216 @@
+package gauge
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// course is an edge that runs along the whole feature, as the coarse scans show it.
+type course struct {
+	shape
+	contrast float64
+	// blur and room are distances from the edge in px, first outwards and then inwards. The edge's own step ends at
+	// blur, and the surface beside the edge ends at room.
+	blur, room [2]float64
+}
+
+// sighting is a step on a line.
+type sighting struct {
+	line *line
+	step step
+}
+
+var errSeveralEdges = errors.New("several edges run along the feature, as at a chamfer or a tube: " +
+	"set edge to inner or outer, or draw the region around one edge only")
+
+func errFewEdges(fitting, scans int) error {
+	return fmt.Errorf("only %d %% of the scan lines have one clear edge that fits: "+
+		"check the region, the light, and whether the object is dark or bright", 100*fitting/max(scans, 1))
+}
+
+func isMost(count, total int) bool { return count > 0 && float64(count) >= minFitting*float64(total) }
+
+// survey finds every edge that runs along the whole feature, by sequential RANSAC: it takes the shape that fits best,
+// removes that shape's steps, and searches the remaining steps again.
+func (f feature) survey(lines []line) ([]course, error) {
+	rest := make([][]step, len(lines))
+	for i, l := range lines {
+		rest[i] = slices.Clone(l.entries)
+		slices.SortFunc(rest[i], func(a, b step) int { return cmp.Compare(b.steepness, a.steepness) })
+	}
+	var courses []course
+	for {
+		found, within := f.bestShape(lines, rest)
+		if within == 0 {
+			found, within = f.roughShape(lines, rest)
+		}
+		var seen []sighting
+		var points []point
+		for i := range lines {
+			if j, off := nearestToShape(found, lines[i].scan, rest[i]); off < within {
+				seen = append(seen, sighting{&lines[i], rest[i][j]})
+				points = append(points, lines[i].at(rest[i][j].at))
+				rest[i] = slices.Delete(rest[i], j, j+1)
+			}
+		}
+		if !isMost(len(seen), len(lines)) {
+			if len(courses) == 0 || len(seen) > 0 {
+				return nil, errFewEdges(len(seen), len(lines))
+			}
+			return courses, f.checkRest(lines, rest, len(courses))
+		}
+		courses = append(courses, newCourse(f.fitExactly(points), seen))
+	}
+}
+
+// bestShape returns the shape that most lines have a step on, and the distance in px within which a step belongs to
+// that shape. The distance is 0 if there is no such shape.
+func (f feature) bestShape(lines []line, steps [][]step) (best shape, within float64) {
+	const (
+		tried        = 5     // of the steepest steps on each line
+		formShare    = 0.005 // of the feature's size, by which a good part may be out of form
+		goodEnoughPx = 0.3
+	)
+	least := math.Inf(1)
+	size := 0.0
+	third := len(lines) / 3
+	distances := make([]float64, len(lines))
+	triple := make([]point, 3)
+	for i := 0; i < third && least > goodEnoughPx; i++ {
+		combinations := 1
+		for k := range triple {
+			combinations *= min(len(steps[i+k*third]), tried)
+		}
+		for combination := range combinations {
+			for k := range triple {
+				on := steps[i+k*third]
+				triple[k] = lines[i+k*third].at(on[combination%min(len(on), tried)].at)
+				combination /= min(len(on), tried)
+			}
+			candidate := f.fit(triple)
+			for j := range lines {
+				_, distances[j] = nearestToShape(candidate, lines[j].scan, steps[j])
+			}
+			if off := quantile(distances, minFitting); off < least {
+				least = off
+				best = candidate
+				size = length(triple[2] - triple[0])
+			}
+		}
+	}
+	if least > alwaysKeptPx+formShare*size {
+		return shape{}, 0
+	}
+	return best, max(3*least, alwaysKeptPx)
+}
+
+// roughShape is bestShape for an outline that is far out of form, such as an oval. It uses only the steepest step of
+// each line, because any scatter of weaker steps would fit so loose a shape.
+func (f feature) roughShape(lines []line, steps [][]step) (rough shape, within float64) {
+	var points []point
+	for i, l := range lines {
+		if slices.Contains(steps[i], l.steepest) {
+			points = append(points, l.at(l.steepest.at))
+		}
+	}
+	if 2*len(points) < len(lines) {
+		return shape{}, 0
+	}
+	points = inliers(points, f.fit)
+	if len(points) == 0 {
+		return shape{}, 0
+	}
+	rough = f.fit(points)
+	for _, p := range points {
+		within = max(within, math.Abs(rough.depth(p))+1)
+	}
+	return rough, within
+}
+
+// nearestToShape returns the index of the step that is nearest to a shape, and its distance, which is infinite for none.
+func nearestToShape(to shape, s scan, steps []step) (index int, distance float64) {
+	distance = math.Inf(1)
+	for i := range steps {
+		if off := math.Abs(to.depth(s.at(steps[i].at))); off < distance {
+			index = i
+			distance = off
+		}
+	}
+	return index, distance
+}
+
+// checkRest refuses a feature if the steps that belong to no edge suggest one more edge, which is too damaged to fit a
+// shape. Otherwise ragged flash all around a part, or a chamfer that is half broken away, would go unnoticed.
+func (f feature) checkRest(lines []line, rest [][]step, edges int) error {
+	unambiguous := 0
+	fringed := 0
+	lacksEdge := f.choice != "" && edges == 1
+	for i, l := range lines {
+		var hasRival, hasStairBefore, hasStairAfter bool
+		for _, s := range rest[i] {
+			hasRival = hasRival || s.steepness > rivalShare*l.steepest.steepness
+			hasStairBefore = hasStairBefore || isStair(s, l.steepest)
+			hasStairAfter = hasStairAfter || isStair(l.steepest, s)
+		}
+		if hasStairBefore {
+			fringed++
+		}
+		if !hasRival && !(lacksEdge && (hasStairBefore || hasStairAfter)) {
+			unambiguous++
+		}
+	}
+	if isMost(fringed, len(lines)) {
+		return errors.New("a second, ragged edge runs along the feature: look for flash, or draw the region tighter")
+	}
+	if !isMost(unambiguous, len(lines)) {
+		return errFewEdges(unambiguous, len(lines))
+	}
+	return nil
+}
+
+// isStair reports whether step b goes on from the level that step a has reached.
+func isStair(a, b step) bool {
+	return a.at < b.at && math.Abs(b.before-a.after) < min(a.contrast(), b.contrast())/2
+}
+
+func newCourse(s shape, seen []sighting) course {
+	values := make([]float64, len(seen))
+	usual := func(of func(sighting) float64) float64 {
+		for i, one := range seen {
+			values[i] = of(one)
+		}
+		return quantile(values, 0.5)
+	}
+	c := course{shape: s, contrast: usual(func(s sighting) float64 { return s.step.contrast() })}
+	for side, sign := range sides {
+		c.blur[side] = usual(func(s sighting) float64 {
+			return max(sign*(s.step.from-s.step.at), sign*(s.step.to-s.step.at))
+		})
+		c.room[side] = usual(func(s sighting) float64 { return s.room(sign) })
+	}
+	return c
+}
+
+// sides are the signs of the two directions along a scan: outwards, and into the object.
+var sides = [2]float64{-1, 1}
+
+// room returns the distance in one direction to the next strong step, or to the end of the line.
+func (s sighting) room(sign float64) float64 {
+	at := s.step.at
+	room := max(sign*(s.line.from-at), sign*(s.line.to-at))
+	for _, other := range s.line.steps {
+		if sign*(other.at-at) > 0 && other.contrast() > maxTextureShare*s.step.contrast() {
+			room = min(room, sign*(other.from-at), sign*(other.to-at))
+		}
+	}
+	return room
+}
+
+// quantile sorts values, which must not be empty, and returns the value at a share below 1 of their number.
+func quantile(values []float64, share float64) float64 {
+	slices.Sort(values)
+	return values[int(share*float64(len(values)))]
+}

@@ -1,0 +1,165 @@
+package gauge
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The grey levels of a scene.
+const (
+	groundShade = 200
+	partShade   = 50
+)
+
+const sceneRegion = "box: [4, 4, 124, 124]"
+
+// layer is a shape in one shade. With groundShade, the textured ground shows through.
+type layer struct {
+	outside part
+	shade   float64
+}
+
+func plain(_, _ float64) float64 { return 0 }
+
+// scene renders layers on a ground, with blur and noise. It has 128 x 128 px, and shapes count from its middle.
+func scene(ground tooltest.Ground, layers ...layer) tooltest.Frame {
+	noise := rand.New(rand.NewPCG(1, 2))
+	return tooltest.Frame{Pixels: tooltest.Render(128, 128, func(x, y float64) float64 {
+		bare := groundShade + ground(x, y)
+		grey := bare
+		for _, l := range layers {
+			if l.shade == groundShade {
+				l.shade = bare
+			}
+			if d := l.outside(x-64, y-64); d < -3 {
+				grey = l.shade
+			} else if d < 3 {
+				grey = mix(grey, l.shade, (1-math.Erf(d/1.2))/2)
+			}
+		}
+		return grey + 1.5*noise.NormFloat64()
+	})}
+}
+
+func round(radius float64) part {
+	return func(x, y float64) float64 { return length(complex(x, y)) - radius }
+}
+
+func strip(halfWidth float64) part {
+	return func(x, _ float64) float64 { return math.Abs(x) - halfWidth }
+}
+
+// flawed returns a part with a burr of some height on its left side, or with a chip if the height is negative.
+func flawed(good part, height, halfWidth, shade float64) []layer {
+	fault := func(x, y float64) float64 {
+		d := good(x, y)
+		if height > 0 {
+			return max(d-height, x, math.Abs(y)-halfWidth)
+		}
+		if shade == groundShade {
+			return max(height-d, x, math.Abs(y)-halfWidth)
+		}
+		return max(d, height-d, x, math.Abs(y)-halfWidth)
+	}
+	switch {
+	case height > 0:
+		return []layer{{fault, shade}, {good, partShade}}
+	case height < 0:
+		return []layer{{good, partShade}, {fault, shade}}
+	}
+	return []layer{{good, partShade}}
+}
+
+const (
+	leftSide  = "{shape: edge, object: dark, box: [4, 4, 60, 124]}"
+	rightSide = "{shape: edge, object: dark, box: [68, 4, 124, 124], direction_deg: 180}"
+	bothSides = "from: " + leftSide + ", to: " + rightSide
+)
+
+// wedge widens downwards by an angle in degrees.
+func wedge(angleDeg float64) part {
+	sin, cos := math.Sincos(angleDeg / 2 * degree)
+	return func(x, y float64) float64 { return (math.Abs(x)-30)*cos - y*sin }
+}
+
+func subject(tool string) tooltest.Subject {
+	return tooltest.Subject{
+		Judge: func(t testing.TB, p inspection.Pixels) tooltest.Ruling {
+			return tooltest.Frame{Pixels: p}.Judge(t, sceneRegion, tool)
+		},
+		Empty: func(g tooltest.Ground) inspection.Pixels { return scene(g).Pixels },
+	}
+}
+
+// formSweep grows a burr, or a chip for a sign of -1. The largest fault reaches beyond the search box.
+func formSweep(fault string, sign float64, good part, shades ...float64) tooltest.Sweep {
+	return tooltest.Sweep{
+		Fault:  fault,
+		Sizes:  []float64{5, 9, 20, 50},
+		Beyond: 5,
+		Shades: shades,
+		Draw: func(s tooltest.Step) inspection.Pixels {
+			return scene(s.Ground, flawed(good, sign*s.Size, 8, s.Shade)...).Pixels
+		},
+	}
+}
+
+// sizeSweep draws parts whose dimension is off by sign times each size.
+func sizeSweep(fault string, sign float64, sized func(off float64) part, sizes ...float64) tooltest.Sweep {
+	return tooltest.Sweep{
+		Fault:  fault,
+		Sizes:  sizes,
+		Beyond: sizes[0],
+		Shades: []float64{partShade, 120},
+		Draw: func(s tooltest.Step) inspection.Pixels {
+			return scene(s.Ground, layer{sized(sign * s.Size), s.Shade}).Pixels
+		},
+	}
+}
+
+func TestSweeps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it renders over a thousand images")
+	}
+	wide := func(off float64) part { return strip(30 + off/2) }
+	moved := func(dx, dy float64) part {
+		return func(x, y float64) float64 { return length(complex(x-dx, y-dy)) - 35 }
+	}
+	for _, test := range []struct {
+		measure string
+		nominal float64
+		more    string
+		sized   func(off float64) part
+	}{
+		{width, 60, "object: dark", wide},
+		{largestWidth, 60.4, "object: dark", wide}, // the extremes include the scatter of the edge points
+		{smallestWidth, 59.6, "object: dark", wide},
+		{diameter, 70, "object: dark", func(off float64) part { return round(35 + off/2) }},
+		{centreX, 64, "object: dark", func(off float64) part { return moved(off, 0) }},
+		{centreY, 64, "object: dark", func(off float64) part { return moved(0, off) }},
+		{distance, 60, bothSides, wide},
+		// 20 degrees less give the mirror image.
+		{angle, 10, bothSides + ", side: clockwise", func(off float64) part { return wedge(10 + off) }},
+	} {
+		t.Run(test.measure, func(t *testing.T) {
+			tooltest.RunSweeps(t, subject(inPx(test.measure, test.nominal, test.more)),
+				formSweep("burr", 1, test.sized(0), 10, 90, 125, 165, 250),
+				formSweep("chip", -1, test.sized(0), 10, 80, 165, groundShade, 250),
+				sizeSweep("oversize", 1, test.sized, 2, 20, 80),
+				sizeSweep("undersize", -1, test.sized, 2, 20, 55),
+			)
+		})
+	}
+	t.Run("shoulder", func(t *testing.T) {
+		sized := func(off float64) part { return shoulder(10 + off) }
+		tooltest.RunSweeps(
+			t,
+			subject(inPx(distance, 10, legs(10))),
+			sizeSweep("mirror image", -1, sized, 2, 10, 20, 70),
+		)
+	})
+}

@@ -1,0 +1,178 @@
+package gauge
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// fitShading fits uneven light to the levels beside the edge, as a gradient across a circle or a parabola along a line.
+// It applies trimmed least squares to the differences between nearby lines, because even a wide burr changes only a few
+// of those. The fit is used only if it explains the levels clearly better than even light does.
+func (s *surface) fitShading(levels []float64, isRound bool) {
+	const (
+		lags       = 12  // in the length of the edge
+		trimmed    = 3   // times the median difference
+		typical    = 0.4 // a quantile below a half, so that a fault of any width leaves it small
+		checkedPx  = 12
+		worthwhile = 0.7
+	)
+	place := func(i int) point {
+		if isRound {
+			return s.hits[i].direction
+		}
+		x := float64(i) / float64(len(levels))
+		return complex(x, x*x)
+	}
+	sample := make([]float64, medianSamples)
+	sampled := func(n int, of func(i int) float64) []float64 {
+		for k := range sample {
+			sample[k] = of(k * n / medianSamples)
+		}
+		return sample
+	}
+	lag := len(levels) / lags
+	change := func(i int) float64 { return math.Abs(levels[i+lag] - levels[i]) }
+	limit := trimmed * quantile(sampled(len(levels)-lag, change), 0.5)
+	var fit plane
+	for i := range len(levels) - lag {
+		if change(i) <= limit { // both ways round, so that the fit has no constant
+			fit.add(place(i+lag)-place(i), levels[i+lag]-levels[i])
+			fit.add(place(i)-place(i+lag), levels[i]-levels[i+lag])
+		}
+	}
+	// Light is the same at every depth, whereas a rib at a slight angle to the edge resembles a gradient at one depth only.
+	depths := int(min(s.room-s.blur, checkedPx)) + 1
+	scatter := func(gradient point) (middle, residual float64) {
+		rest := func(i int) float64 { return s.level(cell{i, i % depths}) - dot(gradient, place(i)) }
+		middle = s.median(sampled(len(levels), rest), 0)
+		off := func(i int) float64 { return math.Abs(rest(i) - middle) }
+		return middle, quantile(sampled(len(levels), off), typical)
+	}
+	gradient, _ := fit.solve()
+	_, even := scatter(0)
+	if middle, uneven := scatter(gradient); uneven < worthwhile*even {
+		for i := range s.shading {
+			s.shading[i] = dot(gradient, place(i)) + middle
+		}
+	}
+}
+
+// measureTexture sets low and high. Texture is everywhere, whereas a fault is in one place. So it cuts a band at some
+// distance from the edge into tiles, and believes only the quietest tiles.
+func (s *surface) measureTexture() {
+	const (
+		maxDepthPx = 48
+		quietShare = 1.6  // of the range of the quietest tile
+		tail       = 0.15 // of a tile's levels, at either end
+		fence      = 1.5  // times the length of a tail, as with Tukey's fences: grain has long tails, and ribs have none
+	)
+	var tiles [][]float64
+	depth := int(min(s.room-s.blur, maxDepthPx)) + 1
+	for ; depth > 0; depth /= 2 {
+		if tiles = s.tiles(depth/4, depth); len(tiles) > 0 {
+			break
+		}
+	}
+	quietest := math.Inf(1)
+	for _, levels := range tiles {
+		quietest = min(quietest, levels[len(levels)-1]-levels[0])
+	}
+	if len(tiles) == 0 || !s.repeats(depth, quietest/2) {
+		return
+	}
+	var fences [][2]float64
+	for _, levels := range tiles {
+		last := len(levels) - 1
+		within := int(tail * float64(last))
+		if spread := levels[last] - levels[0]; spread <= quietShare*quietest {
+			low := levels[0] - min(fence*(levels[within]-levels[0]), spread/2)
+			high := levels[last] + min(fence*(levels[last]-levels[last-within]), spread/2)
+			fences = append(fences, [2]float64{low, high})
+		}
+	}
+	slices.SortFunc(fences, func(a, b [2]float64) int { return cmp.Compare(a[1]-a[0], b[1]-b[0]) })
+	median := fences[(len(fences)-1)/2]
+	s.low = median[0] - 1
+	s.high = median[1] + 1
+}
+
+// repeats reports whether the level swings by an amplitude more often than one wide fault could explain, which swings
+// twice along the edge and once away from the edge.
+func (s *surface) repeats(depth int, amplitude float64) bool {
+	const paths = 5
+	for i := range paths {
+		if s.swings(cell{depth: i * depth / paths}, cell{line: 1}, len(s.hits), amplitude) > 2 ||
+			s.swings(cell{line: i * len(s.hits) / paths}, cell{depth: 1}, depth, amplitude) > 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// swings counts the alternating rises and falls of more than an amplitude on a straight path of n cells.
+func (s *surface) swings(start, stride cell, n int, amplitude float64) (count int) {
+	lowest := math.Inf(1)
+	highest := math.Inf(-1)
+	direction := 0
+	for i := range n {
+		c := cell{start.line + i*stride.line, start.depth + i*stride.depth}
+		if !s.contains(c) {
+			continue
+		}
+		level := s.level(c)
+		lowest = min(lowest, level)
+		highest = max(highest, level)
+		if direction <= 0 && level-lowest > amplitude {
+			count++
+			direction = 1
+			highest = level
+		} else if direction >= 0 && highest-level > amplitude {
+			count++
+			direction = -1
+			lowest = level
+		}
+	}
+	return count
+}
+
+// tiles returns the sorted levels of each tile between two depths. It leaves out the tiles that show something else
+// than the surface, such as a hole.
+func (s *surface) tiles(from, to int) (tiles [][]float64) {
+	const (
+		tilePx  = 32
+		samples = 233
+		stride  = 144 // two Fibonacci numbers give a lattice that covers a tile evenly
+	)
+	count := min(max(len(s.hits)*s.pitch/tilePx, 4), 8)
+	for tile := range count {
+		levels := make([]float64, 0, samples)
+		for i := range samples {
+			c := cell{(tile*samples + i) * len(s.hits) / (count * samples), from + i*stride%samples*(to-from)/samples}
+			if s.contains(c) {
+				levels = append(levels, s.level(c))
+			}
+		}
+		sortLevels(levels)
+		if n := len(levels); 2*n > samples && max(levels[n/2]-levels[0], levels[n-1]-levels[n/2]) <= s.maxTexture {
+			tiles = append(tiles, levels)
+		}
+	}
+	return tiles
+}
+
+// sortLevels rounds levels to whole grey levels and sorts them by counting, which is faster than by comparing.
+func sortLevels(levels []float64) {
+	const limit = math.MaxUint8
+	var counts [2*limit + 1]int32
+	for _, level := range levels {
+		counts[min(max(int(level+limit+0.5), 0), 2*limit)]++
+	}
+	next := 0
+	for i, count := range &counts {
+		for range count {
+			levels[next] = float64(i - limit)
+			next++
+		}
+	}
+}
