@@ -32,6 +32,7 @@ const (
 type recogniser struct {
 	network    inspection.Network
 	characters []rune // by class
+	alphabet   alphabet
 }
 
 var (
@@ -80,10 +81,12 @@ func openRecogniser(dir fs.FS, runtime inspection.NetworkRuntime) (*recogniser, 
 			return nil, err
 		}
 	}
-	r := &recogniser{network: network, characters: []rune{blank}}
+	r := &recogniser{network: network, characters: []rune{blank}, alphabet: alphabet{}}
 	for _, entry := range append(dictionary, " ") {
 		first, _ := utf8.DecodeRuneInString(entry)
 		r.characters = append(r.characters, first)
+		r.alphabet[first] = true
+		r.alphabet[fold(first)] = true
 	}
 	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight))) // checks the graph, and warms it
 	return r, err
@@ -124,6 +127,8 @@ func (r *recogniser) read(line *image.Gray) (l lattice, _ error) {
 		return l, fmt.Errorf("its output has the shape %v, and its dictionary %d classes", shape, len(r.characters))
 	}
 	var best []rune
+	var glyphs []glyph
+	stepWidth := float64(width) / float64(shape[1])
 	previous := 0
 	for classes := range slices.Chunk(output, len(r.characters)) {
 		step := map[rune]float64{}
@@ -146,11 +151,16 @@ func (r *recogniser) read(line *image.Gray) (l lattice, _ error) {
 		}
 		if top != 0 && top != previous {
 			best = append(best, r.characters[top])
+			glyphs = append(glyphs, glyph{r.characters[top], (float64(len(l.steps)) + 0.5) * stepWidth})
+		} else if top != 0 {
+			glyphs[len(glyphs)-1].x += stepWidth / 2
 		}
 		previous = top
 		l.steps = append(l.steps, step)
 	}
 	l.best = strings.TrimSpace(string(best))
+	l.alphabet = r.alphabet
+	l.strayInk = findStrayInk(scaled, glyphs)
 	return l, nil
 }
 

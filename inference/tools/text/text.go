@@ -5,6 +5,7 @@ package text
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"path"
 	"strings"
 	"time"
@@ -20,22 +21,27 @@ func init() {
 type toolKeys struct {
 	// The tool verifies one line in each region. It gives the `text` that it read, the `expected` one, and the
 	// `probability` of that. Case, spaces, punctuation, O against 0, I against 1 and print quality are not verified.
-	// Required.
+	// Ink in the line that no character explains is the defect `unexplained_ink`, with REVIEW. Required.
 	Text textKeys `yaml:"text"`
 }
 
 type textKeys struct {
 	// The whole line, in quotes. `{lot}` and `{serial}` are those of the frame, its job order, or a code in it. `{date}`
 	// is the day of capture in `stats.time_zone`. Without such a value the frame is UNDETERMINED. A master part may have
-	// any lot and date, except in a bad master's `region`. A test file may have any serial too. Required.
+	// any lot and date, except in a bad master's `region`. A test file may have any serial too. `{digits:3}`
+	// stands for any three digits, and `{time}` for any four, as in 14:05. A line with a character that the model does not
+	// know is refused, and such a lot or serial is UNDETERMINED. Required.
 	Expect string `yaml:"expect"`
 	// The folder on each node with PP-OCR's recogniser: `inference.onnx` and `inference.yml` from
 	// huggingface.co/PaddlePaddle/PP-OCRv6_small_rec_onnx. It is read once, so give another model another folder.
 	// Values: a full path. Required.
 	ModelDir string `yaml:"model_dir"`
-	// How `{date}` is printed. With a week, the year is that of the week. Values: `YYYY`, `YY`, `MM`, `MMM` (JAN), `DD`,
-	// `DDD` (day of the year), `WW` (ISO week), and punctuation. Required with `{date}`.
+	// How `{date}` is printed. With a week, the year is that of the week. Values: `YYYY`, `YY`, `Y` (last digit), `MM`,
+	// `MMM` (JAN), `DD`, `DDD` (day of the year), `WW` (ISO week), and punctuation. Required with `{date}`.
 	DateFormat string `yaml:"date_format"`
+	// Added to the day of capture before `offset_days`, as for an expiry date. A day that the month lacks becomes its last
+	// day. Values: whole months, -1200 to 1200. Default: 0.
+	OffsetMonths float64 `yaml:"offset_months"`
 	// Added to the day of capture, as for a best-before date. Values: whole days, -10000 to 10000. Default: 0.
 	OffsetDays float64 `yaml:"offset_days"`
 	// So long before and after midnight, both dates pass. Values: minutes, 0 to 720. Default: 10.
@@ -49,8 +55,9 @@ type textKeys struct {
 
 // The defects, besides inspection.ClassLotOrDate.
 const (
-	ClassDoubtful = "text_doubtful"
-	ClassWrong    = "text_wrong"
+	ClassDoubtful       = "text_doubtful"
+	ClassWrong          = "text_wrong"
+	ClassUnexplainedInk = "unexplained_ink"
 )
 
 const reviewAt = 0.5
@@ -77,7 +84,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	switch {
 	case !s.Require("expect", example):
 	case strings.ContainsAny(field.ReplaceAllString(c.line, ""), "{}"):
-		s.Fail("expect", "use {lot}, {serial} or {date}", "%q has an unknown field", c.line)
+		s.Fail("expect", "use {lot}, {serial}, {date}, {time} or {digits:N}", "%q has an unknown field", c.line)
 	case foldAll(c.line) == "":
 		s.Fail("expect", example, "it has no letter or digit, so an empty label would pass")
 	}
@@ -90,9 +97,9 @@ func parse(tool recipe.Settings) inspection.Tool {
 }
 
 func (t *template) parseDate(s recipe.Settings) {
-	const remedy = "write it with YYYY, YY, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
+	const remedy = "write it with YYYY, YY, Y, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
 	if !strings.Contains(t.line, "{date}") {
-		for _, key := range []string{"date_format", "offset_days", "midnight_minutes"} {
+		for _, key := range []string{"date_format", "offset_months", "offset_days", "midnight_minutes"} {
 			if s.Has(key) {
 				s.Fail(key, "add {date} to expect, or remove it", "no date is expected")
 			}
@@ -102,22 +109,38 @@ func (t *template) parseDate(s recipe.Settings) {
 	t.dateFormat = s.Text("date_format", remedy)
 	rest := dateToken.ReplaceAllString(t.dateFormat, "")
 	isLatin := func(r rune) bool { return r < 128 && fold(r) != blank }
-	if s.Require("date_format", remedy) && (rest == t.dateFormat || strings.ContainsFunc(rest, isLatin)) {
+	yearTwice := strings.Contains(strings.Replace(t.dateFormat, "YYYY", "YY", 1), "YYY")
+	if s.Require("date_format", remedy) && (yearTwice || rest == t.dateFormat || strings.ContainsFunc(rest, isLatin)) {
 		s.Fail("date_format", remedy, "%q is no format", t.dateFormat)
 	}
-	days := s.Number("offset_days", -1e4, 1e4)
-	if t.offsetDays = int(days); float64(t.offsetDays) != days {
-		s.Fail("offset_days", "write whole days", "it is %g", days)
-	}
+	t.offsetMonths = parseOffset(s, "months", 1200)
+	t.offsetDays = parseOffset(s, "days", 10_000)
 	t.midnight = 10 * time.Minute
 	if s.Has("midnight_minutes") {
 		t.midnight = time.Duration(s.Number("midnight_minutes", 0, 720) * float64(time.Minute))
 	}
 }
 
+func parseOffset(s recipe.Settings, unit string, limit float64) int {
+	key := "offset_" + unit
+	offset := s.Number(key, -limit, limit)
+	if float64(int(offset)) != offset {
+		s.Fail(key, "write whole "+unit, "it is %g", offset)
+	}
+	return int(offset)
+}
+
+// Load also refuses a line that the model cannot read, because no good print would ever pass.
 func (c checker) Load(runtime inspection.NetworkRuntime) error {
-	_, err := loadRecogniser(c.modelDir, runtime)
-	return err
+	model, err := loadRecogniser(c.modelDir, runtime)
+	if err != nil {
+		return err
+	}
+	if unknown := model.alphabet.lacks(field.ReplaceAllString(c.line, "") + c.date(time.Time{})); unknown != "" {
+		return fmt.Errorf("%w: the text model cannot read %q: leave these characters out of the line and its region, "+
+			"or name a model for this script in model_dir", inspection.ErrInvalid, unknown)
+	}
+	return nil
 }
 
 // Run returns the region's lattice.
@@ -133,7 +156,25 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	for range c.quarterTurns {
 		grey = turnLeft(grey)
 	}
-	return model.read(grey)
+	seen, err := model.read(grey)
+	if seen.strayInk != (inspection.Box{}) {
+		_, pose := crop.Frame()
+		seen.strayInk = pose.BoxToFrame(c.toRegion(seen.strayInk, crop.Region().Rect()))
+	}
+	return seen, err
+}
+
+// toRegion maps a box from shares of the upright line to the coordinates of its region.
+func (c checker) toRegion(b inspection.Box, region image.Rectangle) inspection.Box {
+	return b.Polygon().Map(func(p inspection.Point) inspection.Point {
+		for range c.quarterTurns {
+			p = inspection.Point{X: 1 - p.Y, Y: p.X}
+		}
+		return inspection.Point{
+			X: float64(region.Min.X) + p.X*float64(region.Dx()),
+			Y: float64(region.Min.Y) + p.Y*float64(region.Dy()),
+		}
+	}).Bounds()
 }
 
 // Judge adds up the probabilities of the lines that are right.
@@ -151,14 +192,22 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 		}
 		return r
 	}
-	expected := strings.Join(right, " or ")
+	if unknown := seen.alphabet.lacks(right[0].text); unknown != "" {
+		r.Undetermined = fmt.Sprintf("the text model cannot read %q in %q: "+
+			"correct the lot or serial, or name a model for this script in model_dir", unknown, right[0].text)
+		return r
+	}
+	expected := right[0].text
+	for _, line := range right[1:] {
+		expected += " or " + line.text
+	}
 	var p float64
 	if missing == "" {
 		for _, line := range right {
-			p += seen.probability(line)
+			p += seen.probability(line.pattern)
 		}
 	} else if c.allows(o.Marking, seen.best) {
-		p = seen.probability(seen.best)
+		p = seen.probability(literal(seen.best))
 	}
 	shown := inspection.Rounded(min(p, 1), 3)
 	r.Values = append(r.Values, inspection.Value{Name: "expected", Text: expected},
@@ -166,8 +215,13 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	d := inspection.RegionDefect{Class: ClassWrong, Detail: fmt.Sprintf("read %q, expected %q", seen.best, expected)}
 	anyLotOrDate := inspection.Marking{Identity: inspection.Identity{Serial: o.Marking.Serial}}
 	switch {
-	case *shown >= c.passAt:
+	case *shown >= c.passAt && seen.strayInk == inspection.Box{}:
 		return r
+	case *shown >= c.passAt:
+		d.Class = ClassUnexplainedInk
+		d.Detail = fmt.Sprintf("read %q, but the line has further ink that no character explains", seen.best)
+		d.Review = true
+		d.Place = seen.strayInk
 	case *shown >= reviewAt || c.allows(o.Marking, seen.best):
 		d.Class = ClassDoubtful
 		d.Review = true
@@ -178,7 +232,9 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	return r
 }
 
+var _ inspection.FileUser = checker{}
+
 // Files implements inspection.FileUser.
-func (c *checker) Files() []string {
+func (c checker) Files() []string {
 	return []string{path.Join(c.modelDir, "inference.onnx"), path.Join(c.modelDir, "inference.yml")}
 }

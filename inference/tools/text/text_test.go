@@ -25,7 +25,7 @@ func TestProbabilitySumsAllPaths(t *testing.T) {
 		"ABAB": 0,
 		"-":    0,
 	} {
-		if got := l.probability(text); math.Abs(got-want) > 1e-12 {
+		if got := l.probability(literal(text)); math.Abs(got-want) > 1e-12 {
 			t.Errorf("%s: got %g, want %g", text, got, want)
 		}
 	}
@@ -33,7 +33,10 @@ func TestProbabilitySumsAllPaths(t *testing.T) {
 
 // printed is sure of a text, but for the last character, which may as well be a Z.
 func printed(text string, last float64) lattice {
-	l := lattice{best: text}
+	l := lattice{best: text, alphabet: alphabet{}}
+	for r := range rune(128) {
+		l.alphabet[r] = true
+	}
 	for _, r := range text {
 		l.steps = append(l.steps, map[rune]float64{blank: 1}, map[rune]float64{fold(r): 1})
 	}
@@ -42,13 +45,15 @@ func printed(text string, last float64) lattice {
 }
 
 func TestVerdicts(t *testing.T) {
-	c := checker{template: template{"{serial} LOT {lot} {date}", "DD.MM.YY", 30, 10 * time.Minute}, passAt: 0.9}
+	c := checker{template: template{"{serial} LOT {lot} {date}", "DD.MM.YY", 0, 30, 10 * time.Minute}, passAt: 0.9}
 	at := func(minutes int) inspection.Marking {
 		taken := time.Date(2026, 12, 31, 0, minutes, 0, 0, time.UTC)
 		return inspection.Marking{Identity: inspection.Identity{Serial: "S7", Lot: "A0"}, Time: taken}
 	}
 	noLot := at(600)
 	noLot.Lot = "-"
+	cyrillic := at(600)
+	cyrillic.Lot = "ДA0"
 	master := inspection.Marking{Identity: inspection.Identity{Serial: "S7"}, AnyIfUnknown: true}
 	for i, k := range []struct {
 		marking inspection.Marking
@@ -65,6 +70,7 @@ func TestVerdicts(t *testing.T) {
 		{at(-10), printed("S7 LOT A0 30.01.27", 1), ""},
 		{at(-11), printed("S7 LOT A0 30.01.27", 1), inspection.ClassLotOrDate},
 		{noLot, printed("S7 LOT 30.01.27", 1), "the frame has no lot to verify"},
+		{cyrillic, printed("S7 LOT A0 30.01.27", 1), `the text model cannot read "Д" in "S7 LOT ДA0 30.01.27"`},
 		{master, printed("S7 LOT B4 01.01.20", 1), ""},
 		{master, printed("S7 LOT", 1), ClassWrong},
 		{master, printed("S8 LOT B4 01.01.20", 1), ClassWrong},
@@ -82,16 +88,65 @@ func TestVerdicts(t *testing.T) {
 
 func TestDateFormats(t *testing.T) {
 	day := time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)
-	for format, want := range map[string]string{"YYYY年MM月DD日": "2027年01月02日", "MMM YY DDD": "JAN 27 002", "YYWW": "2653"} {
+	for format, want := range map[string]string{
+		"YYYY年MM月DD日": "2027年01月02日",
+		"MMM YY DDD":  "JAN 27 002",
+		"YYWW":        "2653",
+		"YDDD":        "7002",
+	} {
 		if got := (template{dateFormat: format}).date(day); got != want {
 			t.Errorf("%s: got %s, want %s", format, got, want)
 		}
 	}
 }
 
+func TestMonthsAreAddedByTheCalendar(t *testing.T) {
+	captured := time.Date(2026, 8, 31, 23, 0, 0, 0, time.UTC)
+	for want, offset := range map[string]template{
+		"2027-02-28": {offsetMonths: 6},
+		"2028-02-29": {offsetMonths: 18},
+		"2027-08-30": {offsetMonths: 12, offsetDays: -1},
+		"2025-11-30": {offsetMonths: -9},
+		"2026-09-01": {offsetDays: 1},
+	} {
+		if got := offset.printedDay(captured).Format(time.DateOnly); got != want {
+			t.Errorf("%+v: got %s, want %s", offset, got, want)
+		}
+	}
+}
+
+func TestFreeDigitsMustAllBeThere(t *testing.T) {
+	c := checker{template: template{line: "{lot} {time} M{digits:2}"}, passAt: 0.9}
+	marking := inspection.Marking{Identity: inspection.Identity{Lot: "A#7"}}
+	for line, passes := range map[string]bool{
+		"A7 14:05 M33":  true,
+		"A7 00:00 M08":  true,
+		"A7 14:5 M33":   false,
+		"A7 14:05 M333": false,
+		"A7 14:X5 M33":  false,
+		"A57 14:05 M33": false,
+	} {
+		r := c.Judge(inspection.Observation{Output: printed(line, 1), Marking: marking})
+		if r.Undetermined != "" || (len(r.Defects) == 0) != passes {
+			t.Errorf("%s: got %+v, want it to pass: %v", line, r, passes)
+		}
+	}
+}
+
+func TestProbabilityOfFreeDigitsIsTheSumOverAllDigits(t *testing.T) {
+	l := lattice{steps: slices.Repeat([]map[rune]float64{{blank: 0.4, '2': 0.3, '3': 0.2, 'A': 0.1}}, 5)}
+	want := l.probability("222") + l.probability("223") + l.probability("232") + l.probability("233")
+	if got := l.probability("2" + anyDigit + anyDigit); math.Abs(got-want) > 1e-12 {
+		t.Errorf("got %g, want %g", got, want)
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	for keys, want := range map[string]string{
 		`expect: "{batch}"`:                   "unknown field",
+		`expect: "{digits:0}"`:                "unknown field",
+		`expect: "{date}", date_format: YYY`:  "is no format",
+		`expect: A, offset_months: 3`:         "no date is expected",
 		`expect: "--"`:                        "an empty label would pass",
 		`expect: "{date}"`:                    "date_format",
 		`expect: "{date}", date_format: ddYY`: "is no format",
@@ -128,6 +183,14 @@ func TestDictionaryOfTheMakersFiles(t *testing.T) {
 		if _, err := openRecogniser(dir, other); err == nil {
 			t.Errorf("a model that gives %v is taken", other)
 		}
+	}
+}
+
+func TestInkIsPlacedInATurnedRegion(t *testing.T) {
+	firstLetter := inspection.Box{X2: 0.25, Y2: 0.5} // its upper half
+	got := checker{quarterTurns: 1}.toRegion(firstLetter, image.Rect(100, 10, 140, 210))
+	if want := (inspection.Box{X1: 120, Y1: 10, X2: 140, Y2: 60}); got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
