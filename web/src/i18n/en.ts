@@ -108,6 +108,7 @@ export const en = (part: string) => ({
     below_limit: 'Below the limit',
     above_limit: 'Above the limit',
     text_doubtful: 'Print hard to read',
+    unexplained_ink: 'Ink that is no known character',
     text_wrong: 'Wrong or missing print',
     wrong_lot_or_date: 'Wrong lot or date',
     edge_gap: 'Gap in the edge',

@@ -100,6 +100,7 @@ export const zh = (part: string): Texts => ({
     below_limit: '低于下限',
     above_limit: '高于上限',
     text_doubtful: '印字不易辨认',
+    unexplained_ink: '无法识别的墨迹',
     text_wrong: '印字错误或缺失',
     wrong_lot_or_date: '批号或日期错误',
     edge_gap: '边缘不连续',

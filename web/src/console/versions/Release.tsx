@@ -27,6 +27,8 @@ function explain(objection: Objection, details: GetDraftResponse, text: Text): s
     sentence = draft.authenticated ? text.isAuthor(draft.author) : text.noAuthor
   } else if (cause === 'not_judged' && objection.count === 0) {
     sentence = text.replayFailed
+  } else if (cause === 'unsafe_tool') {
+    sentence = text.unsafeTool(objection.text)
   } else {
     sentence = text.causes[cause]?.(objection.count, objection.testSet) ?? objection.text
   }

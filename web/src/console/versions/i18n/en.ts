@@ -161,6 +161,8 @@ export const en = {
       no_identity: () =>
         'The release rule needs two people, each with their own account. You are not logged in.',
     }),
+    unsafeTool: (detail: string) =>
+      `A tool’s settings could let a defective part pass. Open the tool on the product’s page (${detail}).`,
     replayFailed: 'The replay of the confirmed defects failed.',
     isAuthor: (name: string) =>
       `A second person must release it, because you (${name}) saved it. Send them the link to this page.`,

@@ -111,8 +111,26 @@ export const en = {
     minArea: 'Smallest area, px²',
     maxArea: 'Largest area, px²',
     threshold: 'Grey threshold',
+    fillHoles: 'Holes count towards the area, as for washers',
+    darkest: 'Darkest grey level',
+    brightest: 'Brightest grey level',
+    greyHint: 'Only objects within these grey levels are counted. Try an empty part: it must fail.',
+    noGrey: 'Without the objects’ grey levels, an empty pocket can be counted as an object.',
+    templateFails:
+      'The grey levels can be taken once the template passes this tool. Check the objects’ number and size, and whether they are dark or bright.',
+    takeGrey: 'Take the grey levels of the template',
   },
   colour: {
+    curve: 'Tone curve of the camera (gamma)',
+    chooseCurve: 'Choose… (sRGB is assumed)',
+    curves: {
+      srgb: 'sRGB: webcams and video',
+      linear: 'Linear: gamma off, or raw Bayer',
+      power: 'Another gamma',
+    },
+    curveHint:
+      'The wrong curve hides differences. Choose the curve first, and then take the colour.',
+    exponent: 'Exponent, such as 2.2',
     taught: (lab: string) => `Taught colour (L, a, b): ${lab}`,
     take: 'Take the colour of the test image',
     white: 'Correct the light by a white patch',
@@ -123,9 +141,10 @@ export const en = {
   print: {
     expect: 'Expected line',
     expectHint:
-      'It may hold {lot}, {serial} and {date}. Draw the region about twice as high as the characters.',
+      'It may hold {lot}, {serial} and {date}, {time} for any time of day, and {digits:3} for any three digits. Draw the region about twice as high as the characters.',
     dateFormat: 'Date format',
-    dateHint: 'Such as DD.MM.YYYY, MMM YY or YYWW.',
+    dateHint: 'Such as DD.MM.YYYY, MMM YY, YYWW or YDDD.',
+    offsetMonths: 'Months to add',
     offset: 'Days to add',
     midnight: 'Midnight, ± minutes',
     direction: 'Reads',

@@ -1,25 +1,43 @@
 // The form of a tool that compares a colour with that of a good part.
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing, useTried } from '../context.ts'
-import { NumberSetting } from '../controls.tsx'
+import { ChoiceSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
 import { listAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { removeValue, setValue } from '../yamlEdit.ts'
+import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
 
 const firstPatch = [20, 20, 80, 80]
+const usualExponent = 2.2
 
 function ColourSettings({ path, region }: ToolFormProps) {
   const text = useTexts(texts).colour
   const { recipe, changeText } = useEditing()
   const at = (key: string) => [...path, 'colour', key]
   const seen = ['L', 'a', 'b'].map(useTried(region))
+  const gamma = valueAt(recipe, at('gamma'))
+  const isExponent = typeof gamma === 'number'
+  const curves: [string, string][] = [
+    ['srgb', text.curves.srgb],
+    ['linear', text.curves.linear],
+    [String(isExponent ? gamma : usualExponent), text.curves.power],
+  ]
   return (
     <>
+      <ChoiceSetting
+        label={text.curve}
+        hint={text.curveHint}
+        path={at('gamma')}
+        options={gamma === undefined ? [['', text.chooseCurve], ...curves] : curves}
+        onChosen={(curve) =>
+          changeText((yaml) => setValue(yaml, at('gamma'), Number(curve) || curve))
+        }
+      />
+      {isExponent && <NumberSetting label={text.exponent} path={at('gamma')} step={0.1} required />}
       <p>{text.taught(listAt(recipe, at('lab')).join(', '))}</p>
       <button
         className="button-secondary"
-        disabled={seen.includes(undefined)}
+        disabled={gamma === undefined || seen.includes(undefined)}
         onClick={() => changeText((yaml) => setValue(yaml, at('lab'), seen))}
       >
         {text.take}

@@ -6,7 +6,7 @@ import { texts } from '../i18n/index.ts'
 import { keysAt, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 
-const dateKeys = ['date_format', 'offset_days', 'midnight_minutes']
+const dateKeys = ['date_format', 'offset_months', 'offset_days', 'midnight_minutes']
 
 function PrintSettings({ path }: ToolFormProps) {
   const text = useTexts(texts).print
@@ -23,6 +23,9 @@ function PrintSettings({ path }: ToolFormProps) {
         <TextSetting label={text.dateFormat} hint={text.dateHint} path={at('date_format')} />
       )}
       <div className="pair">
+        {hasDate && (
+          <NumberSetting label={text.offsetMonths} path={at('offset_months')} placeholder="0" />
+        )}
         {hasDate && <NumberSetting label={text.offset} path={at('offset_days')} placeholder="0" />}
         {hasDate && (
           <NumberSetting label={text.midnight} path={at('midnight_minutes')} placeholder="10" />
