@@ -90,10 +90,10 @@ func judge(t *testing.T, files map[string][]byte, images ...inspection.Image) (e
 	return exact, engineScores(t, files, images)
 }
 
-func engineScores(t *testing.T, files map[string][]byte, images []inspection.Image) (scores []float64) {
+// inspector returns a function that judges by a recipe's text, whose model a consists of files.
+func inspector(t *testing.T, text string, files map[string][]byte) func(inspection.Image) inspection.Judgement {
 	t.Helper()
 	dir := t.TempDir()
-	const text = "{name: a, model: a, classes: {'*': {review_at: 0.1}}, report_at: 0.1, budget: 10s}"
 	if err := WriteFiles(filepath.Join(dir, "models", "a", "1"), files); err != nil {
 		t.Fatal(err)
 	}
@@ -107,15 +107,24 @@ func engineScores(t *testing.T, files map[string][]byte, images []inspection.Ima
 	repo := must(models.Open(models.Dir(filepath.Join(dir, "models"))))
 	log := slog.New(slog.DiscardHandler)
 	e := must(inference.New(inference.Config{Threads: 1}, newRuntime(t), repo, "a", log, prometheus.NewRegistry()))
-	defer func() { _ = e.Close() }()
+	t.Cleanup(func() { _ = e.Close() })
 	ref, err := e.Prepare(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, im := range images {
+	return func(im inspection.Image) inspection.Judgement {
 		job := inspection.Job{Recipe: r, Model: ref, Received: time.Now()}
 		job.Frame.Image = im
-		j := must(e.Inspect(t.Context(), job))
+		return must(e.Inspect(t.Context(), job))
+	}
+}
+
+func engineScores(t *testing.T, files map[string][]byte, images []inspection.Image) (scores []float64) {
+	t.Helper()
+	const text = "{name: a, model: a, classes: {'*': {review_at: 0.1}}, report_at: 0.1, budget: 10s}"
+	inspect := inspector(t, text, files)
+	for _, im := range images {
+		j := inspect(im)
 		if j.Source != inspection.SourceModel {
 			t.Fatalf("the model did not judge: %+v", j)
 		}

@@ -27,6 +27,14 @@ var grounds = []struct {
 	}},
 }
 
+// Grounds returns the grounds of the sweeps, for a tool that must first be taught from good parts.
+func Grounds() (all []Ground) {
+	for _, ground := range grounds {
+		all = append(all, ground.texture)
+	}
+	return all
+}
+
 // Step is one image of a sweep.
 type Step struct {
 	Size   float64 // of the fault, in the sweep's own unit; 0 is the part without a fault
