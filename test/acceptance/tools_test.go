@@ -43,23 +43,7 @@ func TestToolBars(t *testing.T) {
 		_, worst := diameterErrors(t, "", "dark", []knownPart{rings[0], rings[len(rings)-1]}, rings)
 		atMost(t, "rings 1 to 8: worst, um", worst, 20)
 	})
-	t.Run("count", func(t *testing.T) {
-		for _, c := range []struct {
-			file, object   string
-			diameter, want float64
-		}{{"sweets.png", "dark", 52, 14}, {"touching.jpg", "dark", 46, 24}, {"coins.png", "bright", 38, 24}} {
-			im := imageCase(t, filepath.Join(data, "count", c.file)).image
-			tool := fmt.Sprintf(
-				"count: {object: %s, diameter_px: %g, min: %g, max: %[3]g}",
-				c.object,
-				c.diameter,
-				c.want,
-			)
-			j := judgeWhole(t, "", tool, im)[0]
-			t.Logf("%s: %v, %v", c.file, j.Verdict, j.Regions[0].Values)
-			atMost(t, c.file+": error of the count", math.Abs(valueOf(t, j, "count")-c.want), 0)
-		}
-	})
+	t.Run("count", func(t *testing.T) { realCounts(t, filepath.Join(data, "count")) })
 	t.Run("dots", func(t *testing.T) { dotGrids(t, filepath.Join(data, "dots")) })
 	t.Run("text", func(t *testing.T) { printedLines(t, filepath.Join(data, "..", "text")) })
 	t.Run("located", locatedGauges)

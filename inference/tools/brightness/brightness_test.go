@@ -64,8 +64,17 @@ func TestSweeps(t *testing.T) {
 					return torn(tooltest.Step{Size: 40, Shade: shades[0], Ground: ground})
 				},
 			}
-			tooltest.RunSweeps(t, subject,
-				tooltest.Sweep{Fault: "torn label", Sizes: []float64{3, 15, 25, 40}, Beyond: 15, Shades: shades, Draw: torn})
+			tooltest.RunSweeps(
+				t,
+				subject,
+				tooltest.Sweep{
+					Fault:  "torn label",
+					Sizes:  []float64{3, 15, 25, 40},
+					Beyond: 15,
+					Shades: shades,
+					Draw:   torn,
+				},
+			)
 		})
 	}
 }

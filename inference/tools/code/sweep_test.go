@@ -40,8 +40,17 @@ func TestSweeps(t *testing.T) {
 			if format == "datamatrix" { // the smallest of the symbols
 				beyond = 12
 			}
-			tooltest.RunSweeps(t, subject,
-				tooltest.Sweep{Fault: "blot", Sizes: radii, Beyond: beyond, Shades: []float64{50, 125, 200}, Draw: draw})
+			tooltest.RunSweeps(
+				t,
+				subject,
+				tooltest.Sweep{
+					Fault:  "blot",
+					Sizes:  radii,
+					Beyond: beyond,
+					Shades: []float64{50, 125, 200},
+					Draw:   draw,
+				},
+			)
 		})
 	}
 }

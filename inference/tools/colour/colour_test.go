@@ -126,7 +126,13 @@ func TestSweeps(t *testing.T) {
 	paint := [3]float64{152, 151, 150}
 	subject := tooltest.Subject{
 		Judge: func(t testing.TB, p inspection.Pixels) tooltest.Ruling {
-			return tooltest.Frame{Pixels: p}.Judge(t, "box: [0, 0, 40, 40]", "colour: {lab: [62, 0, 0], max_delta_e: 4}")
+			return tooltest.Frame{
+				Pixels: p,
+			}.Judge(
+				t,
+				"box: [0, 0, 40, 40]",
+				"colour: {lab: [62, 0, 0], max_delta_e: 4}",
+			)
 		},
 		Empty: func(ground tooltest.Ground) inspection.Pixels {
 			return photograph(func(x, y float64, channel int) float64 { return paint[channel]/2 + ground(x, y) })

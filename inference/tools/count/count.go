@@ -62,6 +62,9 @@ const (
 	dustShare = 0.2 // of the smallest object's area
 	// minSolidShare is how much of a round object must be material and not holes. A shining rim has less.
 	minSolidShare = 0.5
+	// maxElongation tells an oversized round object from a strip of lit background. It is the square of the length
+	// over the area, which is 1.3 for a disc.
+	maxElongation = 6
 	// minContrast is the least difference of the mean grey values of objects and background. Otsu's method also splits
 	// the noise of an empty region.
 	minContrast = 20
@@ -177,11 +180,12 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 			return
 		}
 		b := s.measure(pixels, material)
-		b.place = pose.BoxToFrame(inspection.BoxOf(material.bounds(pixels).Add(crop.Region().Rect().Min)))
+		bounds := material.bounds(pixels)
+		b.place = pose.BoxToFrame(inspection.BoxOf(bounds.Add(crop.Region().Rect().Min)))
 		if c.fillHoles {
 			b.area = len(pixels)
 		}
-		if b.fault = cmp.Or(fault, c.faultOf(b, len(pixels))); b.fault == "" {
+		if b.fault = cmp.Or(fault, c.faultOf(b, len(pixels), max(bounds.Dx(), bounds.Dy()))); b.fault == "" {
 			found.objects = append(found.objects, b)
 		} else {
 			found.unknown = append(found.unknown, b)
@@ -214,11 +218,14 @@ func (c checker) separate(m mask) (candidates, rest [][]int) {
 	return m.blobs(), nil
 }
 
-// faultOf says why a candidate is no object, or returns "". outlined is the area within its outline.
-func (c checker) faultOf(b blob, outlined int) string {
+// faultOf says why a candidate is no object, or returns "". outlined is the area within its outline, and length the
+// longer side of its box.
+func (c checker) faultOf(b blob, outlined, length int) string {
 	switch {
 	case float64(b.area) < minSolidShare*float64(outlined):
 		return "is hollow: if the objects are rings, set fill_holes"
+	case c.radius > 0 && float64(b.area) > c.maxArea && length*length > maxElongation*outlined:
+		return notRound
 	case !c.grey.contains(b.median):
 		return otherGrey
 	}

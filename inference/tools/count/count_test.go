@@ -42,6 +42,9 @@ func TestRoundObjects(t *testing.T) {
 	a := disc(40, 40, 20)
 	b := disc(80, 40, 20)
 	c := disc(60, 74.6, 20)
+	glossy := func(x, y float64) float64 {
+		return max(disc(150, 50, 20)(x, y), -disc(146, 50, 4.5)(x, y), -disc(154, 50, 4.5)(x, y))
+	}
 	for name, test := range map[string]struct {
 		shapes  []shape
 		verdict inspection.Verdict
@@ -49,6 +52,8 @@ func TestRoundObjects(t *testing.T) {
 	}{
 		"three touch":              {[]shape{a, b, c}, inspection.Pass, ""},
 		"shadows narrow their gap": {[]shape{disc(40, 40, 22.1), disc(80, 40, 22.1), disc(60, 74.6, 22.1)}, inspection.Pass, ""},
+		"a ragged highlight":       {[]shape{a, b, glossy}, inspection.Pass, ""},
+		"a strip of background":    {[]shape{a, b, disc(100, 1100, 1005)}, inspection.Fail, "count 2 "},
 		"dust":                     {[]shape{a, b, c, disc(150, 50, 4)}, inspection.Pass, ""},
 		"one is missing":           {[]shape{a, b}, inspection.Fail, "count 2 "},
 		"empty":                    {nil, inspection.Fail, "count 0 "},

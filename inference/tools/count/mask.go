@@ -148,25 +148,42 @@ const (
 	minPitch = 1.7
 	// minEllipticity tells a highlight or a bore from a gap between objects.
 	minEllipticity = 0.9
+	// minLoneEllipticity admits a ragged highlight, but no crack. It applies in a blob that is too small for the three
+	// objects that a gap needs.
+	minLoneEllipticity = 0.7
 )
 
 // fillRoundHoles fills the elliptic holes that are smaller than an object.
 func (m mask) fillRoundHoles(radius float64) {
+	objectArea := math.Pi * radius * radius
+	lone := mask{width: m.width, set: make([]bool, len(m.set))}
+	for blob := range m.components(true) {
+		if float64(len(blob)) < 2*objectArea {
+			lone.fill(blob)
+		}
+	}
 	for hole := range m.components(false) {
-		if float64(len(hole)) > math.Pi*radius*radius {
+		if float64(len(hole)) > objectArea {
 			continue
 		}
-		if _, ellipticity := m.moments(hole); ellipticity >= minEllipticity {
+		least := minEllipticity
+		if above := hole[0] - m.width; above >= 0 && lone.has(above) && m.isEnclosed(hole) {
+			least = minLoneEllipticity
+		}
+		if _, ellipticity := m.moments(hole); ellipticity >= least {
 			m.fill(hole)
 		}
 	}
 }
 
-// fillEnclosedHoles fills the background that does not reach the border.
+// isEnclosed reports whether a piece of the background does not reach the border.
+func (m mask) isEnclosed(hole []int) bool {
+	return m.bounds(hole).In(image.Rect(0, 0, m.width, len(m.set)/m.width).Inset(1))
+}
+
 func (m mask) fillEnclosedHoles() {
-	inner := image.Rect(0, 0, m.width, len(m.set)/m.width).Inset(1)
 	for hole := range m.components(false) {
-		if m.bounds(hole).In(inner) {
+		if m.isEnclosed(hole) {
 			m.fill(hole)
 		}
 	}

@@ -11,6 +11,9 @@ import (
 // edgeWidth is how far a lens blurs an outline into the object, in px. Pixels there have mixed grey levels.
 const edgeWidth = 2
 
+// clippedFrom is the grey level of an overexposed pixel, after JPEG has rounded it.
+const clippedFrom = 254
+
 // scene is a segmented region.
 type scene struct {
 	smooth     []uint8 // the grey levels, averaged over 3 x 3 px against noise
@@ -71,6 +74,10 @@ func (c checker) automaticThreshold(h *histogram) (threshold uint8, hasContrast 
 	hasContrast = brightMean-darkMean >= minContrast
 	if c.bright {
 		return max(threshold, uint8((darkMean+c.grey.low)/2)), hasContrast
+	}
+	// A clipped background no longer follows the light, so that more light would push pale objects over the threshold.
+	if isClipped := h.quantile(0.75) >= clippedFrom; isClipped && c.grey != anyGrey {
+		threshold = max(threshold, uint8(c.grey.high))
 	}
 	return min(threshold, uint8((brightMean+c.grey.high)/2)), hasContrast
 }

@@ -100,3 +100,10 @@ func TestAreaDoesNotFollowTheLight(t *testing.T) {
 		got.WantNear(t, "darkest_grey", 210*light, 1)
 	}
 }
+
+func TestPaleObjectIsCountedOnAClippedBackground(t *testing.T) {
+	white := layer{disc(0, 0, 999), 255}
+	f := tooltest.Frame{Pixels: blister(plain, white, layer{tablets[0].shape, 20}, layer{tablets[1].shape, 190})}
+	got := f.Judge(t, wholeBlister, "count: {object: dark, min: 2, diameter_px: 30, grey: [5, 203]}")
+	got.Want(t, inspection.Pass, "")
+}

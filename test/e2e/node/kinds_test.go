@@ -70,7 +70,7 @@ func TestValuesReachRecordExportAndMessage(t *testing.T) {
 func TestColourGaugeAndCountShareAFrame(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t)
-	n.WriteRecipe("cap.yaml", fmt.Sprintf(`name: cap
+	text := fmt.Sprintf(`name: cap
 budget: %v
 image: {size: [80, 40]}
 px_per_mm: 10
@@ -82,7 +82,8 @@ tools:
   red: {colour: {lab: [39.1, 55.9, 37.6], max_delta_e: 1}}
   wide: {gauge: {measure: width, object: bright, unit: mm, nominal: 3, tolerance: 0.01, max_deviation: 0.1}}
   one: {count: {object: bright, min: 1, min_area_px: 1200, max_area_px: 1200}}
-`, testutil.LongBudget))
+`, testutil.LongBudget)
+	n.WriteRecipe("cap.yaml", text)
 	n.Start().WaitRecipeReady("cap")
 	cam := n.NewCamera("cam-1")
 	row := slices.Concat(make([]byte, 3*20), slices.Repeat([]byte{178, 34, 34}, 30), make([]byte, 3*30))
@@ -103,6 +104,27 @@ tools:
 			t.Errorf("%v: got %v (%s), want %s", format, got, r.Primary().Detail, want)
 		}
 	}
+
+	// The count has no grey levels. Its file was loaded all the same, but an edit must add them or be overridden.
+	const risk = "tool one: its automatic threshold can count an empty pocket"
+	status := func() string {
+		stdout, _, _ := n.Assay("status")
+		return stdout
+	}
+	edit := func(key string) string {
+		return testutil.TempFile(t, "cap.yaml", strings.Replace(text, "min: 1,", "min: 1, "+key+",", 1))
+	}
+	testutil.WantText(t, status(), risk)
+	_, refusal, _ := n.Assay("recipes", "apply", edit("max: 1"), "--base=1", "--reason", "only one")
+	testutil.WantText(t, refusal, "kept as draft", risk, "--override")
+	for i, key := range []string{"grey: [50, 100]", "threshold: 40"} {
+		n.MustAssay("recipes", "apply", edit(key), fmt.Sprint("--base=", i+1), "--reason", "safe")
+		if got := status(); strings.Contains(got, risk) {
+			t.Errorf("with %s, the status still warns:\n%s", key, got)
+		}
+	}
+	n.MustAssay("recipes", "rollback", "cap", "--to", "1", "--reason", "a rollback is never held up")
+	testutil.WantText(t, status(), risk)
 }
 
 // laterKind stands for a kind of a later version. Nodes in this process know it, and child processes do not.
