@@ -22,9 +22,10 @@ function GreyLevels({ tool, path }: Pick<ToolFormProps, 'tool' | 'path'>) {
   const stated = listAt(recipe, at).join()
   const isUnsafe = !stated && !textAt(recipe, [...path, 'count', 'threshold'])
   const probes = probesOf(recipe, tool, edit.templates)
+  const probesText = probes.join() // the same after an edit of another tool
   const measure = (signal: AbortSignal) => measureGreyLevels(probes, edit.templates, signal)
   const answer = useAnswer(
-    useMemo(() => (readOnly ? undefined : measure), [probes.join(), edit.templates, readOnly]),
+    useMemo(() => (readOnly ? undefined : measure), [probesText, edit.templates, readOnly]),
     typingPause,
   )
   const measured = answer.pending ? undefined : answer.value
