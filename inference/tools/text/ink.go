@@ -21,6 +21,9 @@ const (
 	// A stray mark has at least these shares of the median character's ink, and of the line's height. Specks have less.
 	minStrayInk    = 0.5
 	minStrayHeight = 0.5
+	// A streak is lower than that. It has at least these shares of a character's ink and, on average, of the line's height.
+	minStreakInk       = 1.5
+	minStreakThickness = 0.25
 	// smallPunctuation cannot explain a mark that has as much ink as a letter.
 	smallPunctuation = ".,:;'`-_·•。，、：；"
 )
@@ -29,6 +32,21 @@ const (
 type glyph struct {
 	character rune
 	x         float64 // about its middle, in px of the scaled line
+}
+
+// isRareSign reports whether a character is an arrow, a shape, a CJK bracket or the like. The score ignores these signs,
+// and the model resorts to them for what it does not know: it reads a blot as ■, and the Cyrillic Г as 「.
+func isRareSign(r rune) bool {
+	const firstArrow, firstFullWidth = '←', '！'
+	return fold(r) == blank && firstArrow <= r && r < firstFullWidth && !strings.ContainsRune(smallPunctuation, r)
+}
+
+// expectsSign reports whether a text has a sign. One bracket stands for all, because the model may read » as 》.
+func expectsSign(text string, sign rune) bool {
+	isBracket := func(r rune) bool {
+		return r == '<' || r == '>' || unicode.In(r, unicode.Ps, unicode.Pe, unicode.Pi, unicode.Pf)
+	}
+	return strings.ContainsRune(text, sign) || isBracket(sign) && strings.ContainsFunc(text, isBracket)
 }
 
 // inkMap says which pixels of the scaled line are ink, column after column.
@@ -96,7 +114,7 @@ func paperShade(densities []float64, read image.Rectangle) (shade []float64) {
 	}
 	for _, run := range filled {
 		reachesEnd := run.Min.X == 0 || run.Max.X == len(shade)
-		if reachesEnd && !run.Overlaps(read.Inset(-inputHeight/4)) {
+		if reachesEnd && (!run.Overlaps(read.Inset(-inputHeight/4)) || hasPaperBeside(densities, run)) {
 			for x := run.Min.X; x < run.Max.X; x++ {
 				shade[x] = math.Inf(1)
 			}
@@ -105,12 +123,28 @@ func paperShade(densities []float64, read image.Rectangle) (shade []float64) {
 	return shade
 }
 
+// hasPaperBeside reports whether a margin of bare paper borders on a run of columns, at the middle of the line's height.
+func hasPaperBeside(densities []float64, run image.Rectangle) bool {
+	const reach, minMargin = 6, 4 // px; the difference allows for a blurred edge
+	bare := 0
+	for x := max(run.Min.X-reach, 0); x < min(run.Max.X+reach, len(densities)/inputHeight); x++ {
+		if slices.Max(densities[x*inputHeight:][inputHeight/4:3*inputHeight/4]) <= inkShare {
+			bare++
+		}
+	}
+	return bare >= minMargin
+}
+
 // findBand returns the rows of the characters that were read, over the whole line. It erases horizontal rules, which would
-// join all marks.
-func (m inkMap) findBand(read image.Rectangle) image.Rectangle {
+// join all marks. strike is around the unbroken rules that run through the middle of the characters.
+func (m inkMap) findBand(read image.Rectangle) (band, strike image.Rectangle) {
 	var rows []float64 // of each ink pixel
+	var unbroken []image.Rectangle
 	for y := range inputHeight {
-		ink, _ := m.measure(image.Rect(read.Min.X, y, read.Max.X, y+1))
+		ink, row := m.measure(image.Rect(read.Min.X, y, read.Max.X, y+1))
+		if int(ink) == read.Dx() && read.Dx() > 3*inputHeight/2 { // a shorter rule may be the bar of an H
+			unbroken = append(unbroken, row)
+		}
 		if ink < 0.9*float64(read.Dx()) {
 			rows = append(rows, slices.Repeat([]float64{float64(y)}, int(ink))...)
 			continue
@@ -120,9 +154,14 @@ func (m inkMap) findBand(read image.Rectangle) image.Rectangle {
 		}
 	}
 	if len(rows) == 0 {
-		return image.Rectangle{}
+		return band, strike
 	}
-	return image.Rect(0, int(quantile(rows, 0.05)), len(m), int(quantile(rows, 0.95))+1)
+	for _, row := range unbroken {
+		if y := float64(row.Min.Y); quantile(rows, 0.3) < y && y < quantile(rows, 0.7) {
+			strike = strike.Union(row)
+		}
+	}
+	return image.Rect(0, int(quantile(rows, 0.05)), len(m), int(quantile(rows, 0.95))+1), strike
 }
 
 // runs cuts a band into the runs of columns that meet a condition. It bridges up to maxGap other columns.
@@ -144,6 +183,7 @@ type layout struct {
 	inkMap
 	glyphs     []glyph         // without spaces
 	read, band image.Rectangle // the columns of the glyphs, and their rows
+	strike     image.Rectangle // a stroke through all glyphs, or empty
 	pitch      float64         // the usual distance from one glyph to the next
 	glyphInk   float64         // the ink of the median letter or digit
 }
@@ -159,7 +199,7 @@ func newLayout(line *image.RGBA, glyphs []glyph) (l layout, ok bool) {
 		return l, false
 	}
 	l.inkMap = binarise(line, l.read)
-	l.band = l.findBand(l.read)
+	l.band, l.strike = l.findBand(l.read)
 	distances := []float64{float64(l.band.Dy())} // which has to do for a single glyph
 	for i, g := range l.glyphs[1:] {
 		distances = append(distances, g.x-l.glyphs[i].x)
@@ -183,11 +223,13 @@ func (l layout) hasInk(x int) bool {
 	return slices.Contains(l.inkMap[x][l.band.Min.Y:l.band.Max.Y], true)
 }
 
-// isLarge reports whether a mark could be a character.
+// isLarge reports whether a mark could be a character, or is a streak.
 func (l layout) isLarge(mark image.Rectangle) bool {
 	ink, bounds := l.measure(mark)
-	return ink >= minStrayInk*l.glyphInk && float64(bounds.Dy()) >= minStrayHeight*float64(l.band.Dy()) &&
-		!l.isFrame(mark)
+	height := float64(l.band.Dy())
+	isHigh := ink >= minStrayInk*l.glyphInk && float64(bounds.Dy()) >= minStrayHeight*height
+	isStreak := ink >= minStreakInk*l.glyphInk && ink/float64(mark.Dx()) >= minStreakThickness*height
+	return (isHigh || isStreak) && !l.isFrame(mark)
 }
 
 // solidWidth returns the width of a mark without the columns that only a hairline crosses.
@@ -265,13 +307,11 @@ func (l layout) widthOf(g glyph) float64 {
 }
 
 // canExplain reports whether a character can account for a mark with so many times the ink of a letter. The model may
-// read a blot as a full stop or as a black square, and the score ignores both.
+// read a blot as a full stop, which the score ignores.
 func canExplain(character rune, letters float64) bool {
 	switch {
 	case strings.ContainsRune(smallPunctuation, character):
 		return letters < 0.8
-	case '─' <= character && character <= '◿': // box drawing, blocks and geometric shapes
-		return false
 	case unicode.Is(unicode.Sm, character): // signs such as + and = have thin strokes
 		return letters < 1.5
 	}
@@ -285,14 +325,17 @@ func (l layout) isFrame(mark image.Rectangle) bool {
 }
 
 // findStrayInk returns the box around the marks that are as large as a character, and that no glyph explains. The box
-// is in shares of the line's width and height, and zero if there is no such mark.
-func findStrayInk(line *image.RGBA, glyphs []glyph) inspection.Box {
-	l, ok := newLayout(line, glyphs)
+// is in shares of the line's width and height, and zero if there is no such mark. A rare sign explains a mark only if
+// the expected text has that sign.
+func findStrayInk(line *image.RGBA, glyphs []glyph, expected string) inspection.Box {
+	l, ok := newLayout(line, slices.DeleteFunc(glyphs, func(g glyph) bool {
+		return isRareSign(g.character) && !expectsSign(expected, g.character)
+	}))
 	if !ok { // a line in which nothing was read does not pass anyway
 		return inspection.Box{}
 	}
 	stray := l.unexplainedColumns()
-	var all image.Rectangle
+	all := l.strike
 	dotGap := l.band.Dy() / 6 // between the columns of a dot-matrix character
 	for _, mark := range runs(l.band, dotGap, func(x int) bool { return stray[x] }) {
 		if l.isLarge(mark) {

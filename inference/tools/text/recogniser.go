@@ -88,7 +88,7 @@ func openRecogniser(dir fs.FS, runtime inspection.NetworkRuntime) (*recogniser, 
 		r.alphabet[first] = true
 		r.alphabet[fold(first)] = true
 	}
-	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight))) // checks the graph, and warms it
+	_, err = r.read(image.NewGray(image.Rect(0, 0, minInputWidth, inputHeight)), "") // checks the graph, and warms it
 	return r, err
 }
 
@@ -110,7 +110,8 @@ func readDictionary(dir fs.FS) ([]string, error) {
 }
 
 // read runs the network on an upright line. It takes [1, 3, 48, W] from -1 to 1, and gives [1, W/8, classes].
-func (r *recogniser) read(line *image.Gray) (l lattice, _ error) {
+// expected is the fixed part of the recipe's line, which only the check of the ink uses.
+func (r *recogniser) read(line *image.Gray, expected string) (l lattice, _ error) {
 	filled := min(max(line.Rect.Dx()*inputHeight/line.Rect.Dy(), 1), maxInputWidth)
 	scaled := image.NewRGBA(image.Rect(0, 0, filled, inputHeight)) // the only type that is scaled quickly
 	draw.BiLinear.Scale(scaled, scaled.Rect, line, line.Rect, draw.Src, nil)
@@ -160,7 +161,7 @@ func (r *recogniser) read(line *image.Gray) (l lattice, _ error) {
 	}
 	l.best = strings.TrimSpace(string(best))
 	l.alphabet = r.alphabet
-	l.strayInk = findStrayInk(scaled, glyphs)
+	l.strayInk = findStrayInk(scaled, glyphs, expected)
 	return l, nil
 }
 

@@ -132,6 +132,25 @@ func TestUnknownLetterIsNotTakenForAbsent(t *testing.T) {
 	got.Want(t, inspection.Review, text.ClassUnexplainedInk)
 }
 
+func TestStrokesOfInkDoNotPass(t *testing.T) {
+	testenv.Need(t, load(lot))
+	good := label(t, "LOT 20394725")
+	for name, covers := range map[string]func(x, y float64) bool{
+		"a streak after the line": func(x, y float64) bool { return x > lineEnd+2 && math.Abs(y-24) < 5 },
+		"a stroke through it":     func(_, y float64) bool { return math.Abs(y-24) < 1 },
+	} {
+		got := judge(t, tooltest.Render(width, height, func(x, y float64) float64 {
+			if covers(x, y) {
+				return ink
+			}
+			return good(x, y)
+		}))
+		if got.Verdict == inspection.Pass {
+			t.Errorf("%s passes", name)
+		}
+	}
+}
+
 func TestSurroundingsOfGoodPrintAreNoInk(t *testing.T) {
 	testenv.Need(t, load(lot))
 	good := label(t, "LOT 20394725")
@@ -144,6 +163,7 @@ func TestSurroundingsOfGoodPrintAreNoInk(t *testing.T) {
 	for name, light := range map[string]func(x, y float64) float64{
 		"a curved pack":    func(x, _ float64) float64 { return math.Cos((x - 160) / 160) },
 		"the label's edge": func(x, _ float64) float64 { return darkWhere(x > 300) },
+		"a narrow margin":  func(x, _ float64) float64 { return darkWhere(x > lineEnd+8) },
 		"a speck":          func(x, y float64) float64 { return darkWhere(math.Hypot(x-290, y-20) < 3) },
 		"a printed frame": func(x, y float64) float64 {
 			return darkWhere(math.Abs(max(math.Abs(x-160)-135, math.Abs(y-24)-21)) < 1)

@@ -156,7 +156,7 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	for range c.quarterTurns {
 		grey = turnLeft(grey)
 	}
-	seen, err := model.read(grey)
+	seen, err := model.read(grey, field.ReplaceAllString(c.line, "")+c.dateFormat)
 	if seen.strayInk != (inspection.Box{}) {
 		_, pose := crop.Frame()
 		seen.strayInk = pose.BoxToFrame(c.toRegion(seen.strayInk, crop.Region().Rect()))

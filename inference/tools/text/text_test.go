@@ -186,6 +186,25 @@ func TestDictionaryOfTheMakersFiles(t *testing.T) {
 	}
 }
 
+func TestRareSignExplainsInkOnlyIfItIsExpected(t *testing.T) {
+	line := image.NewRGBA(image.Rect(0, 0, 120, inputHeight))
+	for i := range 120 * inputHeight { // four bright marks
+		if image.Pt(i%30, i/120).In(image.Rect(8, 12, 22, 36)) {
+			line.Pix[4*i] = 200
+		}
+	}
+	for _, c := range []struct {
+		first    rune
+		expected string
+		isStray  bool
+	}{{'「', "471", true}, {'☑', "471", true}, {'▲', "▲ 471", false}, {'（', "471", false}, {'《', "«471", false}} {
+		got := findStrayInk(line, []glyph{{c.first, 15}, {'4', 45}, {'7', 75}, {'1', 105}}, c.expected)
+		if (got != inspection.Box{}) != c.isStray {
+			t.Errorf("%c471 for %q: got the stray ink %v, want some: %v", c.first, c.expected, got, c.isStray)
+		}
+	}
+}
+
 func TestInkIsPlacedInATurnedRegion(t *testing.T) {
 	firstLetter := inspection.Box{X2: 0.25, Y2: 0.5} // its upper half
 	got := checker{quarterTurns: 1}.toRegion(firstLetter, image.Rect(100, 10, 140, 210))
