@@ -97,3 +97,14 @@ func TestUnusualGoodImagesPass(t *testing.T) {
 		})
 	}
 }
+
+func TestSmallPartOnAGrainyGroundIsNoNoise(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	f := tooltest.Frame{Pixels: tooltest.Render(200, 200, func(x, y float64) float64 {
+		if max(x, y) < 16 {
+			return 200
+		}
+		return 60 + 80*random.Float64()
+	})}
+	f.Judge(t, "box: [0, 0, 16, 16]", "brightness: {min: 180}").Want(t, inspection.Pass, "")
+}

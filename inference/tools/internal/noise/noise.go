@@ -22,7 +22,7 @@ const (
 
 // Fills reports whether a frame's pixels vary widely, and are independent of their neighbours in every direction. In a
 // real scene the lens and the objects make neighbours correlate, even on a fine texture. Fills reads a fixed sample of
-// the green channel, so its cost does not grow with the frame.
+// the green channel. Only if the sample looks like noise does Fills search the whole frame for a small object.
 func Fills(frame inspection.Pixels) bool {
 	if frame.Width < 2 || frame.Height < 2 {
 		return false
@@ -53,5 +53,24 @@ func Fills(frame inspection.Pixels) bool {
 			return false
 		}
 	}
-	return true
+	return !hasObject(frame, mean, math.Sqrt(variance))
+}
+
+// hasObject reports whether the mean of any block of 8 x 8 px is further from the frame's mean than the standard
+// deviation of a pixel. For noise, that would be eight standard errors.
+func hasObject(frame inspection.Pixels, mean, deviation float64) bool {
+	const side = 8
+	for y := 0; y+side <= frame.Height; y += side {
+		for x := 0; x+side <= frame.Width; x += side {
+			sum := 0
+			for i := range side * side {
+				_, green, _ := frame.RGB(x+i%side, y+i/side)
+				sum += int(green)
+			}
+			if math.Abs(float64(sum)/(side*side)-mean) > deviation {
+				return true
+			}
+		}
+	}
+	return false
 }
