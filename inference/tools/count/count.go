@@ -80,6 +80,9 @@ type checker struct {
 	fillHoles        bool
 }
 
+// smallestRadius returns the radius of a disc with the smallest area that passes, in px.
+func (c checker) smallestRadius() float64 { return math.Sqrt(c.minArea / math.Pi) }
+
 // levels is a range of grey levels, both ends included.
 type levels struct{ low, high float64 }
 
@@ -199,7 +202,7 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 		add(pixels, s.material, notRound)
 	}
 	if c.grey != anyGrey {
-		for pixels := range s.foreignBlobs(candidates, math.Sqrt(c.minArea/math.Pi)) {
+		for pixels := range s.foreignBlobs(candidates, c.smallestRadius()) {
 			add(pixels, s.foreground, otherGrey)
 		}
 	}

@@ -11,6 +11,13 @@ import (
 // edgeWidth is how far a lens blurs an outline into the object, in px. Pixels there have mixed grey levels.
 const edgeWidth = 2
 
+// minEdgeSlope tells a more widely blurred outline from a flat patch. It is in grey levels for each px.
+const minEdgeSlope = 3
+
+// markRadius is half the width of a mark that belongs to an object despite its grey level, such as the slot of a screw
+// or the score line of a tablet. It is a share of the smallest object's radius.
+const markRadius = 0.3
+
 // clippedFrom is the grey level of an overexposed pixel, after JPEG has rounded it.
 const clippedFrom = 254
 
@@ -47,19 +54,26 @@ func (c checker) segment(grey *image.Gray, region inspection.Region) scene {
 	}
 	s := scene{smooth: boxFilter(grey), foreground: m, interior: m.fartherThan(edgeWidth, false), material: m}
 	if c.grey != anyGrey {
-		s.material = s.within(c.grey)
+		s.material = c.materialOf(s)
 	}
 	return s
 }
 
-// within returns the foreground without the patches of other grey levels. Blurred edges and fine texture stay, because
-// the patches are found by a morphological opening.
-func (s scene) within(grey levels) mask {
+// materialOf returns the foreground without the patches of other grey levels. The patches are found by a
+// morphological opening, so that fine texture stays. Blurred edges and narrow marks stay too.
+func (c checker) materialOf(s scene) mask {
 	matching := s.foreground.clone()
 	for at, v := range s.smooth {
-		matching.set[at] = matching.set[at] && grey.contains(v)
+		matching.set[at] = matching.set[at] && c.grey.contains(v)
 	}
-	near := s.foreground.without(matching.fartherThan(edgeWidth, true))
+	// Marks are bridged by a closing. The erosion before it keeps the noise in a pocket from being joined up.
+	mark := markRadius * c.smallestRadius()
+	withMarks := matching.fartherThan(edgeWidth, false).fartherThan(edgeWidth+mark, true).fartherThan(mark, true)
+	for at, matches := range matching.set {
+		withMarks.set[at] = withMarks.set[at] || matches
+	}
+	other := withMarks.fartherThan(edgeWidth, true).without(c.withSlopes(s, matching))
+	near := s.foreground.without(other)
 	clearOfPatches := s.interior.without(near).fartherThan(edgeWidth, true)
 	for at, isClear := range clearOfPatches.set {
 		near.set[at] = near.set[at] && isClear
@@ -67,19 +81,45 @@ func (s scene) within(grey levels) mask {
 	return near
 }
 
-// automaticThreshold returns Otsu's threshold, but at least halfway from the background to the objects' grey levels.
-// Where there are few objects, Otsu's method would otherwise split faint pockets from their tray.
+// withSlopes grows a mask within the foreground for as long as the grey level keeps moving towards the background's.
+// It thereby follows an edge that is out of focus, but stops at the flat bottom of a pocket.
+func (c checker) withSlopes(s scene, m mask) mask {
+	grown := m.clone()
+	var follow func(at int)
+	follow = func(at int) {
+		for _, next := range m.neighbours(at) {
+			slope := int(s.smooth[next]) - int(s.smooth[at])
+			if c.bright {
+				slope = -slope
+			}
+			if slope >= minEdgeSlope && s.foreground.has(next) && !grown.has(next) {
+				grown.set[next] = true
+				follow(next)
+			}
+		}
+	}
+	for at, isSet := range m.set {
+		if isSet {
+			follow(at)
+		}
+	}
+	return grown
+}
+
+// automaticThreshold returns Otsu's threshold, but at least halfway from the background to the objects, as far as their
+// grey levels allow. In a nearly empty tray, Otsu's method would otherwise split the faint pockets from the tray.
 func (c checker) automaticThreshold(h *histogram) (threshold uint8, hasContrast bool) {
 	threshold, darkMean, brightMean := h.otsu()
 	hasContrast = brightMean-darkMean >= minContrast
+	objects := h.meanWithin(c.grey)
 	if c.bright {
-		return max(threshold, uint8((darkMean+c.grey.low)/2)), hasContrast
+		return max(threshold, uint8(min((darkMean+objects)/2, c.grey.low))), hasContrast
 	}
 	// A clipped background no longer follows the light, so that more light would push pale objects over the threshold.
 	if isClipped := h.quantile(0.75) >= clippedFrom; isClipped && c.grey != anyGrey {
 		threshold = max(threshold, uint8(c.grey.high))
 	}
-	return min(threshold, uint8((brightMean+c.grey.high)/2)), hasContrast
+	return min(threshold, uint8(max((brightMean+objects)/2, c.grey.high))), hasContrast
 }
 
 // boxFilter returns the mean of the 3 x 3 px around each pixel, row after row. It repeats the border.
@@ -163,6 +203,21 @@ func (h *histogram) quantile(share float64) uint8 {
 		}
 	}
 	return 0
+}
+
+// meanWithin returns the mean of the pixels in a range of grey levels, or the middle of the range if it has no pixel.
+func (h *histogram) meanWithin(grey levels) float64 {
+	var all, sum float64
+	for v, n := range h {
+		if grey.contains(uint8(v)) {
+			all += n
+			sum += n * float64(v)
+		}
+	}
+	if all == 0 {
+		return (grey.low + grey.high) / 2
+	}
+	return sum / all
 }
 
 // otsu returns the highest grey value of the darker class, and the means of both classes (Otsu 1979).

@@ -107,3 +107,44 @@ func TestPaleObjectIsCountedOnAClippedBackground(t *testing.T) {
 	got := f.Judge(t, wholeBlister, "count: {object: dark, min: 2, diameter_px: 30, grey: [5, 203]}")
 	got.Want(t, inspection.Pass, "")
 }
+
+func TestSlotsAndSoftEdgesBelongToTheObjectInAnyLight(t *testing.T) {
+	for name, c := range map[string]struct{ slot, blur float64 }{
+		"a pale slot":  {95, 1},
+		"a black slot": {5, 1},
+		"out of focus": {40, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, light := range []float64{0.8, 1, 1.2} {
+				f := tooltest.Frame{Pixels: tooltest.Render(70, 70, func(x, y float64) float64 {
+					head := 40.0
+					if math.Abs(y-35) < 3 {
+						head = c.slot
+					}
+					outside := (1 + math.Erf(disc(35, 35, 21)(x, y)/c.blur/math.Sqrt2)) / 2
+					return light * (head + (190-head)*outside)
+				})}
+				got := f.Judge(t, "box: [0, 0, 70, 70]", "count: {object: dark, min: 1, diameter_px: 40, grey: [25, 55]}")
+				got.Want(t, inspection.Pass, "")
+				got.WantNear(t, "smallest_area", math.Pi*21*21, 50)
+			}
+		})
+	}
+}
+
+func TestFaintPocketsAreIgnoredHoweverManyAreEmpty(t *testing.T) {
+	for full := 1.0; full <= 8; full++ {
+		f := tooltest.Frame{Pixels: tooltest.Render(320, 40, func(x, y float64) float64 {
+			switch {
+			case disc(20, 20, 15)(math.Mod(x, 40), y) > 0:
+				return 70
+			case x < 40*full:
+				return 225
+			}
+			return 135
+		})}
+		got := f.Judge(t, "box: [0, 0, 320, 40]", "count: {object: bright, min: 1, diameter_px: 30, grey: [163, 255]}")
+		got.Want(t, inspection.Pass, "")
+		got.WantNear(t, "count", full, 0)
+	}
+}
