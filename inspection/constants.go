@@ -73,6 +73,9 @@ func (r *Recipe) MayHaveConstants() bool {
 // fails the frame. why gives the reason and the remedy.
 func (j *Judgement) Withhold(tools []string, why string) {
 	j.Regions = slices.Clone(j.Regions)
+	if j.acceptsImage() {
+		markRefused(j.Regions, func(g RegionResult) bool { return slices.Contains(tools, g.Tool) })
+	}
 	for i, g := range j.Regions {
 		if slices.Contains(tools, g.Tool) {
 			j.Regions[i].Verdict = Undetermined

@@ -123,3 +123,58 @@ func TestAMasterIsProvenOnlyByItsValue(t *testing.T) {
 		}
 	}
 }
+
+type diameterGauge struct{ answering }
+
+func (diameterGauge) MainValue() string { return "diameter" }
+
+func TestAMasterWithoutItsValueGetsAWarning(t *testing.T) {
+	r := parseTools(t)
+	r.Tools["serial"] = inspection.Tool{Checker: diameterGauge{}}
+	for master, want := range map[inspection.Master]int{
+		{Bad: true, Region: "mark"}:                    1,
+		{Bad: true, Region: "mark", Value: "diameter"}: 0,
+		{Bad: true, Region: "face"}:                    0,
+		{Bad: true}:                                    0, // only a model can prove it
+	} {
+		r.Challenge = &inspection.Challenge{Masters: []inspection.Master{master}}
+		if got := r.MasterWarnings(); len(got) != want {
+			t.Errorf("%+v: got %q, want %d warnings", master, got, want)
+		}
+	}
+}
+
+// Otherwise the worst parts, on which some tool finds nothing to measure, would be missing from the capability.
+func TestARefusedRegionLeavesTheOtherValues(t *testing.T) {
+	for name, c := range map[string]struct {
+		refusal  string
+		withheld []string
+		minMean  float64
+		want     []string
+	}{
+		"a sound image":            {want: []string{"screw-1", "screw-2", "face"}},
+		"no edge":                  {refusal: "no edge", want: []string{"face"}},
+		"unconfirmed":              {withheld: []string{"screws"}, want: []string{"face"}},
+		"no edge, all unconfirmed": {refusal: "no edge", withheld: []string{"screws", "surface"}},
+		"no edge in the dark":      {refusal: "no edge", minMean: 50},
+		"unconfirmed in the dark":  {withheld: []string{"screws"}, minMean: 50},
+	} {
+		r := parseTools(t)
+		r.Image.MinMean = &c.minMean
+		r.Tools["screws"] = inspection.Tool{Checker: answering{Values: width(99), Undetermined: c.refusal}}
+		r.Tools["surface"] = inspection.Tool{Checker: answering{Values: width(99)}}
+		ruling := r.Judge(goodPump("top", nil))
+		j := inspection.Judgement{Source: ruling.Source, Regions: ruling.Regions}
+		if c.withheld != nil {
+			j.Withhold(c.withheld, "another camera")
+		}
+		accepted, _ := new(decided(j)).AcceptedJudgement()
+		var got []string
+		for _, g := range accepted.Regions {
+			got = append(got, g.Name)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the values of %q, want %q", name, got, c.want)
+		}
+	}
+}

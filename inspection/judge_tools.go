@@ -20,6 +20,8 @@ func (c *evaluation) evaluateTools(o Observation) {
 		return // checkImageFacts has refused the frame, and the regions are nowhere
 	}
 	o.Stated.Lot, o.Marking = c.recipe.expected(o, regions)
+	imageIsSound := len(c.refusals) == 0
+	var refused []string
 	var counted []Defect // max_count holds for all regions of a tool together
 	for i := range regions {
 		g := &regions[i]
@@ -56,6 +58,12 @@ func (c *evaluation) evaluateTools(o Observation) {
 			part.evaluateResult(result, o.Stated)
 		}
 		c.merge(part)
+		if len(part.refusals) > 0 {
+			refused = append(refused, g.Name)
+		}
+	}
+	if imageIsSound {
+		markRefused(c.regions, func(g RegionResult) bool { return slices.Contains(refused, g.Name) })
 	}
 	c.lighting = commonLighting(c.recipe, regions, o.Regions)
 	c.checkMaxCounts(counted)

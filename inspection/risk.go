@@ -22,3 +22,30 @@ func (r *Recipe) Risks() (risks []string) {
 	slices.Sort(risks)
 	return risks
 }
+
+// MultiValueChecker is a Checker that can fail a region for several values.
+type MultiValueChecker interface {
+	// MainValue returns the name of the value that the tool is there for, such as diameter.
+	MainValue() string
+}
+
+// MasterWarnings describes each bad master that names no value although several values could fail it. Such a master
+// stays valid, because only its owner knows whether it was made for an oversize or for a burr.
+func (r *Recipe) MasterWarnings() (warnings []string) {
+	if r.Challenge == nil {
+		return nil
+	}
+	const format = "master %s names no value, so dust on it could hide a tool that misses its defect: " +
+		"give it the region and the value that it was made for, for example region: %s, value: %s"
+	for _, m := range r.Challenge.Masters {
+		for _, g := range r.Regions {
+			tool, ok := r.Tools[g.Tool].Checker.(MultiValueChecker)
+			canProve := m.Region == g.Name || m.Region == "" && len(r.ModelTools()) == 0
+			if ok && canProve && m.Bad && m.Value == "" {
+				warnings = append(warnings, fmt.Sprintf(format, m.Serial, g.Name, tool.MainValue()))
+				break
+			}
+		}
+	}
+	return warnings
+}

@@ -2,6 +2,7 @@ package inspection
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -87,13 +88,42 @@ func (r *Result) MeasuredRegions() []RegionResult {
 	return nil
 }
 
-// AcceptedJudgement returns the first judgement that counts and in which the recipe refused nothing. It reports false
-// if there is none, for example for a blurred or repeated image. The values of such an image belong in no statistic.
+// WarningRegionRefused is the RegionResult.Warning of a region that could not be judged in an image that is otherwise
+// sound. It tells such an image from a blurred one, because both judgements have SourceRule.
+const WarningRegionRefused = "region_refused"
+
+// markRefused gives WarningRegionRefused to the refused regions of a sound image, if another region has values.
+func markRefused(regions []RegionResult, isRefused func(RegionResult) bool) {
+	if !slices.ContainsFunc(regions, func(g RegionResult) bool { return !isRefused(g) && len(g.Values) > 0 }) {
+		return
+	}
+	for i, g := range regions {
+		if isRefused(g) {
+			regions[i].Warning = WarningRegionRefused
+		}
+	}
+}
+
+// acceptsImage reports whether the recipe has refused nothing, or only single regions.
+func (j *Judgement) acceptsImage() bool {
+	isMarked := func(g RegionResult) bool { return g.Warning == WarningRegionRefused }
+	return j.Source == SourceModel || j.Source == SourceRule && slices.ContainsFunc(j.Regions, isMarked)
+}
+
+// AcceptedJudgement returns the first judgement that counts and whose image the recipe did not refuse, without the
+// regions that could not be judged. It reports false if there is none, for example for a blurred or repeated image.
+// Only the values of this judgement belong in a statistic.
 func (r *Result) AcceptedJudgement() (Judgement, bool) {
 	for _, j := range r.Judgements {
-		if j.Source == SourceModel && j.Role.Counts() && !j.Frozen() {
-			return j, true
+		if !j.acceptsImage() || !j.Role.Counts() || j.Frozen() {
+			continue
 		}
+		if j.Source == SourceRule {
+			j.Regions = slices.DeleteFunc(slices.Clone(j.Regions), func(g RegionResult) bool {
+				return g.Warning == WarningRegionRefused || g.Verdict == Undetermined
+			})
+		}
+		return j, true
 	}
 	return Judgement{}, false
 }

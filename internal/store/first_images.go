@@ -15,6 +15,9 @@ import (
 // maxEarlierImages is how many accepted images of a part are searched for a value, back from those that were listed.
 const maxEarlierImages = 16
 
+// acceptsImage is SQL that holds for each judgement j that inspection.Result.AcceptedJudgement can return.
+const acceptsImage = `(j.source = 'model' OR j.regions LIKE '%"` + inspection.WarningRegionRefused + `"%')`
+
 // PartOf is SQL for a text that is equal for all results of one physical part at a station. result is the alias of a
 // table with the columns n and part of results. Without a serial, or on a carrier, each run is a part.
 func PartOf(result string) string {
@@ -152,9 +155,9 @@ func (s *Store) countEarlier(ctx context.Context, im PartImage, counted countedV
 		received := sel.addArg(im.received)
 		isEarlier := fmt.Sprintf(`(r.line = %s AND r.station = %s AND r.recipe = %s AND r.view = %s
 			AND r.simulated = 0 AND r.master = 0 AND (r.received < %s OR r.n < %s)
-			AND (SELECT 1 FROM judgements j WHERE j.n %s AND j.source = 'model' LIMIT 1) = 1)`,
+			AND (SELECT 1 FROM judgements j WHERE j.n %s AND %s LIMIT 1) = 1)`,
 			sel.addArg(im.line), sel.addArg(im.station), sel.addArg(im.recipe), sel.addArg(im.view),
-			received, sel.addArg(im.n), JudgementsOf("r.n"))
+			received, sel.addArg(im.n), JudgementsOf("r.n"), acceptsImage)
 		from += fmt.Sprintf(" AND r.received <= %s AND %s ORDER BY r.received DESC LIMIT %d",
 			received, rowByRow(isEarlier), maxEarlierImages)
 		earlier, err := readWithEvidence(ctx, q, selectResults(from, sel.args...))

@@ -30,6 +30,8 @@ func testPartsCountOnce(t *testing.T, cfg store.Config) {
 		{"S1", "A", "1", "d", "", false},
 		{"S1", "B", "2", "d", "d", false},
 		{"S1", "A", "3", "dw", "w", false}, // a retest with a further value
+		{"S1", "C", "8", "d", "d", true},   // only another region is refused
+		{"S1", "C", "9", "d", "", false},
 		{"S2", "A", "4", "d", "d", false},
 		{"S1", "", "5", "d", "d", false},
 		{"S1", "", "5", "d", "", false},
@@ -45,11 +47,15 @@ func testPartsCountOnce(t *testing.T, cfg store.Config) {
 		if image.refused {
 			e.Judgement.Source = inspection.SourceRule
 		}
-		g := inspection.RegionResult{Name: "rim"}
+		g := inspection.RegionResult{Name: "rim", Verdict: inspection.Pass}
 		for _, name := range image.values {
 			g.Values = append(g.Values, inspection.Value{Name: string(name)})
 		}
 		e.Judgement.Regions = []inspection.RegionResult{g}
+		if image.refused && image.counts != "" {
+			bore := inspection.RegionResult{Name: "bore", Warning: inspection.WarningRegionRefused}
+			e.Judgement.Regions = append(e.Judgement.Regions, bore)
+		}
 		record(t, s, e)
 		if image.counts != "" {
 			want = append(want, fmt.Sprint(i+1, image.counts))

@@ -258,6 +258,9 @@ func (c checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	return r
 }
 
+// MainValue implements inspection.MultiValueChecker.
+func (checker) MainValue() string { return "count" }
+
 // extremes returns the values that describe at least one object.
 func (c checker) extremes(objects []blob) []inspection.Value {
 	small := slices.MinFunc(objects, byArea)

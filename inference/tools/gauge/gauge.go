@@ -205,6 +205,9 @@ func (c *checker) Judge(o inspection.Observation) (r inspection.ToolResult) {
 	return r
 }
 
+// MainValue implements inspection.MultiValueChecker.
+func (c *checker) MainValue() string { return c.measure }
+
 func (c *checker) values(m measurement, scale, offset float64) []inspection.Value {
 	const exact = 9                                    // decimals that remove only the error of binary fractions
 	decimals := 2 - int(math.Floor(math.Log10(scale))) // they resolve 0.01 px

@@ -112,7 +112,7 @@ func (c *Catalog) warnings(b *binding) (messages []string) {
 	if advice := c.sizes.missingSizeHint(b.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
-	return append(messages, b.recipe.Risks()...)
+	return slices.Concat(messages, b.recipe.Risks(), b.recipe.MasterWarnings())
 }
 
 // Recipe implements server.Catalog. The templates of an earlier revision have no data.

@@ -163,11 +163,13 @@ func classify(r *inspection.Result, outcome replay.ReplayImage) Listing {
 		l.Clean = true
 		return l
 	}
-	if !j.CallsDefect() {
+	callsDefect := j.CallsDefect()
+	j, isNew := r.NewEvidence(j)
+	// A known defect, such as cleared dust, says nothing about an image or a region that the recipe has refused.
+	if !callsDefect || !isNew && j.Source != inspection.SourceModel {
 		l.Why = "the image could not be judged: " + cmp.Or(j.Detail, string(j.Reason))
 		return l
 	}
-	j, isNew := r.NewEvidence(j)
 	var classes []string
 	for _, d := range j.Called() {
 		classes = append(classes, d.Kind())

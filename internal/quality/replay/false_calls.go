@@ -19,7 +19,11 @@ type goodImage struct {
 func newGoodImage(im ReplayImage) goodImage {
 	g := goodImage{result: im.Result, learned: im.Learned}
 	for side, j := range [...]*inspection.Judgement{im.Draft, im.Baseline} {
-		if j != nil && !im.Decided.LeavesOpen(j) {
+		switch {
+		case j == nil:
+		case j.Source == inspection.SourceRule: // a refused image is FAIL if it also has a call
+			g.verdicts[side] = new(inspection.Undetermined)
+		case !im.Decided.LeavesOpen(j):
 			g.verdicts[side] = new(j.Verdict)
 		}
 	}

@@ -52,6 +52,7 @@ func TestFalseCallsCountParts(t *testing.T) {
 	for serial, verdicts := range map[string][]inspection.Verdict{
 		"called":  {inspection.Fail, inspection.Pass, inspection.Pass},
 		"blurred": {inspection.Undetermined, inspection.Pass, inspection.Fail},
+		"misty":   {inspection.Fail, inspection.Pass},
 		"refused": {inspection.Undetermined, inspection.Undetermined},
 	} {
 		for _, v := range verdicts {
@@ -59,13 +60,16 @@ func TestFalseCallsCountParts(t *testing.T) {
 			e := storetest.RunEntry(seq, serial, "", inspection.Pass)
 			must(t, s.Commit(t.Context(), []inspection.Entry{e}))
 			j := &inspection.Judgement{Verdict: v}
+			if serial == "misty" && v == inspection.Fail { // the image is refused, and has a call too
+				j.Source = inspection.SourceRule
+			}
 			sum.add(ReplayImage{Result: e.Key.ID(), Truth: inspection.TruthGood, Draft: j})
 		}
 	}
 	var err error
 	sum.parts, err = s.PartImages(t.Context(), sum.goodResults())
 	must(t, err)
-	if got := sum.report().Unseen.Draft.FalseCalls; got != stats.RateOf(2, 3) {
-		t.Errorf("got %+v, want 2 of 3 parts", got)
+	if got := sum.report().Unseen.Draft.FalseCalls; got != stats.RateOf(2, 4) {
+		t.Errorf("got %+v, want 2 of 4 parts", got)
 	}
 }

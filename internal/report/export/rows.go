@@ -1,6 +1,7 @@
 package export
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -203,8 +204,9 @@ type valueRow struct {
 
 // eachValue writes what tools have measured or read in a frame.
 func eachValue(r inspection.Result, write func(valueRow) error) error {
-	_, accepted := r.AcceptedJudgement()
+	j, _ := r.AcceptedJudgement()
 	for _, g := range r.MeasuredRegions() {
+		accepted := slices.ContainsFunc(j.Regions, func(o inspection.RegionResult) bool { return o.Name == g.Name })
 		for _, v := range g.Values {
 			row := valueRow{
 				frameOrigin: originOf(r, judgementOf(r)),

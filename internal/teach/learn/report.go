@@ -20,8 +20,8 @@ func (c *comparison) report(t worker.Trained, candidate calls) Report {
 	r.Classifier = v.Classifier
 	r.Classes = t.Draft.Classes
 	r.Threshold = t.Threshold
-	falseCalls, _ := v.At(teach.ProposedScore)
-	r.Expected.FalseCalls = stats.RateOf(falseCalls, v.Good)
+	goodParts := c.plan.firstGoodScores(v)
+	r.Expected.FalseCalls = stats.RateOf(countFrom(goodParts, teach.ProposedScore), len(goodParts))
 	independent := c.independent(t.Draft)
 	r.Expected.Escapes = stats.RateOf(len(independent)-countFrom(independent, teach.ProposedScore), len(independent))
 	if c.tiled {
@@ -105,4 +105,18 @@ func (s *Service) LineRates(ctx context.Context, name string) (all []inspection.
 		all = append(all, rates)
 	}
 	return all, nil
+}
+
+// firstGoodScores returns the held-out score of the first good image of each part and region (ADR 0118).
+func (p *plan) firstGoodScores(v teach.Validation) (scores []float64) {
+	folds := outOfFold(v)
+	counted := map[place]bool{}
+	for name, im := range p.images() {
+		at := place{p.partOfImage(im), im.Region}
+		if score, scored := folds[name]; scored && !im.Defective() && !counted[at] {
+			counted[at] = true
+			scores = append(scores, score)
+		}
+	}
+	return scores
 }

@@ -195,3 +195,15 @@ func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
 		}
 	}
 }
+
+func TestExpectedFalseCallsCountParts(t *testing.T) {
+	p := &plan{parts: partGroups{}}
+	var v teach.Validation
+	for i, name := range []string{"A1", "A2", "B1", "A3"} {
+		p.kept = append(p.kept, models.TrainingImage{File: name, Part: []string{name[:1]}})
+		v.Scores = append(v.Scores, teach.HeldOutScore{Name: name, Score: float64(i)})
+	}
+	if got := p.firstGoodScores(v); len(got) != 2 || got[0] != 0 || got[1] != 2 {
+		t.Errorf("got %v, want the scores of A1 and B1", got)
+	}
+}

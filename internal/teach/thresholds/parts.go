@@ -6,6 +6,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // partKey names a physical part at a station. It is zero without a serial or on a carrier, where each run is a part.
@@ -53,5 +54,15 @@ func isFirstOfView(r *inspection.Result, run []inspection.Result) bool {
 	return !slices.ContainsFunc(run, func(o inspection.Result) bool {
 		order := cmp.Or(o.Received.Compare(r.Received), cmp.Compare(o.Number, r.Number))
 		return o.Frame.View == r.Frame.View && order < 0
+	})
+}
+
+// withoutRetaken drops the images of a run that the recipe refused, if the run has a scored image of the same view.
+func withoutRetaken(run []inspection.Result) []inspection.Result {
+	return slices.DeleteFunc(slices.Clone(run), func(r inspection.Result) bool {
+		refused := r.Primary().Source == inspection.SourceRule && truth.ScoredJudgementIndex(r) < 0
+		return refused && slices.ContainsFunc(run, func(o inspection.Result) bool {
+			return o.Frame.View == r.Frame.View && truth.ScoredJudgementIndex(o) >= 0
+		})
 	})
 }

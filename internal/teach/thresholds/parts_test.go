@@ -24,3 +24,14 @@ func TestARetestIsNoFurtherPart(t *testing.T) {
 		t.Errorf("got %+v, want all runs but the retest", samples)
 	}
 }
+
+func TestAPartCountsByTheImageAfterARefusedOne(t *testing.T) {
+	l := new(fakeLine).revise("classes: {a: {review_at: 0.5}}")
+	blurred := inspection.Result{Judgements: []inspection.Judgement{{Source: inspection.SourceRule}}}
+	l.add(blurred, l.judge(candidates{at("a", 0.6, 0)}))
+	blurred.Frame.View = "bottom"
+	l.add(blurred, l.judge(nil))
+	if r := l.report("", 0); r.NotJudged != 1 || r.Classes[0].Current.Review != 1 {
+		t.Errorf("got %+v, want the first part in review, and the second one not judged", r)
+	}
+}

@@ -153,7 +153,9 @@ type collector struct {
 // frames returns nil for a part that is left out.
 func (c *collector) frames(ctx context.Context, p trace.Run, results []inspection.Result) (frames []frame) {
 	unscored := func(r inspection.Result) bool { return truth.ScoredJudgementIndex(r) < 0 }
-	if !p.Complete || len(results) < p.Frames() || slices.ContainsFunc(results, unscored) {
+	complete := p.Complete && len(results) >= p.Frames()
+	results = withoutRetaken(results)
+	if !complete || slices.ContainsFunc(results, unscored) {
 		c.report.NotJudged++
 		return nil
 	}

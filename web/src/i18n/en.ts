@@ -90,6 +90,8 @@ export const en = (part: string) => ({
     width: 'Width',
     largest_width: 'Largest width',
     smallest_width: 'Smallest width',
+    centre_x: 'Centre X',
+    centre_y: 'Centre Y',
     distance: 'Distance',
     angle: 'Angle',
     deviation: 'Edge deviation',
