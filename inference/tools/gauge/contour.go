@@ -45,13 +45,11 @@ func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
 		hits := make([]hit, len(lines))
 		previous := seen[0].step.at
 		for i, l := range lines {
-			index := rank
-			if len(l.entries) != len(edges) { // dust, a hole or a burr: stay with the edge of the previous line
-				if index = nearest(l.entries, previous, faintShare*along.contrast); index < 0 {
-					index = nearest(l.entries, previous, 0)
-				}
+			if len(l.entries) == len(edges) && l.steepest.contrast() >= rivalShare*along.contrast {
+				hits[i] = c.hit(l.scan, l.entries, rank, previous)
+			} else {
+				hits[i] = c.follow(l, previous, along)
 			}
-			hits[i] = c.hit(l.scan, l.entries, index, previous)
 			previous = hits[i].position
 		}
 		var err error
@@ -60,6 +58,31 @@ func (f feature) contours(c *caliper, lines []line) ([]edge, error) {
 		}
 	}
 	return edges, nil
+}
+
+// follow returns the point of a contour on a line with dust, a hole or a burr. It stays with the previous line's edge.
+func (c *caliper) follow(l line, previous float64, along course) hit {
+	faint := faintShare * along.contrast
+	if index := nearest(l.entries, previous, faint); index >= 0 {
+		return c.hit(l.scan, l.entries, index, previous)
+	}
+	// A line that grazes a shoulder climbs into the object by small steps, which resemble the ribs of a belt.
+	steps := l.entries
+	if l.swing() >= rivalShare*along.contrast {
+		steps = l.steps
+	}
+	return c.hit(l.scan, steps, nearest(steps, previous, c.minContrast), previous)
+}
+
+// swing returns the difference between the highest and the lowest level of a line's steps.
+func (l line) swing() float64 {
+	low := math.Inf(1)
+	high := math.Inf(-1)
+	for _, s := range l.steps {
+		low = min(low, s.before, s.after)
+		high = max(high, s.before, s.after)
+	}
+	return high - low
 }
 
 // envelope returns the distance between two parallel jaws that touch the outermost points of two parallel edges, or
@@ -121,7 +144,7 @@ func alignToAxis(a, b *edge) {
 		middles[i] = scaled(a.inliers[i]+opposite[i], 0.5)
 	}
 	fit := func(points []point) shape { return fitLine(points, a.normal) }
-	if straight := inliers(middles, fit); isMost(len(straight), len(middles)) {
+	if straight := inliers(middles, fit); len(straight) > 0 {
 		middles = straight
 	}
 	a.normal = fit(middles).normal

@@ -88,6 +88,20 @@ func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
 	return edges, nil
 }
 
+// withBore adds the bore of a ring, such as a tube that is seen from its end, if the inner edge is asked for and the
+// outline has only one edge. The bore has the opposite polarity, so find does not return it.
+func (f feature) withBore(c *caliper, region inspection.Region, edges []edge) []edge {
+	if f.choice != inner || len(edges) > 1 {
+		return edges
+	}
+	f.bright = !f.bright
+	bores, err := f.find(c, region)
+	if err != nil { // a solid disc, whose only edge is also its inner edge
+		return edges
+	}
+	return append(edges, slices.DeleteFunc(bores, func(e edge) bool { return e.radius > edges[0].radius })...)
+}
+
 // readAll reads up to n scans through an area to their ends.
 func (f feature) readAll(c *caliper, area inspection.Area, n int) []line {
 	lines := make([]line, 0, n)
@@ -104,7 +118,7 @@ func (f feature) trace(c *caliper, scans []scan, along course) []hit {
 	reach := max(reachPx, math.Ceil(2*max(along.blur[0], along.blur[1])))
 	contrast := max(rivalShare*along.contrast, c.minContrast)
 	for i, s := range scans {
-		expected := along.crossing(s)
+		expected := c.crossing(&along, s)
 		near := s
 		near.from = max(s.from, expected-reach)
 		near.to = min(s.to, expected+reach)

@@ -62,7 +62,7 @@ func TestWhatIsNoFaultOfTheEdgePasses(t *testing.T) {
 		"dust on the ground": scene(plain, good, layer{at(50, 4), partShade}),
 		"a hole":             scene(plain, good, layer{at(20, 6), groundShade}),
 		"a bore":             scene(plain, good, layer{round(28), groundShade}),
-		"a fibre":            scene(plain, flawed(round(35), 15, 1.5, 160)...),
+		"a fibre":            scene(plain, flawed(round(35), 8, 1.5, 160)...),
 		"uneven light":       scene(func(x, _ float64) float64 { return 0.7 * (x - 64) }, good),
 		"a soft shadow":      scene(shadow, good),
 	} {
@@ -155,6 +155,71 @@ func TestNarrowFaultFailsAtEveryHeight(t *testing.T) {
 		for height, shade := range map[float64]float64{height: 85, -height: 165} {
 			f := scene(plain, flawed(round(35), height, 1.5, shade)...)
 			f.Judge(t, sceneRegion, inPx(diameter, 70, "object: dark")).Want(t, inspection.Fail, "deviation")
+		}
+	}
+}
+
+func TestNarrowFaultInAMidGreyIsNoLint(t *testing.T) {
+	for height, halfWidth := range map[float64]float64{12: 2.5, 22: 1.5} {
+		for height, shade := range map[float64]float64{height: 140, -height: 110} {
+			layers := flawed(strip(30), height, halfWidth, shade)
+			for _, shift := range []float64{0, 1} { // the fault lies between two scans, or on one
+				f := scene(plain, layers...)
+				f.Pose.Y = shift
+				f.Judge(t, sceneRegion, inPx(width, 60, "object: dark")).WantNear(t, "deviation", math.Abs(height), 2)
+			}
+		}
+	}
+}
+
+func TestFaultWhoseOnlyStepIsAtItsFarEnd(t *testing.T) {
+	const bands = 24
+	for measure, good := range map[string]part{width: strip(30), diameter: round(30)} {
+		for sign, around := range map[float64]float64{1: groundShade, -1: partShade} {
+			var layers []layer
+			for height := float64(bands); height > 0; height-- {
+				pair := flawed(good, sign*height, 12, mix(around, 125, (height-0.5)/bands))
+				if sign < 0 && layers != nil { // the part would cover the deeper bands
+					pair = pair[1:]
+				}
+				layers = append(layers, pair...)
+			}
+			got := scene(plain, layers...).Judge(t, sceneRegion, inPx(measure, 60, "object: dark"))
+			got.Want(t, inspection.Fail, "deviation")
+		}
+	}
+}
+
+func TestLargeBurrIsNotTakenForTheTexture(t *testing.T) {
+	ribs := func(_, y float64) float64 { return 26 * math.Sin(y*2*math.Pi/12) }
+	for middle := 0.0; middle < 30; middle += 3 {
+		burr := func(x, y float64) float64 { return max(x, math.Abs(y-middle)-20) }
+		f := scene(ribs, layer{burr, 250}, layer{strip(20), partShade})
+		f.Judge(t, sceneRegion, inPx(width, 40, "object: dark")).Want(t, inspection.Fail, "deviation")
+	}
+}
+
+func TestInnerEdgeOfARingIsItsBore(t *testing.T) {
+	disc := layer{round(38), partShade}
+	ring := scene(plain, disc, layer{round(28), 190})
+	for more, size := range map[string]float64{"": 76, ", edge: outer": 76, ", edge: inner": 56} {
+		ring.Judge(t, sceneRegion, inPx(diameter, size, "object: dark"+more)).Want(t, inspection.Pass, "")
+	}
+	tool := inPx(diameter, 76, "object: dark, edge: inner")
+	scene(plain, disc).Judge(t, sceneRegion, tool).Want(t, inspection.Pass, "")
+}
+
+func TestWidthsAtAShoulderOnOneSide(t *testing.T) {
+	sin, cos := math.Sincos(5 * degree)
+	stepped := func(x, y float64) float64 {
+		x, y = x*cos+y*sin, y*cos-x*sin
+		return max(math.Abs(x)-35, min(x-15, y-6))
+	}
+	for shift := range 9 {
+		ribs := func(x, _ float64) float64 { return 21 * math.Sin((x+float64(shift))*2*math.Pi/9) }
+		f := scene(ribs, layer{stepped, partShade})
+		for measure, size := range map[string]float64{largestWidth: 70, smallestWidth: 50} {
+			f.Judge(t, sceneRegion, inPx(measure, size, "object: dark")).WantNear(t, measure, size, 2)
 		}
 	}
 }

@@ -77,6 +77,9 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 		if edges[i], m.refusal = f.find(&tool, crop.Region()); m.refusal != nil {
 			return m, nil
 		}
+		if c.measure == diameter {
+			edges[i] = f.withBore(&tool, crop.Region(), edges[i])
+		}
 	}
 	return c.between(edges, &tool, m), nil
 }

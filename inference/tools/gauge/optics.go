@@ -131,9 +131,31 @@ func (c *caliper) rectify(points []point) []point {
 	}
 	mapped := make([]point, len(points))
 	for i, p := range points {
-		mapped[i] = (rectified(c.lens, c.toFrame(p)) - c.shift) / c.turn // upright again, so that directions hold
+		mapped[i] = c.inPlane(p)
 	}
 	return mapped
+}
+
+// inPlane is rectify for one point.
+func (c *caliper) inPlane(p point) point {
+	if c.lens == nil {
+		return p
+	}
+	return (rectified(c.lens, c.toFrame(p)) - c.shift) / c.turn // upright again, so that directions hold
+}
+
+// crossing returns where a scan meets an edge. With oblong pixels, a circle is round only in the calibrated plane, so
+// Newton's method finds the crossing there.
+func (c *caliper) crossing(along *course, s scan) float64 {
+	const rounds = 2
+	t := along.crossing(s)
+	for i := 0; c.lens != nil && i < rounds; i++ {
+		depth := along.rectified.depth(c.inPlane(s.at(t)))
+		if slope := along.rectified.depth(c.inPlane(s.at(t+1))) - depth; slope > 0 {
+			t -= depth / slope
+		}
+	}
+	return t
 }
 
 // checkCalibrated refuses points of the template that the calibration does not cover.
@@ -153,7 +175,7 @@ func (c *caliper) position(e edge) point {
 	if c.lens == nil {
 		return e.centre
 	}
-	rest := e.centre - (rectified(c.lens, c.toFrame(e.seen.centre))-c.shift)/c.turn
+	rest := e.centre - c.inPlane(e.seen.centre)
 	return rectified(c.lens, e.seen.centre) + rest
 }
 

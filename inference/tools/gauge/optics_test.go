@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/assay-vision/assay/inference/tools/tooltest"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -75,4 +76,24 @@ func TestEdgesAreShownInTheFrame(t *testing.T) {
 	if math.Abs(e.From.Y-79.5) > 1 || math.Abs(e.To.X-e.From.X) < 135 || got.Warning != WarningOverexposed {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestChamferedCircleThroughOblongPixels(t *testing.T) {
+	const tool = "gauge: {measure: diameter, object: dark, unit: mm, nominal: %g, tolerance: 0.05, max_deviation: 0.2%s}"
+	oval := func(radius float64) part {
+		return func(x, y float64) float64 { return math.Hypot(1.5*x, y) - radius }
+	}
+	judge := func(burr, nominal float64, more string) tooltest.Ruling {
+		f := scene(plain, flawed(oval(50), burr, 6, 125)[0], layer{oval(50), 125}, layer{oval(36), partShade})
+		f.Optics = calibrated
+		f.Calibration = doubling()
+		f.Calibration.Size = f.Pixels.Size
+		f.Calibration.Terms[4] = 0.5
+		return f.Judge(t, sceneRegion, fmt.Sprintf(tool, nominal, more))
+	}
+	const hardlyAny = 0.01
+	judge(hardlyAny, 10, "").Want(t, inspection.Undetermined, "several edges")
+	judge(hardlyAny, 10, ", edge: outer").Want(t, inspection.Pass, "")
+	judge(hardlyAny, 7.2, ", edge: inner").Want(t, inspection.Pass, "")
+	judge(15, 7.2, ", edge: inner").Want(t, inspection.Fail, "deviation")
 }

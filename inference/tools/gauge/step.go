@@ -10,6 +10,7 @@ type step struct {
 	at, from, to  float64 // positions on the scan: where the step crosses the middle of its levels, begins and ends
 	before, after float64 // levels
 	steepness     float64 // the largest absolute slope, which is twice the contrast for a perfectly sharp step
+	place         point   // in the calibrated plane; only caliper.read sets it
 	isCutOff      bool    // by an end of the scan, so that the position is unknown
 }
 
@@ -111,9 +112,10 @@ type line struct {
 // read reads a scan to its end, and tells real steps from texture.
 func (c *caliper) read(s scan, f feature) line {
 	l := line{scan: s, steps: slices.Clone(c.stepsOf(s))}
-	for _, st := range l.steps {
+	for i, st := range l.steps {
+		l.steps[i].place = c.inPlane(s.at(st.at))
 		if c.canBeEdge(st) && st.steepness > l.steepest.steepness {
-			l.steepest = st
+			l.steepest = l.steps[i]
 		}
 	}
 	for i, st := range l.steps {

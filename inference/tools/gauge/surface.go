@@ -34,6 +34,7 @@ type surface struct {
 	shading   []float64 // what uneven light adds on each line
 	usual     []float64 // the median level at each depth, as far as it was needed
 	low, high float64   // the levels between which the texture stays
+	measured  bool      // low and high have been set
 	visited   [][]bool  // by line and depth
 }
 
@@ -66,6 +67,7 @@ func (c *caliper) patches(hits []hit, pitch int, along course) (outline, open []
 			outline = append(outline, border...)
 			open = append(open, ends...)
 		}
+		outline = append(outline, s.ramps()...)
 	}
 	return outline, open
 }
@@ -185,16 +187,20 @@ func (s *surface) belongs(c cell, strength float64) bool {
 	return s.contains(c) && s.excess(c)/strength >= 0.5
 }
 
-// isFibre reports whether a patch is both translucent and thin at a cell, like the lint that clings to most real parts.
+// isFibre reports whether a patch is translucent, short and thin at a cell, like the lint that clings to real parts.
 // The test for thinness is a morphological opening with two rectangles: a stub, and a longer but narrower needle.
 func (s *surface) isFibre(c cell, strength float64) bool {
 	const (
 		stubPx        = 8
 		needleWidthPx = 4
-		needleDepthPx = 12
+		needleDepthPx = 7
+		longestPx     = 14
 	)
-	isNeedle := func() bool { return c.depth >= needleDepthPx && s.holds(c, strength, needleWidthPx, needleDepthPx) }
-	return math.Abs(s.excess(c)) < s.opaque && !s.holds(c, strength, stubPx, stubPx) && !isNeedle()
+	if c.depth >= longestPx || math.Abs(s.excess(c)) >= s.opaque {
+		return false
+	}
+	isNeedle := c.depth+1 >= needleDepthPx && s.holds(c, strength, needleWidthPx, needleDepthPx)
+	return !isNeedle && !s.holds(c, strength, stubPx, stubPx)
 }
 
 // holds reports whether a patch holds a rectangle that reaches from a cell towards the edge. The edge may cut it short.

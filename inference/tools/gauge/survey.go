@@ -10,8 +10,9 @@ import (
 
 // course is an edge that runs along the whole feature, as the coarse scans show it.
 type course struct {
-	shape
-	contrast float64
+	shape           // in px of the template
+	rectified shape // in the calibrated plane
+	contrast  float64
 	// blur and room are distances from the edge in px, first outwards and then inwards. The edge's own step ends at
 	// blur, and the surface beside the edge ends at room.
 	blur, room [2]float64
@@ -48,11 +49,12 @@ func (f feature) survey(lines []line) ([]course, error) {
 			found, within = f.roughShape(lines, rest)
 		}
 		var seen []sighting
-		var points []point
+		var points, places []point
 		for i := range lines {
-			if j, off := nearestToShape(found, lines[i].scan, rest[i]); off < within {
+			if j, off := nearestToShape(found, rest[i]); off < within {
 				seen = append(seen, sighting{&lines[i], rest[i][j]})
 				points = append(points, lines[i].at(rest[i][j].at))
+				places = append(places, rest[i][j].place)
 				rest[i] = slices.Delete(rest[i], j, j+1)
 			}
 		}
@@ -62,7 +64,9 @@ func (f feature) survey(lines []line) ([]course, error) {
 			}
 			return courses, f.checkRest(lines, rest, len(courses))
 		}
-		courses = append(courses, newCourse(f.fitExactly(points), seen))
+		along := newCourse(f.fitExactly(points), seen)
+		along.rectified = f.fit(places)
+		courses = append(courses, along)
 	}
 }
 
@@ -87,12 +91,12 @@ func (f feature) bestShape(lines []line, steps [][]step) (best shape, within flo
 		for combination := range combinations {
 			for k := range triple {
 				on := steps[i+k*third]
-				triple[k] = lines[i+k*third].at(on[combination%min(len(on), tried)].at)
+				triple[k] = on[combination%min(len(on), tried)].place
 				combination /= min(len(on), tried)
 			}
 			candidate := f.fit(triple)
 			for j := range lines {
-				_, distances[j] = nearestToShape(candidate, lines[j].scan, steps[j])
+				_, distances[j] = nearestToShape(candidate, steps[j])
 			}
 			if off := quantile(distances, minFitting); off < least {
 				least = off
@@ -113,7 +117,7 @@ func (f feature) roughShape(lines []line, steps [][]step) (rough shape, within f
 	var points []point
 	for i, l := range lines {
 		if slices.Contains(steps[i], l.steepest) {
-			points = append(points, l.at(l.steepest.at))
+			points = append(points, l.steepest.place)
 		}
 	}
 	if 2*len(points) < len(lines) {
@@ -131,10 +135,10 @@ func (f feature) roughShape(lines []line, steps [][]step) (rough shape, within f
 }
 
 // nearestToShape returns the index of the step that is nearest to a shape, and its distance, which is infinite for none.
-func nearestToShape(to shape, s scan, steps []step) (index int, distance float64) {
+func nearestToShape(to shape, steps []step) (index int, distance float64) {
 	distance = math.Inf(1)
 	for i := range steps {
-		if off := math.Abs(to.depth(s.at(steps[i].at))); off < distance {
+		if off := math.Abs(to.depth(steps[i].place)); off < distance {
 			index = i
 			distance = off
 		}

@@ -67,6 +67,10 @@ func (s *surface) measureTexture() {
 		tail       = 0.15 // of a tile's levels, at either end
 		fence      = 1.5  // times the length of a tail, as with Tukey's fences: grain has long tails, and ribs have none
 	)
+	if s.measured {
+		return
+	}
+	s.measured = true
 	var tiles [][]float64
 	depth := int(min(s.room-s.blur, maxDepthPx)) + 1
 	for ; depth > 0; depth /= 2 {
@@ -74,6 +78,7 @@ func (s *surface) measureTexture() {
 			break
 		}
 	}
+	tiles, filled := s.withoutFaults(tiles)
 	quietest := math.Inf(1)
 	for _, levels := range tiles {
 		quietest = min(quietest, levels[len(levels)-1]-levels[0])
@@ -92,9 +97,23 @@ func (s *surface) measureTexture() {
 		}
 	}
 	slices.SortFunc(fences, func(a, b [2]float64) int { return cmp.Compare(a[1]-a[0], b[1]-b[0]) })
-	median := fences[(len(fences)-1)/2]
+	// A fault that fills a tile also widens the range of the two tiles beside it, so those do not count.
+	median := fences[max(len(fences)-1-2*min(filled, 1), 0)/2]
 	s.low = median[0] - 1
 	s.high = median[1] + 1
+}
+
+// withoutFaults removes the tiles of an unusual shade, and returns their number too. A large, smooth fault would
+// otherwise be the quietest tile, and be taken for the surface.
+func (s *surface) withoutFaults(tiles [][]float64) (kept [][]float64, removed int) {
+	shade := func(levels []float64) float64 { return (levels[len(levels)/4] + levels[3*len(levels)/4]) / 2 }
+	slices.SortFunc(tiles, func(a, b []float64) int { return cmp.Compare(shade(a), shade(b)) })
+	for _, levels := range tiles {
+		if math.Abs(shade(levels)-shade(tiles[len(tiles)/2])) <= s.minContrast {
+			kept = append(kept, levels)
+		}
+	}
+	return kept, len(tiles) - len(kept)
 }
 
 // repeats reports whether the level swings by an amplitude more often than one wide fault could explain, which swings
