@@ -132,3 +132,20 @@ func TestDispositionValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestAWrongLengthKeepsThePartsCalledDefects(t *testing.T) {
+	j := model(Undetermined, Review).because(ReasonAlignment)
+	j.Source = SourceRule
+	if j.CallsDefect() {
+		t.Error("a defect counts on a part that was not located")
+	}
+	j.Detail = "1 called; " + WrongLength
+	r := Result{Judgements: []Judgement{j}, Effective: Effect{Verdict: Undetermined}}
+	if !r.State().HasFinding() || !NeedsReview(r.Judgements, nil, nil) {
+		t.Error("the defect does not wait for an operator")
+	}
+	r.Dispositions = []Disposition{disposition(1, FalseCall, 0, 1)}
+	if r.State().HasFinding() || !NeedsReview(r.Judgements, nil, r.Dispositions) {
+		t.Error("a false call must clear the defect, and leave the length to be decided")
+	}
+}

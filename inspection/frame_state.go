@@ -1,6 +1,9 @@
 package inspection
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Finding is evidence against a frame that a later passing run does not clear automatically. A frame that was merely
 // not inspected has none. Higher values are harder to clear; see FindingPolicy.Apply.
@@ -62,7 +65,13 @@ func (r *Result) State() FrameState {
 func callsDefect(js []Judgement, review reviewState) bool {
 	for i, j := range js {
 		verdict := effectWithoutFalseCalls(i, j, review.falseCalls).Verdict
-		if j.judgesItsPart() && (verdict == Fail || verdict == Review) {
+		// A wrong length turns REVIEW into UNDETERMINED. That must not let a retest clear the part's defects.
+		stands := func(d Defect) bool {
+			_, isFalse := review.falseCalls[defectRef{i, d.ID}]
+			return d.Called && !isFalse
+		}
+		isCalled := verdict == Fail || verdict == Review || j.Misshapen() && slices.ContainsFunc(j.Defects, stands)
+		if j.judgesItsPart() && isCalled {
 			return true
 		}
 	}
@@ -78,6 +87,15 @@ func (j Judgement) CallsDefect() bool {
 // images, and roles that do not count. SourceRule counts, because its FAIL or REVIEW can only come from a model's output.
 func (j Judgement) judgesItsPart() bool {
 	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role.Counts() && !j.Frozen()
+}
+
+// WrongLength begins Observation.Misshapen, and so a clause of the judgement's Detail. The page matches this text.
+const WrongLength = "the part has a wrong length"
+
+// Misshapen reports whether the part was located and inspected, but is too long or too short at one end. The
+// judgement's pose and called defects are then valid, although its source is SourceRule.
+func (j Judgement) Misshapen() bool {
+	return j.Source == SourceRule && strings.Contains(j.Detail, WrongLength)
 }
 
 // Frozen reports whether the camera repeated an earlier image, which shows another part.

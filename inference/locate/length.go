@@ -12,7 +12,7 @@ import (
 
 // ErrLength means that a part was found, but is too long or too short at one end. Such a part must not pass. Its pose
 // is valid, so that the tools can still name a defect, such as a broken leg.
-var ErrLength = errors.New("the part has a wrong length")
+var ErrLength = errors.New(inspection.WrongLength)
 
 // faintStep is the share of the part's contrast below which two greys count as alike.
 const faintStep = 0.3

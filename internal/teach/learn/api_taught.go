@@ -50,7 +50,7 @@ func (s handlers) FindTaughtImage(
 		return &assayv1.TaughtImageResponse{}, err
 	}
 	first, _, err := s.taught.Nearest(j.Model, nil)
-	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment {
+	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment && !j.Misshapen() {
 		return &assayv1.TaughtImageResponse{}, nil
 	}
 	seen, err := s.seenArea(ctx, res, j)

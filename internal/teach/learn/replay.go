@@ -30,7 +30,7 @@ func (all calls) add(id string, j *inspection.Judgement) {
 	if j == nil {
 		return
 	}
-	if j.Source != inspection.SourceModel {
+	if j.Source != inspection.SourceModel && !j.Misshapen() {
 		all[id] = call{detail: j.Detail}
 		return
 	}
@@ -43,7 +43,12 @@ func (all calls) add(id string, j *inspection.Judgement) {
 		}
 		return c
 	}
-	all[id] = highest("", j.Verdict)
+	whole := highest("", j.Verdict)
+	if j.Misshapen() && len(j.Called()) == 0 { // the model gets no credit for a wrong length
+		whole = highest("", inspection.Pass)
+		whole.detail = j.Detail
+	}
+	all[id] = whole
 	for _, g := range j.Regions {
 		all[worker.Frame{ID: inspection.ResultID(id), Region: g.Name}.Key()] = highest(g.Name, g.Verdict)
 	}

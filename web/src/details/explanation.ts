@@ -20,10 +20,16 @@ const causes: Record<string, keyof Texts['causes'] | 'late'> = {
   OVERLOADED: 'late',
 }
 
+/** As inspection.WrongLength. No box shows this fault, so it is explained even if defects were called. */
+const wrongLength = 'the part has a wrong length'
+
 export function explainVerdict(item: ReviewItem, t: Texts): string {
   const { defects, result } = item
   if (result.effective?.reason === 'CONTAINED') return t.containedCause
   if (item.stopped) return t.stopped
+  if (result.judgements.some((j) => counts(j) && j.detail.includes(wrongLength))) {
+    return `${t.causes.wrongLength} ${t.checkPart}`
+  }
   if (defects.length > 0) {
     const failing = defects.filter((defect) => defect.verdict === 'FAIL').length
     return t.calledDefects(failing, defects.length - failing)

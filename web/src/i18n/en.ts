@@ -434,6 +434,7 @@ export const en = (part: string) => ({
     unconfirmed: 'An engineer must confirm this camera with a known part, on the station’s page.',
     frozen: 'The camera sent the same image twice.',
     position: `The ${part} was not in its usual position.`,
+    wrongLength: `The ${part} is too long or too short at one end.`,
     image: 'No usable image arrived.',
     setup: 'The station was not set up for this product.',
     other: 'The inspection could not be completed.',

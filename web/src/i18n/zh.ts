@@ -401,6 +401,7 @@ export const zh = (part: string): Texts => ({
     unconfirmed: '工程师需在工位页面上用已知样件确认此相机。',
     frozen: '相机重复发送了同一幅图像。',
     position: `${part}不在正常位置。`,
+    wrongLength: `${part}的一端过长或过短。`,
     image: '没有收到可用的图像。',
     setup: '工位尚未针对此产品设置。',
     other: '检测未能完成。',
