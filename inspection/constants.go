@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,16 +37,36 @@ type Proof struct {
 	Unit   string  // of that value
 	Stated bool    // a person states the true number; otherwise the true number is 0
 	Within float64 // the largest difference from the true number, in the value's unit
+	Share  float64 // the largest difference as a share of the measured number, if that is more than Within
 }
 
 // MaxBias is the share of a tolerance's width by which a known part may be measured wrongly. At this bias, the Cgk of a
 // type 1 study is 0.
 const MaxBias = 0.1
 
-// ConstantsOf returns the constants of those tools of a view that have any, by the tool's name.
+// maxScaleError is the share by which the scale of a minimum defect size may be wrong. That is one pixel of a box that
+// is 50 px long, and a model's boxes are no more exact.
+const maxScaleError = 0.02
+
+// ImageWidth is the Proof.Value of a model whose classes have a minimum size in mm: the width of the camera's field of
+// view. A good part has no defect by which to check the model's scale, so a person measures this width with a ruler.
+const ImageWidth = "image_width"
+
+// ConstantsOf returns the constants of those tools of a view that have any, by the tool's name. A recipe without tools
+// is one tool, named "".
 func (r *Recipe) ConstantsOf(view string, o Optics) map[string]Constants {
 	all := map[string]Constants{}
-	for _, g := range r.ToolRegions(view) {
+	regions := r.ToolRegions(view)
+	if len(r.Tools) == 0 {
+		regions = []Region{{}}
+	}
+	for _, g := range regions {
+		if scale := r.Scale(view); scale > 0 && r.Tool(g.Tool).hasSizeInMM() {
+			all[g.Tool] = Constants{
+				Values: fmt.Sprintf("%g px/mm", scale),
+				Proof:  Proof{Value: ImageWidth, Unit: "mm", Stated: true, Share: maxScaleError},
+			}
+		}
 		if user, ok := r.Tools[g.Tool].Checker.(ConstantUser); ok {
 			if c := user.Constants(r, view, o); c.Values != "" || c.Geometric {
 				all[g.Tool] = c
@@ -55,17 +76,27 @@ func (r *Recipe) ConstantsOf(view string, o Optics) map[string]Constants {
 	return all
 }
 
-// MayHaveConstants reports whether one of the recipe's tools is a ConstantUser. r may be nil.
+func (t Tool) hasSizeInMM() bool {
+	for _, rule := range t.Classes {
+		if rule.MinSizeMM > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// MayHaveConstants reports whether one of the recipe's tools is a ConstantUser, or has a minimum size in mm. r may be
+// nil.
 func (r *Recipe) MayHaveConstants() bool {
 	if r == nil {
 		return false
 	}
 	for _, t := range r.Tools {
-		if _, ok := t.Checker.(ConstantUser); ok {
+		if _, ok := t.Checker.(ConstantUser); ok || t.hasSizeInMM() {
 			return true
 		}
 	}
-	return false
+	return r.Tool("").hasSizeInMM()
 }
 
 // Withhold makes the regions of some tools UNDETERMINED, because their constants are not confirmed for the frame's
@@ -97,7 +128,7 @@ func (j *Judgement) Withhold(tools []string, why string) {
 	if j.Detail != "" {
 		why += "; with the unconfirmed constants: " + j.Detail
 	}
-	j.Detail = fmt.Sprintf("tool %s: %s", strings.Join(tools, ", "), why)
+	j.Detail = fmt.Sprintf("tool %s: %s", cmp.Or(strings.Join(tools, ", "), "model"), why)
 	j.Source = SourceRule
 	j.Reduced = nil
 }

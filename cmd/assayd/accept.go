@@ -8,14 +8,18 @@ import (
 )
 
 func acceptCommand(load func() (config.Config, error)) *cobra.Command {
-	return &cobra.Command{
+	var noRestore bool
+	cmd := &cobra.Command{
 		Use:   "accept",
 		Short: "Make all nodes use a database that was restored or moved",
 		Long: "Nodes refuse a database from before the last failover, because it may be the old primary. " +
 			"After a restore,\n" +
 			"run this command once, on any node. The node may run, wait or be stopped. All nodes then use the writable\n" +
 			"server of record.url and refuse every other copy, also the nodes that are off now.\n" +
-			"Do not accept an old primary while the new one can be brought back: it lacks the later dispositions.",
+			"Do not accept an old primary while the new one can be brought back: it lacks the later dispositions.\n\n" +
+			"After a restore, tools with a scale, a colour or grey levels pass no part until a known part " +
+			"confirms them.\n" +
+			"Promoting a replica needs no acceptance. If no backup was restored, add --no-restore.",
 		Example: "  assayd --config assay.yaml record accept",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -23,7 +27,10 @@ func acceptCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.AcceptDatabase(cmd.Context(), cfg, cmd.OutOrStdout())
+			return node.AcceptDatabase(cmd.Context(), cfg, !noRestore, cmd.OutOrStdout())
 		},
 	}
+	cmd.Flags().BoolVar(&noRestore, "no-restore", false,
+		"the database was moved or failed over, so ask for no known parts")
+	return cmd
 }

@@ -72,7 +72,7 @@ func (n *Node) openFeatures(images testset.Images, stations api.StationDirectory
 		trials.Close()
 		return nil
 	})
-	n.catalog.SetGate(release.New(sets, replays))
+	n.catalog.SetGate(release.New(sets, replays, n.bindings))
 	n.catalog.SetLearner(learner)
 
 	n.features = []api.Feature{

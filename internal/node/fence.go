@@ -50,12 +50,17 @@ func (n *Node) startTimelineGossip(ctx context.Context, work *sync.WaitGroup) {
 }
 
 // AcceptDatabase makes all nodes use the shared database as it is now, and reports to out. This node may run.
-func AcceptDatabase(ctx context.Context, cfg config.Config, out io.Writer) error {
-	host, err := store.Accept(ctx, store.Config{Dir: cfg.Node.DataDir, Shared: cfg.Record.Database()})
+// restored says that the database comes from a backup.
+func AcceptDatabase(ctx context.Context, cfg config.Config, restored bool, out io.Writer) error {
+	host, err := store.Accept(ctx, store.Config{Dir: cfg.Node.DataDir, Shared: cfg.Record.Database()}, restored)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out,
 		"Accepted the database at %s. The nodes now ship their journals to it, and refuse its other copies.\n", host)
+	if restored {
+		fmt.Fprintln(out, "Tools with a scale, a colour or grey levels are UNDETERMINED until a known part confirms "+
+			"them:\nsee 'assay stations confirm --help'.")
+	}
 	return nil
 }

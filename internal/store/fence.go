@@ -24,7 +24,9 @@ func (s *Store) Fence() *postgres.Fence { return s.cfg.Shared.Fence }
 
 // Accept makes all nodes use the shared database as it is now, and refuse its other copies. It returns the server's
 // address. It changes nothing in cfg.Dir, where a node may run. For errors see postgres.Accept.
-func Accept(ctx context.Context, cfg Config) (host string, err error) {
+//
+// restored says that the database comes from a backup, which changes its RestoreMarks.
+func Accept(ctx context.Context, cfg Config, restored bool) (host string, err error) {
 	if !cfg.shared() {
 		return "", fmt.Errorf("%w: record.url is empty: name the node's configuration with --config",
 			inspection.ErrInvalid)
@@ -32,7 +34,11 @@ func Accept(ctx context.Context, cfg Config) (host string, err error) {
 	if cfg.Shared.Fence, err = openFence(cfg.Dir, slog.New(slog.DiscardHandler)); err != nil {
 		return "", err
 	}
-	return postgres.Accept(ctx, cfg.Shared, "UPDATE server SET accepted = $1")
+	sinceRestore := "accepted_since_restore + ($1 - accepted)"
+	if restored {
+		sinceRestore = "0"
+	}
+	return postgres.Accept(ctx, cfg.Shared, "UPDATE server SET accepted = $1, accepted_since_restore = "+sinceRestore)
 }
 
 // serverPosition returns the position of the server that a transaction runs on.

@@ -88,16 +88,20 @@ func TestIntegrationAnOldPrimaryIsFencedUntilItIsAccepted(t *testing.T) {
 		return s.Close()
 	})
 
+	if marks, err := a.store.RestoreMarks(ctx); err != nil || marks.RestoredSince(store.RestoreMarks{}) {
+		t.Errorf("got the marks %+v (%v) after a failover, want no sign of a restore", marks, err)
+	}
+
 	// The old primary now stands for a restored backup.
 	accept := store.Config{Dir: t.TempDir(), Shared: both}
-	if _, err := store.Accept(ctx, accept); !errors.Is(err, inspection.ErrRefused) {
+	if _, err := store.Accept(ctx, accept, true); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("accept with two writable hosts: got %v, want ErrRefused", err)
 	}
 	b.measure("B", "NEW", bad)
 	a.kill()
 	noError(t, promoted.Kill())
 	b.warns("assayd record accept")
-	_, err = store.Accept(ctx, accept)
+	_, err = store.Accept(ctx, accept, true)
 	noError(t, err)
 	b.answers("B", "NEW", "FAIL")
 	b.store.Fence().Raise(gossip)
@@ -107,6 +111,25 @@ func TestIntegrationAnOldPrimaryIsFencedUntilItIsAccepted(t *testing.T) {
 	a.link.Database = both
 	a.start()
 	a.answers("B", "NEW", "FAIL")
+	checkAMoveIsNoRestore(t, a, accept)
+}
+
+// checkAMoveIsNoRestore accepts a restored database once more. That must neither add a restore nor hide the first.
+func checkAMoveIsNoRestore(t *testing.T, a *journalNode, accept store.Config) {
+	t.Helper()
+	ctx := t.Context()
+	restored, err := a.store.RestoreMarks(ctx)
+	noError(t, err)
+	_, err = store.Accept(ctx, accept, false)
+	noError(t, err)
+	var moved store.RestoreMarks
+	a.eventually("node a has connected again", func() (err error) {
+		moved, err = a.store.RestoreMarks(ctx)
+		return err
+	})
+	if restored.Accepted == 0 || moved != restored {
+		t.Errorf("got the marks %+v after a restore and %+v after a move, want one restore in both", restored, moved)
+	}
 }
 
 func TestIntegrationNodesBehindPgBouncer(t *testing.T) {

@@ -208,7 +208,7 @@ func (s *Store) RestoreMarks(ctx context.Context) (RestoreMarks, error) {
 	marks, err := ReadFirst(ctx, s.nodePool, SelectRows(func(m *RestoreMarks) []Column {
 		own := Column{"floor_since", &m.Opened}
 		if s.cfg.shared() { // there, a failover can raise the floor too
-			own = Column{"(SELECT accepted FROM server WHERE one = 1)", &m.Accepted}
+			own = Column{"(SELECT accepted - accepted_since_restore FROM server WHERE one = 1)", &m.Accepted}
 		}
 		return []Column{{"(SELECT coalesce(max(revision), 0) FROM restores)", &m.Revision}, own}
 	}, "config_state WHERE one = 1"))

@@ -115,11 +115,11 @@ func (s *Service) unconfirmedImage(result *inspection.Result) *assayv1.Unconfirm
 	o.Calibration = s.choose(r, f.View, o, anyRevision)
 	m := &assayv1.UnconfirmedImage{Result: string(result.ID), Recipe: r.Name, Camera: o.Camera, View: f.View}
 	for _, t := range s.waiting(r, f.View, o) {
-		for _, g := range r.ToolRegions(f.View) {
+		for _, g := range toolRegions(r, f.View) {
 			if g.Tool != t.subject.Tool {
 				continue
 			}
-			region := &assayv1.UnconfirmedRegion{Name: g.Name, Tool: g.Tool, Cause: string(t.cause)}
+			region := &assayv1.UnconfirmedRegion{Name: g.Name, Tool: t.subject.toolName(), Cause: string(t.cause)}
 			if proof := t.constants.Proof; proof.Stated {
 				region.KnownValue = proof.Value
 				region.Unit = proof.Unit
@@ -147,11 +147,7 @@ func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
 	}
 	s.mu.Unlock()
 	l = l.as(r)
-	for _, b := range l {
-		if key := [2]string{b.Camera, b.View}; b.Geometric || sensors[key] == "" {
-			sensors[key] = b.Sensor
-		}
-	}
+	l.addSensors(sensors)
 	for _, key := range slices.SortedFunc(maps.Keys(sensors), comparePairs) {
 		o := inspection.Optics{Camera: key[0], Sensor: sensors[key]}
 		o.Calibration = s.choose(r, key[1], o, anyRevision)
@@ -169,6 +165,15 @@ func (s *Service) survey(name string) (holding ledger, waiting []toolState) {
 	return holding, waiting
 }
 
+// addSensors adds the last known sensor region of each of the ledger's cameras and views.
+func (l ledger) addSensors(sensors map[[2]string]string) {
+	for _, b := range l {
+		if key := [2]string{b.Camera, b.View}; b.Geometric || sensors[key] == "" {
+			sensors[key] = b.Sensor
+		}
+	}
+}
+
 func comparePairs(a, b [2]string) int { return slices.Compare(a[:], b[:]) }
 
 // warnings has one entry for each recipe and cause.
@@ -177,7 +182,7 @@ func (s *Service) warnings(context.Context) (warnings []string) {
 		_, waiting := s.survey(name)
 		places := map[cause][]string{}
 		for _, t := range waiting {
-			places[t.cause] = append(places[t.cause], t.subject.Tool+" at "+t.subject.Camera)
+			places[t.cause] = append(places[t.cause], t.subject.toolName()+" at "+t.subject.Camera)
 		}
 		for _, c := range slices.Sorted(maps.Keys(places)) {
 			warnings = append(warnings, fmt.Sprintf("a tool of recipe %q is not confirmed (%s), because %s",
@@ -195,7 +200,7 @@ func (s *Service) warnings(context.Context) (warnings []string) {
 func (b binding) message(recipe string) *assayv1.Binding {
 	return &assayv1.Binding{
 		Recipe: recipe,
-		Tool:   b.Tool,
+		Tool:   b.toolName(),
 		View:   b.View,
 		Camera: b.Camera,
 		Origin: string(b.Origin),

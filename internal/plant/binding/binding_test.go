@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -15,6 +16,7 @@ import (
 	_ "github.com/assay-vision/assay/inference/tools/colour"
 	_ "github.com/assay-vision/assay/inference/tools/count"
 	_ "github.com/assay-vision/assay/inference/tools/gauge"
+	_ "github.com/assay-vision/assay/inference/tools/model"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/plant/calibration"
@@ -25,6 +27,7 @@ import (
 const (
 	ring  = "gauge: {measure: diameter, object: dark, unit: mm, nominal: 24, tolerance: 0.15, max_deviation: 0.1}"
 	red   = "colour: {lab: [39, 56, 38], max_delta_e: 4}"
+	sized = "classes: {dent: {reject_at: 0.5, min_size_mm: 1}}"
 	typed = "px_per_mm: 10"
 )
 
@@ -43,6 +46,7 @@ type testNode struct {
 	t    testing.TB
 	dir  string
 	view string
+	seq  uint64
 }
 
 func newNode(t testing.TB) *testNode {
@@ -82,10 +86,18 @@ func (n *testNode) revise(c inspection.ConfigChange) int {
 	return active[0].Number
 }
 
-func (n *testNode) apply(name, tool, more string) {
+func recipeText(name, tool, more string) []byte {
 	const format = "name: part\nbudget: 1s\nimage: {size: [99, 99]}\n" +
 		"regions: [{name: r, tool: %s, box: [0, 0, 99, 99]}]\ntools: {%[1]s: {%s}}\n%s"
-	text := fmt.Appendf(nil, format, name, tool, more)
+	if name == "" {
+		return []byte("name: part\nbudget: 1s\nimage: {size: [99, 99]}\n" + tool + "\n" + more)
+	}
+	return fmt.Appendf(nil, format, name, tool, more)
+}
+
+// apply releases the recipe with one tool. Without a name, tool has the keys of a recipe without tools.
+func (n *testNode) apply(name, tool, more string) {
+	text := recipeText(name, tool, more)
 	r, err := recipe.Parse("part.yaml", text, nil)
 	must(n.t, err)
 	n.revise(recipe.Change(r, text))
@@ -109,12 +121,11 @@ func (n *testNode) job(camera string) inspection.Job {
 type passing struct{}
 
 func (passing) Inspect(_ context.Context, job inspection.Job) (inspection.Judgement, error) {
-	g := inspection.RegionResult{Name: "r", Tool: job.Recipe.Regions[0].Tool, Verdict: inspection.Pass}
-	return inspection.Judgement{
-		Verdict: inspection.Pass,
-		Source:  inspection.SourceModel,
-		Regions: []inspection.RegionResult{g},
-	}, nil
+	j := inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel, Recipe: job.Recipe.Ref()}
+	for _, g := range job.Recipe.Regions {
+		j.Regions = append(j.Regions, inspection.RegionResult{Name: g.Name, Tool: g.Tool, Verdict: inspection.Pass})
+	}
+	return j, nil
 }
 
 func (n *testNode) judge(job inspection.Job, want cause) {
@@ -138,8 +149,12 @@ func (n *testNode) show(camera string, offBy float64) error {
 	job := n.job(camera)
 	j, _ := passing{}.Inspect(n.t.Context(), job)
 	for name, truth := range map[string]float64{"diameter": 24, "brightness": 24, "delta_e": 0} {
-		j.Regions[0].Values = append(j.Regions[0].Values, inspection.Value{Name: name, Number: new(truth + offBy)})
+		v := inspection.Value{Name: name, Number: new(truth + offBy)}
+		for i := range j.Regions {
+			j.Regions[i].Values = append(j.Regions[i].Values, v)
+		}
 	}
+	j.Facts = &inspection.ImageFacts{Width: int(10 * (24 + offBy))}
 	rejudge := func(
 		context.Context,
 		string,
@@ -148,7 +163,8 @@ func (n *testNode) show(camera string, offBy float64) error {
 		return j, job.Recipe, job.Frame.Optics(), nil
 	}
 	result := &inspection.Result{Frame: job.Frame, Received: n.now()}
-	_, err := n.confirm(n.t.Context(), rejudge, result, map[string]float64{"r": 24}, "Li")
+	truth := map[string]float64{toolRegions(job.Recipe, n.view)[0].Name: 24}
+	_, err := n.confirm(n.t.Context(), rejudge, result, truth, "Li")
 	return err
 }
 
@@ -164,6 +180,7 @@ func TestEachConstantHoldsForItsCamera(t *testing.T) {
 		{"a typed scale", ring, 0.04},
 		{"a master from a file", withMaster(""), -0.04},
 		{"a master from the camera", withMaster(", camera: L/S/a"), 0.04},
+		{"a minimum size", "model: m, " + sized, -0.6},
 		{"a colour", red, 2.1},
 		{"a brightness", "brightness: {min: 10, max: 60}", 6},
 		{"grey levels", "count: {object: dark, min: 1, diameter_px: 20, grey: [20, 60]}", 0},
@@ -194,6 +211,20 @@ func TestEachConstantHoldsForItsCamera(t *testing.T) {
 			n.want("b", restored)
 		})
 	}
+}
+
+func TestTheScaleOfARecipeWithoutToolsIsBound(t *testing.T) {
+	n := newNode(t)
+	n.apply("", "model: m\n"+sized, typed)
+	n.record("S", "a", "part", time.Hour) // as release 0.1.0 would
+	n.restart()
+	n.want("b", otherCamera)
+	n.want("a", "")
+	if n.show("b", -1) == nil {
+		t.Error("a scale that is 4 % off was confirmed")
+	}
+	must(t, n.show("b", 0))
+	n.want("b", "")
 }
 
 func TestToolsWithoutConstantsWorkAtAnyCamera(t *testing.T) {

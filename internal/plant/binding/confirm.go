@@ -47,9 +47,11 @@ func (s *Service) confirm(
 	if optics.Calibration != s.choose(r, result.Frame.View, optics, anyRevision) {
 		return nil, refused("the image is older than the camera's calibration: take a new one")
 	}
+	j.Regions = withImageWidth(regionsOf(r, &j), j.Facts, r.Scale(result.Frame.View))
+	regions := toolRegions(r, result.Frame.View)
 	for region := range truth {
-		if !slices.ContainsFunc(r.Regions, func(g inspection.Region) bool { return g.Name == region }) {
-			return nil, fmt.Errorf("%w: recipe %q has no region %.80q: check its name",
+		if !slices.ContainsFunc(regions, func(g inspection.Region) bool { return g.Name == region }) {
+			return nil, fmt.Errorf("%w: recipe %q has no region %.80q in this view: check its name",
 				inspection.ErrInvalid, r.Name, region)
 		}
 	}
@@ -68,6 +70,24 @@ func (s *Service) confirm(
 	reason := strings.Join(notes, "; ")
 	reason = strings.ToValidUTF8(reason[:min(len(reason), inspection.MaxReason)], "")
 	return confirmed, s.save(ctx, r.Name, confirmed, by, reason)
+}
+
+// withImageWidth returns a copy of the regions in which each has the value inspection.ImageWidth.
+func withImageWidth(
+	regions []inspection.RegionResult,
+	facts *inspection.ImageFacts,
+	pxPerMM float64,
+) []inspection.RegionResult {
+	if facts == nil || pxPerMM == 0 {
+		return regions
+	}
+	mm := math.Round(1000*float64(facts.Width)/pxPerMM) / 1000
+	width := inspection.Value{Name: inspection.ImageWidth, Number: &mm}
+	regions = slices.Clone(regions)
+	for i, g := range regions {
+		regions[i].Values = append(slices.Clip(g.Values), width)
+	}
+	return regions
 }
 
 // waiting returns the tools of a view that need a known part.
@@ -126,8 +146,9 @@ func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]floa
 		}
 		if v := valueOf(g, proof.Value); v.Number != nil && (isStated || !proof.Stated) {
 			note := fmt.Sprintf("region %s measures %s %g for a true %g", g.Name, v.Name, *v.Number, want)
-			if !(math.Abs(*v.Number-want) <= proof.Within+rounding) {
-				return nil, refused("%s, and may be off by %.3g at most: %s", note, proof.Within, remedy)
+			within := max(proof.Within, proof.Share*math.Abs(*v.Number))
+			if !(math.Abs(*v.Number-want) <= within+rounding) {
+				return nil, refused("%s, and may be off by %.3g at most: %s", note, within, remedy)
 			}
 			notes = append(notes, note)
 		}
@@ -136,8 +157,8 @@ func (t toolState) checkKnownPart(j *inspection.Judgement, truth map[string]floa
 		}
 	}
 	if proof.Value != "" && len(notes) == 0 {
-		return nil, fmt.Errorf("%w: tool %s needs the part's true %s: state it for one of the tool's regions",
-			inspection.ErrInvalid, tool, proof.Value)
+		return nil, fmt.Errorf("%w: tool %s needs the true %s: state it for one of the tool's regions",
+			inspection.ErrInvalid, t.subject.toolName(), proof.Value)
 	}
 	return notes, nil
 }

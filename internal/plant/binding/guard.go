@@ -26,14 +26,18 @@ func (g guard) Inspect(ctx context.Context, job inspection.Job) (inspection.Judg
 	j, err := g.next.Inspect(ctx, job)
 	f := &job.Frame
 	fromCamera := !f.Simulated || f.IsSetup() && !f.Capture.Simulated
-	if err != nil || len(j.Regions) == 0 || !fromCamera {
+	if err != nil || !fromCamera || !job.Recipe.MayHaveConstants() {
 		return j, err
 	}
-	states, saved := g.use(job.Recipe, f, j.Regions)
+	regions := regionsOf(job.Recipe, &j)
+	if len(regions) == 0 {
+		return j, nil
+	}
+	states, saved := g.use(job.Recipe, f, regions)
 	for saved != nil {
 		select {
 		case <-saved:
-			states, saved = g.use(job.Recipe, f, j.Regions)
+			states, saved = g.use(job.Recipe, f, regions)
 		case <-ctx.Done():
 			return inspection.Judgement{}, ctx.Err()
 		}
@@ -93,6 +97,26 @@ func (s *Service) newBinding(r *inspection.Recipe, t toolState, o origin) bindin
 }
 
 func (s *Service) now() time.Time { return s.store.WallClock().UTC().Truncate(time.Second) }
+
+// wholeImage names the one region of a recipe without tools.
+const wholeImage = "image"
+
+// regionsOf returns a judgement's regions. For a recipe without tools that is the whole image, if the model has judged
+// it.
+func regionsOf(r *inspection.Recipe, j *inspection.Judgement) []inspection.RegionResult {
+	if len(r.Tools) == 0 && j.Source == inspection.SourceModel {
+		return []inspection.RegionResult{{Name: wholeImage, Verdict: j.Verdict}}
+	}
+	return j.Regions
+}
+
+// toolRegions is Recipe.ToolRegions, with the whole image for a recipe without tools.
+func toolRegions(r *inspection.Recipe, view string) []inspection.Region {
+	if len(r.Tools) == 0 {
+		return []inspection.Region{{Name: wholeImage}}
+	}
+	return r.ToolRegions(view)
+}
 
 // hasJudged reports whether a tool came to a verdict. An image of the wrong size, for example, is no use of the tool.
 func hasJudged(regions []inspection.RegionResult, tool string) bool {

@@ -3,6 +3,7 @@
 package binding
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,6 +24,9 @@ type subject struct {
 	Calibration int    `json:"calibration,omitempty"`
 }
 
+// toolName returns what people call the tool. The model of a recipe without tools has no name of its own.
+func (s subject) toolName() string { return cmp.Or(s.Tool, "model") }
+
 // binding is one entry in the body of an inspection.RevisionBinding.
 type binding struct {
 	subject
@@ -41,6 +45,9 @@ const (
 	byMaster    origin = "master"
 	byKnownPart origin = "known_part"
 	byUpgrade   origin = "upgrade"
+
+	// earlierUse binds nothing, and is not shown. It records that a camera used the recipe before it had constants.
+	earlierUse origin = "earlier_use"
 )
 
 // cause says why a tool needs a known part. The values are part of the API.
@@ -93,10 +100,12 @@ func (l ledger) at(camera, view string) ledger {
 	return l.where(func(b binding) bool { return b.Camera == camera && b.View == view })
 }
 
-// hasOtherCamera reports whether constants of the subject's view were ever bound to another camera. It looks at all
+// hasOtherCamera reports whether the constants of the subject's view may come from another camera. It looks at all
 // tools, so that a tool cannot get around the rule by being renamed.
 func (l ledger) hasOtherCamera(s subject) bool {
-	return l.has(func(b binding) bool { return b.View == s.View && b.Camera != s.Camera && b.Values != "" })
+	return l.has(func(b binding) bool {
+		return b.View == s.View && b.Camera != s.Camera && (b.Values != "" || b.Origin == earlierUse)
+	})
 }
 
 // preempts reports whether the stored ledger l shows that another camera came before an unsaved first use.

@@ -3,7 +3,6 @@ package binding
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -82,7 +81,7 @@ func Open(
 	}
 	s.reread()
 	if err := s.adopt(ctx); err != nil {
-		return nil, fmt.Errorf("find the cameras that have used each recipe: %w", err)
+		return nil, err
 	}
 	isUpgrade := !st.OpenedRestored() && len(plant.AllActive(inspection.RevisionBinding)) == 0 &&
 		plant.Active(inspection.RevisionBindingEpoch, epochName).Number == 0
@@ -144,8 +143,17 @@ func (s *Service) assess(r *inspection.Recipe, view string, o inspection.Optics)
 	if states, ok := s.assessments[key]; ok {
 		return states
 	}
+	if len(s.assessments) >= maxSources {
+		clear(s.assessments)
+	}
+	s.assessments[key] = s.assessWith(s.ledgerOf(r.Name), r, view, o)
+	return s.assessments[key]
+}
+
+// assessWith is assess for any ledger, without the cache. mu must be held.
+func (s *Service) assessWith(l ledger, r *inspection.Recipe, view string, o inspection.Optics) []toolState {
 	c := circumstances{
-		ledger:                s.ledgerOf(r.Name).as(r),
+		ledger:                l.as(r),
 		imported:              r.Imported || s.parsed(r.Name).imported,
 		fromBackup:            slices.Contains(s.epoch.Recipes, r.Name),
 		calibrationFromBackup: o.Calibration != 0 && o.Calibration <= s.epoch.Calibrations[o.Camera],
@@ -171,10 +179,6 @@ func (s *Service) assess(r *inspection.Recipe, view string, o inspection.Optics)
 		}
 		states = append(states, t)
 	}
-	if len(s.assessments) >= maxSources {
-		clear(s.assessments)
-	}
-	s.assessments[key] = states
 	return states
 }
 
@@ -239,13 +243,24 @@ func (s *Service) active(name string) *inspection.Recipe {
 // recipesWithConstants returns the recipes that have constants or bindings, including the retired ones.
 func (s *Service) recipesWithConstants() (names []string) {
 	for _, revision := range s.plant.AllActive(inspection.RevisionRecipe) {
-		r := s.parsed(revision.Name).latest
-		hasConstants := r.MayHaveConstants() && slices.ContainsFunc(r.Regions, func(g inspection.Region) bool {
-			return len(r.ConstantsOf(g.View, inspection.Optics{})) > 0
-		})
-		if hasConstants || s.plant.Active(inspection.RevisionBinding, revision.Name).Number != 0 {
+		isBound := s.plant.Active(inspection.RevisionBinding, revision.Name).Number != 0
+		if isBound || hasConstants(s.parsed(revision.Name).latest) {
 			names = append(names, revision.Name)
 		}
 	}
 	return names
+}
+
+// hasConstants reports whether a recipe has constants in any view. r may be nil.
+func hasConstants(r *inspection.Recipe) bool {
+	if !r.MayHaveConstants() {
+		return false
+	}
+	views := slices.Collect(maps.Keys(r.PxPerMM))
+	for _, g := range r.Regions {
+		views = append(views, g.View)
+	}
+	return slices.ContainsFunc(views, func(view string) bool {
+		return len(r.ConstantsOf(view, inspection.Optics{})) > 0
+	})
 }

@@ -1,19 +1,101 @@
 package binding
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// lastUses selects the last result of each camera, view and outcome of the recipe $1, the newest first.
-const lastUses = `results r WHERE r.n IN (
-	SELECT max(n) FROM results WHERE recipe = $1 AND (simulated = 0 OR effective_reason = 'SETUP')
-	GROUP BY line, station, camera, view, effective_verdict, effective_reason) ORDER BY r.n DESC`
+const (
+	// sampledResults is how many of a recipe's results are read before the statistics are asked for further cameras.
+	sampledResults = 10_000
+	// stepReach is how long after the start of a quarter hour a part that is counted in it may still get frames.
+	stepReach = 20 * time.Minute
+	// useWindow is how much of one camera's production is searched for a recipe.
+	useWindow = 30 * time.Minute
+)
+
+// lastUses returns a recipe's last result of each camera, view and outcome, the newest first.
+//
+// No index has both the recipe and the camera, and a recipe may have millions of results. So lastUses reads only a
+// sample of them, and then half an hour of each camera at each station whose statistics have the recipe.
+func (s *Service) lastUses(ctx context.Context, name string, sample int) (results []inspection.Result, _ error) {
+	err := s.store.DB().Queries.Snapshot(ctx, func(q store.Querier) (err error) {
+		newest := q.Dialect().Indexed("results u", "results_recipe") +
+			" WHERE recipe = $1 ORDER BY product DESC, received DESC LIMIT "
+		if results, err = readLastUses(ctx, q, newest+"$2", name, sample); err != nil {
+			return err
+		}
+		beyond, err := store.SelectValues[int]("SELECT 1 FROM "+newest+"1 OFFSET $2", name, sample).All(ctx, q)
+		if err != nil || len(beyond) == 0 {
+			return err
+		}
+		stations, err := store.SelectRows(func(u *stationUse) []store.Column {
+			return []store.Column{
+				{Name: "line", Value: &u.line},
+				{Name: "station", Value: &u.station},
+				{Name: "max(step)", Value: &u.step},
+			}
+		}, "stats_parts WHERE recipe = $1 AND pass + review + fail > 0 GROUP BY line, station", name).All(ctx, q)
+		for _, station := range stations {
+			more, err := station.lastUses(ctx, q, name)
+			if err != nil {
+				return err
+			}
+			results = append(results, more...)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("find the cameras that have used recipe %s: %w", name, err)
+	}
+	slices.SortFunc(results, func(a, b inspection.Result) int { return cmp.Compare(b.Number, a.Number) })
+	return results, nil
+}
+
+// stationUse is the last quarter hour in which a station has judged a part by a recipe.
+type stationUse struct {
+	line, station string
+	step          int64 // its beginning, in seconds since 1970
+}
+
+// lastUses is Service.lastUses for one station. It finds each of the station's cameras with one seek in the index.
+func (u stationUse) lastUses(ctx context.Context, q store.Querier, name string) (all []inspection.Result, _ error) {
+	table := q.Dialect().Indexed("results u", "results_camera")
+	nextCamera := "SELECT camera FROM " + table +
+		" WHERE line = $1 AND station = $2 AND camera > $3 ORDER BY camera LIMIT 1"
+	earlier := table + " WHERE line = $2 AND station = $3 AND camera = $4 AND received < $5"
+	window := earlier + " AND received > (SELECT received FROM " + earlier + " ORDER BY received DESC LIMIT 1) - $6"
+	end := time.Unix(u.step, 0).Add(stepReach).UnixMicro()
+	for camera := ""; ; {
+		next, err := store.SelectValues[string](nextCamera, u.line, u.station, camera).All(ctx, q)
+		if err != nil || len(next) == 0 {
+			return all, err
+		}
+		camera = next[0]
+		results, err := readLastUses(ctx, q, window, name, u.line, u.station, camera, end, useWindow.Microseconds())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, results...)
+	}
+}
+
+// readLastUses reads the last result of each camera, view and outcome of the recipe $1 among some results. from selects
+// those results, and is all that follows FROM.
+func readLastUses(ctx context.Context, q store.Querier, from string, args ...any) ([]inspection.Result, error) {
+	const group = "line, station, camera, view, effective_verdict, effective_reason"
+	return store.ReadResults(ctx, q, fmt.Sprintf(`results r WHERE r.n IN (
+		SELECT max(n) FROM (SELECT n, recipe = $1 AS of_recipe, simulated, %[1]s FROM %[2]s) used
+		WHERE of_recipe AND (simulated = 0 OR effective_reason = 'SETUP') GROUP BY %[1]s)`, group, from), args...)
+}
 
 // adopt binds each recipe without bindings to the cameras at which its tools have judged parts. Only a release that
 // knew no bindings leaves such results, or a node that crashed before it could save a first use. Open calls adopt
@@ -24,11 +106,7 @@ func (s *Service) adopt(ctx context.Context) error {
 		if p.imported || s.plant.Active(inspection.RevisionBinding, name).Number != 0 {
 			continue
 		}
-		var results []inspection.Result
-		err := s.store.DB().Queries.Snapshot(ctx, func(q store.Querier) (err error) {
-			results, err = store.ReadResults(ctx, q, lastUses, name)
-			return err
-		})
+		results, err := s.lastUses(ctx, name, sampledResults)
 		if err != nil {
 			return err
 		}
@@ -55,7 +133,7 @@ func (s *Service) usedConstants(ctx context.Context, result *inspection.Result) 
 		return false
 	}
 	for tool := range then.ConstantsOf(result.Frame.View, result.Frame.Optics()) {
-		if hasJudged(j.Regions, tool) {
+		if hasJudged(regionsOf(then, &j), tool) {
 			return true
 		}
 	}

@@ -276,6 +276,7 @@ func (c *Catalog) toCheck(r *release, effects []draft.Effect) (checked []draft.E
 			e.Drops = nil
 		}
 		if r.answersForRisks(e.Draft.Recipe.Name) {
+			e.Edited = true
 			e.Risks = e.Draft.Recipe.Risks()
 		}
 		if !e.Draft.Same(e.Active) && (!returns || r.redoes) {

@@ -128,6 +128,8 @@ type Effect struct {
 	Replaces, Drops []string
 	// Risks are the draft's inspection.Recipe.Risks to which the gate must object. The catalog sets them only for the gate.
 	Risks []string
+	// Edited says that the draft edits the recipe, and is no rollback. The catalog sets it only for the gate.
+	Edited bool
 }
 
 // ReleaseRequest asks for the release of a draft.

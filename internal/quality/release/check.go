@@ -32,6 +32,7 @@ type check struct {
 	reports    []string // the ids of those that were used
 	unchecked  []string // see draft.GateResult
 	pending    []string // see draft.GateResult
+	stopping   []string // the recipes whose edits would stop a camera
 	lost       int
 
 	// Of the effect that is being checked:
@@ -69,7 +70,11 @@ func (c *check) about(format string, args ...any) string {
 
 func (c *check) run(ctx context.Context, effects []draft.Effect) error {
 	for _, e := range effects {
-		if err := c.effect(ctx, e); err != nil {
+		err := c.effect(ctx, e)
+		if err == nil {
+			err = c.stoppedCameras(ctx, e)
+		}
+		if err != nil {
 			return fmt.Errorf("check recipe %s: %w", e.Draft.Recipe.Name, err)
 		}
 	}
@@ -130,6 +135,18 @@ func (c *check) effect(ctx context.Context, e draft.Effect) (err error) {
 		}
 	}
 	return c.confirmedDefects(ctx, own, items, e.Rule)
+}
+
+// stoppedCameras objects to an edit whose constants are not confirmed for a camera that uses the recipe.
+func (c *check) stoppedCameras(ctx context.Context, e draft.Effect) error {
+	cameras, err := c.wouldStop(ctx, e)
+	if len(cameras) > 0 {
+		c.stopping = append(c.stopping, e.Draft.Recipe.Name)
+		c.object(passesDefects, draft.ObjectionUnsafeTool, evidence{},
+			"would pass no part at %s until a known part confirms its new scale, calibration, colour or grey levels "+
+				"there, so have such a part ready", strings.Join(cameras, ", "))
+	}
+	return err
 }
 
 // approver demands two identities that credentials prove. A stated name proves nothing.

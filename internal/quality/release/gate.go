@@ -31,21 +31,42 @@ type Replays interface {
 	Keep(ctx context.Context, id string) error
 }
 
+// Bindings knows the cameras for which a recipe's constants hold. binding.Service implements it, and documents the
+// methods.
+type Bindings interface {
+	WouldStop(ctx context.Context, edited *inspection.Recipe) (cameras []string, _ error)
+	RecordUsers(ctx context.Context, recipe string) error
+}
+
 // Gate is safe for concurrent use.
 type Gate struct {
-	sets    TestSets
-	replays Replays
+	sets     TestSets
+	replays  Replays
+	bindings Bindings
 }
 
 // New returns a gate. It starts nothing.
-func New(sets TestSets, replays Replays) *Gate { return &Gate{sets: sets, replays: replays} }
+func New(sets TestSets, replays Replays, bindings Bindings) *Gate {
+	return &Gate{sets: sets, replays: replays, bindings: bindings}
+}
 
-// Applies reports whether Check has anything to do: a rule is in force, a tool is unsafe, or a recipe has a confirmed
-// defect.
+// wouldStop returns the cameras that an edit would stop. A rollback is urgent, so it is not held up for them.
+func (g *Gate) wouldStop(ctx context.Context, e draft.Effect) ([]string, error) {
+	if !e.Edited {
+		return nil, nil
+	}
+	return g.bindings.WouldStop(ctx, e.Draft.Recipe)
+}
+
+// Applies reports whether Check has anything to do: a rule is in force, a tool is unsafe, a camera would stop, or a
+// recipe has a confirmed defect.
 func (g *Gate) Applies(ctx context.Context, effects []draft.Effect) (bool, error) {
 	for _, e := range effects {
 		if e.Rule != nil || len(e.Risks) > 0 {
 			return true, nil
+		}
+		if cameras, err := g.wouldStop(ctx, e); err != nil || len(cameras) > 0 {
+			return err == nil, err
 		}
 		own, _, err := g.sets.Items(ctx, e.Draft.Recipe.Name, e.Replaces...)
 		if err != nil || own.Defective() > 0 {
@@ -89,6 +110,11 @@ func (g *Gate) Check(
 	case byRule && access.Caller(ctx).Role != access.Admin:
 		return none, fmt.Errorf("%w: only an admin can override a release rule (%s): "+
 			"ask one to release draft %s", inspection.ErrForbidden, strings.Join(texts, "; "), d.ID)
+	}
+	for _, recipe := range c.stopping {
+		if err := g.bindings.RecordUsers(ctx, recipe); err != nil {
+			return none, err
+		}
 	}
 	for _, id := range c.reports {
 		if err := g.replays.Keep(ctx, id); err != nil {

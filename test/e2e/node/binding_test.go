@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/clients/go/camera"
@@ -15,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-var ringRecipe = fmt.Sprintf(`name: ring
+var typedScaleRecipe = fmt.Sprintf(`name: ring
 budget: %v
 image: {size: [280, 280]}
 px_per_mm: 10
@@ -72,9 +73,10 @@ func (l *ringLine) confirm(mm float64) string {
 
 func TestATypedScaleHoldsForOneOfTwoLines(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Database(t)
+	link := pgtest.NewLink(t, pgtest.Database(t))
+	db := link.Database
 	a := testutil.NewNode(t)
-	a.WriteRecipe("ring.yaml", ringRecipe)
+	a.WriteRecipe("ring.yaml", typedScaleRecipe)
 	first := newRingLine(joinCluster(a, "a", db).Start(), "line-1")
 	twin := newRingLine(joinCluster(testutil.NewNode(t), "b", db, a).Start(), "line-2")
 	frames := []inspection.Frame{first.frame(24), twin.frame(24)}
@@ -100,7 +102,25 @@ func TestATypedScaleHoldsForOneOfTwoLines(t *testing.T) {
 	twin.want(24.35, inspection.ReasonDefect)
 	first.want(24, "")
 
-	_, err := store.Accept(t.Context(), store.Config{Dir: a.DataPath(), Shared: a.Config.Record.Database()})
+	edit := filepath.Join(t.TempDir(), "ring.yaml")
+	testutil.WriteFile(t, edit, strings.Replace(typedScaleRecipe, "px_per_mm: 10", "px_per_mm: 9.9", 1))
+	_, refusal, _ := twin.Assay("recipes", "apply", edit, "--base", "1", "--reason", "it fits the twin")
+	testutil.WantText(t, refusal, "would pass no part at line-1/aoi/top, line-2/aoi/top", "--override")
+
+	// The twin fails over to the first node, and then the database fails. Neither asks for a known part.
+	testutil.CloseCamera(t, twin.cam)
+	twin.Stop()
+	waitMembers(t, first.Node)
+	twin = newRingLine(first.Node, twin.name)
+	third := newRingLine(first.Node, "line-3")
+	for _, outage := range []bool{false, true} {
+		link.Cut(outage)
+		twin.want(24, "")
+		third.want(24, inspection.ReasonUnconfirmed)
+	}
+	link.Cut(false)
+
+	_, err := store.Accept(t.Context(), store.Config{Dir: a.DataPath(), Shared: db}, true)
 	testutil.NoError(t, err)
 	for _, l := range []*ringLine{first, twin} {
 		testutil.WaitFor(t, "the restore of the database ends the binding", func() bool {
@@ -112,7 +132,7 @@ func TestATypedScaleHoldsForOneOfTwoLines(t *testing.T) {
 func TestAfterARestoreAnOversizePartDoesNotPass(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t)
-	n.WriteRecipe("ring.yaml", ringRecipe)
+	n.WriteRecipe("ring.yaml", typedScaleRecipe)
 	old := newRingLine(n.Start(), "line-1")
 	before := old.want(24, "")
 	testutil.CloseCamera(t, old.cam)

@@ -44,6 +44,7 @@ func addPumpRecipe(n *testutil.Node) {
 	n.WriteRecipe("pump.yaml", fmt.Sprintf(`name: pump
 budget: %v
 reference: {folder: pump, align: rigid}
+px_per_mm: 10
 regions:
   - {name: housing, tool: there, box: [440, 440, 520, 520]}
   - {name: bracket, tool: there, box: [470, 90, 490, 110]}
@@ -51,7 +52,7 @@ regions:
   - {name: mark, tool: serial, box: [%g, %g, %g, %g]}
 tools:
   there: {model: presence, classes: {metal: {expect: 1, present_at: 0.4}}}
-  surface: {model: glare, classes: {glare: {reject_at: 0.9}}}
+  surface: {model: glare, classes: {glare: {reject_at: 0.9, min_size_mm: 0.5}}}
   serial: {code: {format: datamatrix}, sets: serial}
 `, testutil.LongBudget, mark.X1, mark.Y1, mark.X2, mark.Y2))
 }
@@ -71,23 +72,7 @@ func TestFrameWithToolsIsForwarded(t *testing.T) {
 	image, err := part.JPEG()
 	testutil.NoError(t, err)
 	frame := inspection.Frame{Recipe: "pump", View: "top", Image: inspection.Image{Format: inspection.FormatJPEG}}
-	s := a.NewCamera("cam-1")
-	var forwarded inspection.Result
-	testutil.Eventually(t, "b judges frames of a", func() error {
-		var tickets []*camera.Ticket
-		for range 8 {
-			tickets = append(tickets, a.Send(s, testutil.WithImage(frame, slices.Clone(image))))
-		}
-		for _, ticket := range tickets {
-			if o := a.WaitAnswer(ticket); o.Answer.Judgement.Node == "b" {
-				forwarded = a.Result(o.Answer.ID)
-			}
-		}
-		if forwarded.ID == "" {
-			return errors.New("a judges all by itself")
-		}
-		return nil
-	})
+	forwarded := sendUntilForwarded(t, a, a.NewCamera("cam-1"), frame, image)
 
 	j := forwarded.Primary()
 	var got []string
@@ -113,4 +98,42 @@ func TestFrameWithToolsIsForwarded(t *testing.T) {
 			t.Errorf("results of model %v: found %v, want %v", q, found, want)
 		}
 	}
+
+	// The scale of min_size_mm is now bound to cam-1. That also holds for the frames that b judges.
+	twin := a.NewCamera("cam-2", func(c *camera.StreamConfig) {
+		c.Line = "twin"
+		c.DialOptions = append(c.DialOptions, reachOnly(a))
+	})
+	forwarded = sendUntilForwarded(t, a, twin, frame, image)
+	if j = forwarded.Primary(); j.Regions[2].Verdict != inspection.Undetermined {
+		t.Errorf("got %v for the belt at another camera (%s), want UNDETERMINED", j.Regions[2].Verdict, j.Detail)
+	}
+}
+
+// sendUntilForwarded sends bursts of one image to node a, and returns a result that node b has judged.
+func sendUntilForwarded(
+	t *testing.T,
+	a *testutil.Node,
+	s *camera.Stream,
+	frame inspection.Frame,
+	image []byte,
+) inspection.Result {
+	t.Helper()
+	var forwarded inspection.Result
+	testutil.Eventually(t, "b judges frames of a", func() error {
+		var tickets []*camera.Ticket
+		for range 8 {
+			tickets = append(tickets, a.Send(s, testutil.WithImage(frame, slices.Clone(image))))
+		}
+		for _, ticket := range tickets {
+			if o := a.WaitAnswer(ticket); o.Answer.Judgement.Node == "b" {
+				forwarded = a.Result(o.Answer.ID)
+			}
+		}
+		if forwarded.ID == "" {
+			return errors.New("a judges all by itself")
+		}
+		return nil
+	})
+	return forwarded
 }

@@ -12,3 +12,7 @@ $$;
 ALTER TABLE results ALTER COLUMN taken SET DEFAULT timeline_now();
 
 ALTER TABLE test_items ADD COLUMN decided TEXT COLLATE "C" NOT NULL DEFAULT '{}';
+
+-- How far 'record accept --no-restore' has raised accepted since the last restore. The difference of the two columns
+-- thus grows only with a restore, even if a node of 0.1.0 accepts that restore.
+ALTER TABLE server ADD COLUMN accepted_since_restore BIGINT NOT NULL DEFAULT 0;

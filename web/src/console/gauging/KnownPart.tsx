@@ -12,6 +12,8 @@ import { texts } from './i18n/index.ts'
 import './style.css'
 
 const previewWidth = 600
+// The value by which the scale of a model's minimum defect size is checked.
+const imageWidth = 'image_width'
 
 const distinct = (names: string[]) => [...new Set(names)]
 
@@ -80,9 +82,16 @@ function Confirmation(props: {
         {isEngineer && !causes.includes('no_calibration') && (
           <>
             <p>{text.instruction}</p>
+            {asked.some((it) => it.knownValue === imageWidth) && <p>{text.measureWidth}</p>}
             <div className="fields">
               {asked.map(({ name, knownValue, unit }) => (
-                <Field key={name} label={text.trueValue(`${name} ${knownValue}`, unit)}>
+                <Field
+                  key={name}
+                  label={text.trueValue(
+                    knownValue === imageWidth ? text.imageWidth : `${name} ${knownValue}`,
+                    unit,
+                  )}
+                >
                   <input
                     type="number"
                     step="any"

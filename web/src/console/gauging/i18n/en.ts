@@ -61,6 +61,9 @@ export const en = {
     askEngineer: 'Ask an engineer to confirm the camera.',
     instruction:
       'Place a good part that was checked elsewhere, and trigger the camera. Confirm when the image shows that part.',
+    measureWidth:
+      'Before that, lay a ruler at the height of the part, and read how many millimetres the image shows from left to right.',
+    imageWidth: 'width of the image',
     trueValue: (name: string, unit: string) => `True ${name}${unit && `, ${unit}`}`,
     confirm: 'Confirm with this part',
     confirmed: 'The known part measures as it should, so the camera is confirmed.',

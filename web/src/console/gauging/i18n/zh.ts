@@ -56,6 +56,8 @@ export const zh: typeof en = {
     stopped: '目前不会有产品判为合格。',
     askEngineer: '请工程师确认此相机。',
     instruction: '放入已在别处检验过的合格样件，然后触发相机。图像显示该样件后再确认。',
+    measureWidth: '在此之前，请将直尺放在与产品相同的高度，读出图像从左到右覆盖多少毫米。',
+    imageWidth: '视野宽度',
     trueValue: (name, unit) => `${name} 真值${unit && `（${unit}）`}`,
     confirm: '用此样件确认',
     confirmed: '已知样件的测量结果正确，相机已确认。',
