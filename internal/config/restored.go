@@ -58,7 +58,7 @@ var tunedKeys = []string{
 	"inference.queue",
 	"inference.max_batch_delay",
 	"limits.in_flight_bytes",
-	"limits.memory_limit",
+	"models.memory_limit",
 	"models.allow_software_adapters",
 	"models.provider_options",
 	"models.providers",
