@@ -140,6 +140,8 @@ test.describe('with a taught product', () => {
       await review.button(/^Release/).click()
       await confirm(review, 'Release')
       await link(page, 'Products').click()
+      // Versions has a link of the same name, which stays in the document when that page is hidden.
+      await expect(link(page, 'Products')).toHaveAttribute('aria-current', 'true')
       await page.getByRole('link', { name: /^cover/ }).click()
       expect(await scoresOf(page, bad(node)[0])).toEqual(scores)
     })

@@ -71,9 +71,14 @@ export class ReviewPage {
     await this.page.goto(url, { waitUntil: 'domcontentloaded' })
   }
 
-  /** Follows a link within the page. */
+  /** Follows a link within the page. It waits for the change, so that no locator finds the old view. */
   async navigate(hash: string): Promise<void> {
-    await this.page.evaluate((to) => (location.hash = to), hash)
+    await this.page.evaluate(async (to) => {
+      const before = location.href
+      location.hash = to
+      if (location.href === before) return
+      await new Promise((changed) => addEventListener('hashchange', changed, { once: true }))
+    }, hash)
   }
 
   async logIn(name: string, secret = password): Promise<void> {
