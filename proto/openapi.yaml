@@ -2213,7 +2213,7 @@ paths:
     post:
       tags:
         - Gauging
-      description: Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode. If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
+      description: Calibrates a camera from its image of a dot grid or a chessboard, under a name. INVALID_ARGUMENT without a target, or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode. If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
       operationId: calibrateCamera
       requestBody:
         content:

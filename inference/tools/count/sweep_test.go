@@ -124,7 +124,11 @@ func TestSlotsAndSoftEdgesBelongToTheObjectInAnyLight(t *testing.T) {
 					outside := (1 + math.Erf(disc(35, 35, 21)(x, y)/c.blur/math.Sqrt2)) / 2
 					return light * (head + (190-head)*outside)
 				})}
-				got := f.Judge(t, "box: [0, 0, 70, 70]", "count: {object: dark, min: 1, diameter_px: 40, grey: [25, 55]}")
+				got := f.Judge(
+					t,
+					"box: [0, 0, 70, 70]",
+					"count: {object: dark, min: 1, diameter_px: 40, grey: [25, 55]}",
+				)
 				got.Want(t, inspection.Pass, "")
 				got.WantNear(t, "smallest_area", math.Pi*21*21, 50)
 			}

@@ -91,19 +91,16 @@ func (s masterSet) at(pxPerMM, typed float64) ([]master, error) {
 func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Optics) inspection.Constants {
 	masters, borrowed := c.mastersFor(o)
 	_, slope := regress(masters)
+	scaled := c.unit == "mm" || len(masters) > 0
 	k := inspection.Constants{
-		Geometric:  c.unit == "mm" || c.measure == angle || len(masters) > 0,
+		Geometric:  scaled || c.measure == angle,
 		LacksScale: c.unit == "mm" && r.Scale(view) == 0 && (slope == 0 || masters[0].Calibration != 0),
 		Mastered:   len(masters) > 0 && !borrowed,
 		Foreign:    borrowed || c.needsSetup && len(masters) == 0,
-		Proof:      inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true},
-	}
-	k.Proof.Within = inspection.MaxBias * 2 * c.tolerance
-	if c.measure == angle {
-		k.Proof.Unit = "°"
+		Proof:      c.proof(),
 	}
 	usesCalibration := k.Geometric && o.Calibration != 0
-	if c.unit == "mm" || usesCalibration || len(masters) > 0 || k.Foreign || r.Imported {
+	if scaled || usesCalibration || k.Foreign || r.Imported {
 		k.Values = c.unit
 	}
 	if c.unit == "mm" && r.Scale(view) > 0 {
@@ -114,6 +111,15 @@ func (c *checker) Constants(r *inspection.Recipe, view string, o inspection.Opti
 		k.Mastered = k.Mastered && m.Camera != ""
 	}
 	return k
+}
+
+// proof says how closely a known part must be measured to confirm the gauge.
+func (c *checker) proof() inspection.Proof {
+	p := inspection.Proof{Value: c.measure, Unit: c.unit, Stated: true, Within: inspection.MaxBias * 2 * c.tolerance}
+	if c.measure == angle {
+		p.Unit = "°"
+	}
+	return p
 }
 
 func checkLens(lens *inspection.Calibration, o inspection.Optics, size inspection.Size) error {

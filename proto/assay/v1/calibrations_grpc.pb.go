@@ -33,7 +33,7 @@ const (
 type CameraCalibrationServiceClient interface {
 	// Returns a dot grid to print.
 	GetDotGrid(ctx context.Context, in *GetDotGridRequest, opts ...grpc.CallOption) (*DotGrid, error)
-	// Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid,
+	// Calibrates a camera from its image of a dot grid or a chessboard, under a name. INVALID_ARGUMENT without a target,
 	// or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
 	// If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
 	CalibrateCamera(ctx context.Context, in *CalibrateCameraRequest, opts ...grpc.CallOption) (*Calibration, error)
@@ -100,7 +100,7 @@ func (c *cameraCalibrationServiceClient) ListCalibrations(ctx context.Context, i
 type CameraCalibrationServiceServer interface {
 	// Returns a dot grid to print.
 	GetDotGrid(context.Context, *GetDotGridRequest) (*DotGrid, error)
-	// Calibrates a camera from its image of a dot grid, under a name. INVALID_ARGUMENT without a grid,
+	// Calibrates a camera from its image of a dot grid or a chessboard, under a name. INVALID_ARGUMENT without a target,
 	// or for an error above 0.5 px. FAILED_PRECONDITION outside setup mode.
 	// If the camera has a calibration of that name, the tools that use it are UNDETERMINED until ConfirmTools.
 	CalibrateCamera(context.Context, *CalibrateCameraRequest) (*Calibration, error)
