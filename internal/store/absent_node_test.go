@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -54,6 +55,8 @@ func TestIntegrationContainmentOutlastsAnAbsentNode(t *testing.T) {
 	a.connect("A")
 	a.link.Cut(true)
 	a.measure("A", "LATE", good)
+	// A node knows the database's clock only to within a round trip, so it may date a frame after time.Now.
+	until := slices.MaxFunc([]time.Time{time.Now(), a.store.WallClock()}, time.Time.Compare)
 	a.kill()
 
 	longAgo := containment.Step{
@@ -63,7 +66,7 @@ func TestIntegrationContainmentOutlastsAnAbsentNode(t *testing.T) {
 	}
 	c := containment.Containment{ID: "c-1", HoldsUnjudged: true, Created: longAgo}
 	c.Scope.From = longAgo.At
-	c.Scope.To = time.Now()
+	c.Scope.To = until
 	noError(t, containments(b.store).CreateContainment(ctx, c))
 	search := func() {
 		page, err := containments(b.store).NextInScope(ctx, c.ID)

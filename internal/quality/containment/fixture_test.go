@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
@@ -110,6 +111,21 @@ func TestIntegrationDryRunTakesNoWriteLock(t *testing.T) {
 	p.must(err)
 }
 
+func TestHoldReachesThePresentOfTheDatabasesClock(t *testing.T) {
+	cfg := store.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Now().Add(10 * time.Minute) }}
+	s, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPlant(t, s, s)
+	defer func() { p.must(s.Close()) }()
+	p.measure("NEWEST", defects(), nil)
+	c, err := p.PlanHold(t.Context(), inspection.ContainmentScope{From: p.start}, "eva")
+	p.must(err)
+	p.settle(c.ID)
+	p.wantListed(c.ID, Unjudged, "NEWEST")
+}
+
 func (p *plant) must(err error) {
 	p.t.Helper()
 	if err != nil {
@@ -144,7 +160,7 @@ func (p *plant) measure(
 	p.seq++
 	e := storetest.TakenNow(storetest.RunEntry(p.seq, serial, fmt.Sprint("run-", p.seq), inspection.Pass), p.store)
 	e.Judgement = live
-	e.Received = time.Now()
+	e.Received = p.store.WallClock()
 	for _, edit := range edits {
 		edit(&e)
 	}
@@ -162,7 +178,7 @@ func (p *plant) replay(state replay.State, q inspection.Query) string {
 	p.t.Helper()
 	ctx := p.t.Context()
 	p.replays++
-	r := replay.Replay{ID: fmt.Sprint("r-", p.replays), State: state, Started: time.Now()}
+	r := replay.Replay{ID: fmt.Sprint("r-", p.replays), State: state, Started: p.store.WallClock()}
 	r.Draft.Recipe = inspection.RecipeRef{Name: "board", Digest: "corrected"}
 	q.To = r.Started
 	r.Filter = &q

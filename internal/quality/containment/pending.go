@@ -35,7 +35,7 @@ func (s *Service) judgePending(ctx context.Context, c Containment) (worked bool,
 	if err != nil {
 		return false, err
 	}
-	overdue := time.Since(c.Created.At) > LateFrameWindow
+	overdue := s.store.WallClock().Sub(c.Created.At) > LateFrameWindow
 	busy := map[string]bool{} // one replay at a time for each node, because each loads the recipe
 	for _, g := range groups {
 		_, isAway := away[g.Node]

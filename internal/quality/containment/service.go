@@ -51,7 +51,8 @@ func (s *Service) PlanHold(
 	scope inspection.ContainmentScope,
 	by string,
 ) (Containment, error) {
-	if now := time.Now().UTC(); scope.To.IsZero() || scope.To.After(now) {
+	// Frames are dated by the database's clock. If this node's own clock were slow, it would leave out the newest parts.
+	if now := s.store.WallClock().UTC(); scope.To.IsZero() || scope.To.After(now) {
 		scope.To = now
 	}
 	return s.create(ctx, Containment{Scope: scope, HoldsUnjudged: true}, by)
@@ -127,7 +128,7 @@ func (s *Service) create(ctx context.Context, c Containment, by string) (Contain
 	var id [4]byte
 	_, _ = rand.Read(id[:]) // it never fails
 	c.ID = "c-" + hex.EncodeToString(id[:])
-	c.Created = Step{By: by, At: time.Now().UTC()}
+	c.Created = Step{By: by, At: s.store.WallClock().UTC()}
 	return s.afterDecision(ctx, c.ID, s.store.CreateContainment(ctx, c))
 }
 
@@ -139,7 +140,7 @@ func (s *Service) Apply(
 	unjudged bool,
 	by, reason string,
 ) (Containment, error) {
-	step, err := newStep(by, reason)
+	step, err := s.newStep(by, reason)
 	if err == nil {
 		err = s.store.ApplyContainment(ctx, id, unjudged, step)
 	}
@@ -148,7 +149,7 @@ func (s *Service) Apply(
 
 // Undo withdraws the holds of a containment, and nothing else. For the errors see SQLStore.UndoContainment.
 func (s *Service) Undo(ctx context.Context, id, by, reason string) (Containment, error) {
-	step, err := newStep(by, reason)
+	step, err := s.newStep(by, reason)
 	if err == nil {
 		err = s.store.UndoContainment(ctx, id, step)
 	}
@@ -156,8 +157,8 @@ func (s *Service) Undo(ctx context.Context, id, by, reason string) (Containment,
 }
 
 // newStep checks now what each frame's disposition would otherwise be refused for later.
-func newStep(by, reason string) (Step, error) {
-	step := Step{By: by, Reason: strings.TrimSpace(reason), At: time.Now().UTC()}
+func (s *Service) newStep(by, reason string) (Step, error) {
+	step := Step{By: by, Reason: strings.TrimSpace(reason), At: s.store.WallClock().UTC()}
 	if step.Reason == "" {
 		return step, fmt.Errorf("%w: the reason is empty: say why, for the operators and the audit log",
 			inspection.ErrInvalid)
