@@ -1,21 +1,61 @@
 // The values of any kind of tool, as people read them.
-import type { Texts } from '../i18n/index.ts'
+import { valueName, type Texts } from '../i18n/index.ts'
 import type { ToolValue } from '../wire.gen.ts'
+
+export { valueName }
+
+export const hasLimits = ({ min, max }: ToolValue) => (min ?? max) !== undefined
+
+/** Whether the number is outside its limits. Mirrors inspection.Value.Fault. */
+export const isOutside = ({ number, min = -Infinity, max = Infinity }: ToolValue) =>
+  number !== undefined && (number < min || number > max)
+
+/** Whether a value decides a verdict or is a text. The others, such as a gauge's reading in px, only help to set a tool up. */
+export const isMainValue = (value: ToolValue) => hasLimits(value) || value.number === undefined
+
+/** The failing values first, and otherwise in the tool's order. */
+export const failingFirst = (values: ToolValue[]) =>
+  values.toSorted((a, b) => Number(isOutside(b)) - Number(isOutside(a)))
 
 export function formatLimits({ min, max }: ToolValue, { valueLimits }: Texts): string {
   if (min === undefined) return max === undefined ? '' : valueLimits.max(max)
+  if (min === max) return valueLimits.exactly(min)
   return max === undefined ? valueLimits.min(min) : valueLimits.both(min, max)
 }
 
+/** "4.02 mm", or the text. The number keeps all the digits that the tool compared with its limits. */
+export const formatReading = ({ number, unit, text }: ToolValue) =>
+  number === undefined ? text : `${number}${unit === '°' ? '' : ' '}${unit}`.trim()
+
 /** "4.02 mm (limits 3.9 to 4.1)", or the text. */
-export function formatValue(value: ToolValue, t: Texts): string {
-  if (value.number === undefined) return value.text
-  return [String(value.number), value.unit, formatLimits(value, t)].filter(Boolean).join(' ')
-}
+export const formatValue = (value: ToolValue, t: Texts) =>
+  `${formatReading(value)} ${formatLimits(value, t)}`.trim()
 
 /** The values of one region. A single one needs no name. */
 export const formatValues = (values: ToolValue[], t: Texts, separator = ', ') =>
-  values.map((it) => (values.length > 1 ? `${it.name} ` : '') + formatValue(it, t)).join(separator)
+  failingFirst(values)
+    .map((it) => (values.length > 1 ? `${valueName(it.name, t)} ` : '') + formatValue(it, t))
+    .join(separator)
 
 export const valuesTitle = (values: ToolValue[], t: Texts) =>
   values.some((it) => it.number !== undefined) ? t.measured : t.textRead
+
+/**
+ * Where a bar shows the passing range and the number, in percent of its width. The limits have fixed places, so that the
+ * bar stands still from part to part. A number outside them is always visibly outside, and never leaves the bar.
+ */
+export function barLayout({ number = 0, min, max }: ToolValue) {
+  const margin = min === max ? 44 : 20
+  const from = min === undefined ? 0 : margin
+  const to = max === undefined ? 100 : 100 - margin
+  // With only one limit, the scale spans that limit's distance from zero.
+  const size = Math.abs(min ?? max ?? 0) || 1
+  const low = min ?? (max ?? 0) - size
+  const high = max ?? low + size
+  const span = high - low || size
+  const beyond = (excess: number) => Math.min(margin - 2, 3 + (60 * excess) / span)
+  if (min !== undefined && number < min) return { from, to, at: from - beyond(min - number) }
+  if (max !== undefined && number > max) return { from, to, at: to + beyond(number - max) }
+  const share = min === max ? 0.5 : (number - low) / span
+  return { from, to, at: Math.min(98, Math.max(2, from + share * (to - from))) }
+}

@@ -34,8 +34,11 @@ export function builtInLabel(kind: string, t: Texts): string {
   const { class: name, region = '', value } = parseKind(kind)
   if (!value) return lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
   const describe = name === 'above_limit' ? t.failedValue.above : t.failedValue.below
-  return describe(lookUp(t.valueNames, value), region)
+  return describe(valueName(value, t), region)
 }
+
+/** The name of a tool's value in words, such as "Colour difference" for delta_e. */
+export const valueName = (name: string, t: Texts) => lookUp(t.valueNames, name).replaceAll('_', ' ')
 
 const lookUp = (labels: Record<string, string>, name: string) =>
   Object.hasOwn(labels, name) ? labels[name] : name
