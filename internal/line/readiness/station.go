@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -96,7 +97,7 @@ func (s Station) Status() StationStatus {
 		status = notReady(CauseNode, "DATABASE", "",
 			"the shared database is unreachable: check the server that record.url names")
 	default:
-		status = cmp.Or(s.checkRecipes(), s.checkHolder())
+		status = cmp.Or(s.checkRecipes(), s.checkHolder(), s.checkBacklog())
 	}
 	status.Line = s.Line
 	status.Station = s.Name
@@ -123,18 +124,38 @@ func (s Station) checkHolder() (ready StationStatus) {
 	}
 }
 
+// CodeBacklog is the problem of a station that is sound, but whose folder camera is working through waiting files.
+const CodeBacklog = "BACKLOG"
+
+// hasBacklog recognises the state camera.Backlog, which an agent reports as a fault of the form "STATE: DETAIL".
+func hasBacklog(c inspection.CameraConn) bool { return strings.HasPrefix(c.Fault, "backlog: ") }
+
+// TakesImages reports whether a camera works. A folder camera with a backlog does.
+func TakesImages(c inspection.CameraConn) bool { return c.Fault == "" || hasBacklog(c) }
+
+// checkBacklog tells a line to wait, because a new part would be judged late. It is the last check, so that it hides
+// no real fault.
+func (s Station) checkBacklog() (ready StationStatus) {
+	for _, c := range s.Cameras.All() {
+		if hasBacklog(c) {
+			return notReady(CauseCamera, CodeBacklog, c.Key.Camera, "camera %s: %s", c.Key.Camera, c.Fault)
+		}
+	}
+	return ready
+}
+
 // checkCameras checks the cameras at all nodes, because a part needs every view.
 func (s Station) checkCameras() (ready StationStatus) {
 	cameras := s.Cameras.All()
 	for _, c := range cameras {
 		// After a reconnect, a camera's old connection remains listed for a while.
 		works := func(other inspection.CameraConn) bool {
-			return other.Key.Camera == c.Key.Camera && other.Fault == ""
+			return other.Key.Camera == c.Key.Camera && TakesImages(other)
 		}
 		switch {
-		case c.Fault != "" && !slices.ContainsFunc(cameras, works):
+		case !TakesImages(c) && !slices.ContainsFunc(cameras, works):
 			return notReady(CauseCamera, "CAMERA_FAULT", c.Key.Camera, "camera %s: %s", c.Key.Camera, c.Fault)
-		case c.Fault == "" && s.Order.Contradicts(c.Recipe):
+		case TakesImages(c) && s.Order.Contradicts(c.Recipe):
 			return notReady(CauseRecipe, "WRONG_RECIPE", c.Key.Camera,
 				"camera %s names recipe %q, and the job order %q: let the camera name no recipe, or correct the order",
 				c.Key.Camera, c.Recipe, s.Order.Recipe)

@@ -106,10 +106,12 @@ func fault(code interlock.Refusal, detail string) *assayv1.LastPart {
 // stationFault returns what is wrong with the station itself, or nil. An old OK must not stay on the screen while parts
 // pass a camera that has failed. h may be nil.
 func stationFault(station readiness.StationInfo, h *assayv1.Handshake) *assayv1.LastPart {
+	// Without a PLC, no part waits for a folder of samples, so the screen follows its files.
+	showsSamples := station.Problem.Code == readiness.CodeBacklog && !station.Armed
 	switch request := lastRequest(h); {
 	case station.Stopped:
 		return fault(interlock.RefusalStopped, "a check with master parts has stopped the station")
-	case !station.Ready():
+	case !station.Ready() && !showsSamples:
 		return &assayv1.LastPart{Problem: api.FromProblem(station.Problem), Detail: station.Reason, Fault: true}
 	case h.GetProblem() != "", request.GetFault():
 		return fault(codeHandshake, cmp.Or(h.GetProblem(), request.GetDetail()))

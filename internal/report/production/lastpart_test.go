@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/trace"
 	"github.com/assay-vision/assay/internal/interlock"
@@ -21,6 +22,15 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 	good := &trace.Run{Complete: true, Verdict: inspection.Pass}
 	ok := &request{Decided: true, Ok: true}
 	noCamera := readiness.StationInfo{StationStatus: readiness.Station{}.Status()}
+	backlog := func(armed, diskFailing bool) readiness.StationInfo {
+		folder := inspection.CameraConn{}
+		folder.Fault = camera.LiveStats{State: camera.Backlog, Detail: "files wait"}.Fault()
+		return readiness.StationInfo{Armed: armed, StationStatus: readiness.Station{
+			Cameras:   readiness.StationCameras{Local: []inspection.CameraConn{folder}},
+			Recipes:   []inspection.RecipeStatus{{Recipe: &inspection.Recipe{Name: "washer"}, Ready: true}},
+			Recording: readiness.RecordingStatus{DiskFailing: diskFailing},
+		}.Status()}
+	}
 	wentLive := readiness.StationInfo{Mode: inspection.ModeChange{At: time.Unix(1, 0)}}
 	passed := &inspection.Effect{Verdict: inspection.Pass, Source: inspection.SourceModel}
 	failed := &inspection.Effect{Verdict: inspection.Fail, Source: inspection.SourceModel}
@@ -45,6 +55,9 @@ func TestOnlyAPartThatMayPassShowsOK(t *testing.T) {
 		"a view is missing":         {part: &trace.Run{Verdict: inspection.Pass}, want: "INCOMPLETE"},
 		"bad":                       {part: &trace.Run{Complete: true, Verdict: inspection.Fail}, plc: told(ok), want: "VERDICT"},
 		"the camera has gone":       {station: noCamera, part: good, want: "NO_CAMERA", fault: true},
+		"samples wait":              {station: backlog(false, false), part: good},
+		"samples wait before a PLC": {station: backlog(true, false), part: good, want: "BACKLOG", fault: true},
+		"samples and a full disk":   {station: backlog(false, true), part: good, want: "DISK", fault: true},
 		"stopped":                   {station: readiness.StationInfo{Stopped: true}, part: good, want: "STOPPED", fault: true},
 		"the next one has arrived":  {part: good, plc: told(&request{ImageAfter: durationpb.New(1)}, ok), want: "INCOMPLETE"},
 		"the PLC was told NG":       {part: good, plc: told(&request{Decided: true}, ok), want: "HANDSHAKE", fault: true},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/readiness"
 	"github.com/assay-vision/assay/internal/report/alarm"
 )
 
@@ -47,7 +48,7 @@ func (e *evaluator) expectCameras(now Cameras) map[string]inspection.CameraConn 
 	for _, conn := range now.Connected {
 		name := conn.Key.CameraName().String()
 		// After a reconnect, the old connection remains listed for a while.
-		if other, found := connected[name]; !found || other.Fault != "" {
+		if other, found := connected[name]; !found || !readiness.TakesImages(other) {
 			if _, ok := e.cameraRule(now, conn.Key); ok && !slices.Contains(now.Ended, conn.Key) {
 				connected[name] = conn
 			}
@@ -79,7 +80,7 @@ func (e *evaluator) checkCameras(now Cameras, elapsed time.Duration) {
 			delete(e.state.Cameras, name)
 			e.urgent = true
 			e.resolve(key)
-		case isConnected && conn.Fault == "":
+		case isConnected && readiness.TakesImages(conn):
 			*c = liveCamera{Key: c.Key}
 			e.resolve(key)
 		case c.Away < rule.For && !active: // a fault during the off-delay continues the alarm
