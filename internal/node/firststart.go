@@ -34,14 +34,14 @@ func (n *Node) hasOtherAdmin() bool {
 // welcome logs where a new user begins. If that is the link for the first account, it ends the link when it is due.
 func (n *Node) welcome(ctx context.Context, work *sync.WaitGroup) {
 	page := n.pageURL()
-	if n.cfg.RequiresAuth(n.cfg.Listen.HTTP) {
-		link, err := n.firstAdmin.Offer(page)
-		if err != nil {
-			n.log.Warn("there is no link for the first account: run 'assay users add NAME --role admin'", "error", err)
-		}
-		if link != "" {
-			n.log.Info("there is no account yet: open this link to create the admin", "link", link)
-			work.Go(func() { n.withdrawFirstAdmin(ctx) })
+	link, err := n.firstAdmin.Offer(page)
+	if err != nil {
+		n.log.Warn("there is no link for the first account: run 'assay users add NAME --role admin'", "error", err)
+	}
+	if link != "" {
+		n.log.Info("there is no account yet: open this link to create the admin", "link", link)
+		work.Go(func() { n.withdrawFirstAdmin(ctx) })
+		if n.cfg.RequiresAuth(n.cfg.Listen.HTTP) { // the page itself would only ask for a login
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 
 	"github.com/assay-vision/assay/inspection"
@@ -12,9 +13,16 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// sessionCookie holds a session's token. Browsers take a cookie of that prefix only over TLS and from this host itself,
-// and scripts cannot read it.
-const sessionCookie = "__Host-assay"
+// sessionCookie returns the name of the cookie with a session's token. Browsers accept the prefix __Host- only over
+// TLS and from this host itself. They send cookies to every port of a host, so a loopback port without TLS has a cookie
+// of its own.
+func sessionCookie(r *http.Request) string {
+	if r.TLS != nil {
+		return "__Host-assay"
+	}
+	_, port, _ := net.SplitHostPort(r.Host) // empty for the default port
+	return "assay-session-" + port
+}
 
 // identifyRequest is identify for HTTP, where a session cookie or the user of a trusted proxy also counts.
 func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, context.Context, error) {
@@ -23,9 +31,11 @@ func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, cont
 		return s.who, context.Background(), s.err // only the proxy can end a sign-on
 	}
 	authorization := r.Header.Get("Authorization")
-	// Browsers send cookies to every port of a host, so a port without login ignores them.
-	if cookie, err := r.Cookie(sessionCookie); err == nil && authorization == "" && r.TLS != nil {
-		return a.credentials.IdentifySession(r.Context(), cookie.Value)
+	if cookie, err := r.Cookie(sessionCookie(r)); err == nil && authorization == "" {
+		who, valid, err := a.credentials.IdentifySession(r.Context(), cookie.Value)
+		if err == nil || r.TLS != nil { // where no login is required, an ended session leaves a local caller
+			return who, valid, err
+		}
 	}
 	return a.identify(a.identifyConn(r), authorization)
 }
@@ -34,7 +44,7 @@ func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, cont
 func (a *authenticator) routeSessions(mux *router) {
 	mux.HandleFunc("POST /v1/login", a.handleLogin)
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
-		if cookie, err := r.Cookie(sessionCookie); err == nil {
+		if cookie, err := r.Cookie(sessionCookie(r)); err == nil {
 			a.credentials.LogOut(r.Context(), cookie.Value)
 			// Anybody may call this, with any cookie. Only a caller whom the cookie has identified had a session.
 			who := access.Caller(r.Context())
@@ -42,7 +52,7 @@ func (a *authenticator) routeSessions(mux *router) {
 				a.audit.Record(r.Context(), inspection.AuditEntry{Action: "session.logout", Subject: who.Name})
 			}
 		}
-		setSessionCookie(w, "", -1)
+		setSessionCookie(w, r, "", -1)
 		// Not "storage": it holds dispositions that are still to be sent.
 		w.Header().Set("Clear-Site-Data", `"cache"`) // images are cached for a year, and a station is shared
 		w.WriteHeader(http.StatusNoContent)
@@ -82,11 +92,11 @@ func (a *authenticator) handlePassword(w http.ResponseWriter, r *http.Request) {
 		a.errs.WriteHTTP(w, r, err)
 		return
 	}
-	if _, err := r.Cookie(sessionCookie); err == nil && access.Caller(r.Context()).Name == change.Name {
+	if _, err := r.Cookie(sessionCookie(r)); err == nil && access.Caller(r.Context()).Name == change.Name {
 		ctx := context.WithoutCancel(r.Context()) // it has ended with the old session
 		// After a failure the password is changed all the same, and the page asks for it.
 		if token, _, err := a.credentials.LogIn(ctx, from, change.Name, change.NewPassword); err == nil {
-			setSessionCookie(w, token, 0)
+			setSessionCookie(w, r, token, 0)
 		}
 	}
 	transport.WriteJSON(w, http.StatusOK, struct{}{})
@@ -117,19 +127,19 @@ func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
 		Detail:  "with a password",
 		Actor:   inspection.Actor{Name: who.Name, Role: string(who.Role), From: stripPort(r.RemoteAddr)},
 	})
-	setSessionCookie(w, token, 0)
+	setSessionCookie(w, r, token, 0)
 	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
 	transport.WriteJSON(w, http.StatusOK, newIdentityResponse(who))
 }
 
 // setSessionCookie sets the session cookie. A negative maxAge deletes it.
-func setSessionCookie(w http.ResponseWriter, token string, maxAge int) {
+func setSessionCookie(w http.ResponseWriter, r *http.Request, token string, maxAge int) {
 	http.SetCookie(w, &http.Cookie{
-		Name:     sessionCookie,
+		Name:     sessionCookie(r),
 		Value:    token,
 		Path:     "/",
 		MaxAge:   maxAge,
-		Secure:   true,
+		Secure:   r.TLS != nil,
 		HttpOnly: true,
 		SameSite: http.SameSiteStrictMode,
 	})
