@@ -46,7 +46,7 @@ clean: ## Remove what was built; .tools with its downloads stays
 
 .PHONY: run
 run: build ## Start a node for your own products, at http://127.0.0.1:7071/. It begins empty, and keeps its data in assay-data
-	@bin/assayd
+	@bin/assayd --cameras assay-cameras
 
 .PHONY: demo
 demo: build ## Start a node, judge a line's frames and show the results (DEMO_SECONDS=5 ends it early)

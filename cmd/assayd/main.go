@@ -52,7 +52,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 }
 
 func newRoot() *cobra.Command {
-	var path string
+	var path, camerasDir string
 	var set []string
 	load := func() (config.Config, error) {
 		return config.Load(path, os.Environ(), set)
@@ -73,7 +73,7 @@ func newRoot() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.Run(cmd.Context(), cfg, version, cfg.Log.Logger(os.Stderr))
+			return node.Run(cmd.Context(), cfg, version, camerasDir, cfg.Log.Logger(os.Stderr))
 		},
 	}
 	usage.CheckFlags(root)
@@ -81,6 +81,8 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVarP(&path, "config", "c", "", "configuration file (YAML)")
 	root.PersistentFlags().
 		StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")
+	root.Flags().StringVar(&camerasDir, "cameras", "",
+		"also run a camera agent, which keeps its cameras.yaml and its folder cameras in this folder")
 	usage.Group(root, "Set up", configCommand(load), devicesCommand(load), runtimeCommand(load))
 	usage.Group(root, "Models", teachCommand(load), learnCommand(load), goldenCommand(load))
 	usage.Group(root, "Backup", backupCommand(load), restoreCommand(load))

@@ -472,14 +472,19 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.closeErr
 }
 
-// Run runs a node in a dedicated process: New, Run until ctx ends, Close.
-func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logger) error {
+// Run runs a node in a dedicated process: New, Run until ctx ends, Close. Unless camerasDir is empty, it also runs a
+// camera agent in that folder.
+func Run(ctx context.Context, cfg config.Config, version, camerasDir string, log *slog.Logger) error {
 	cfg.Inference.Threads = TuneScheduler(cfg.Inference.Threads, log)
 	n, err := New(ctx, cfg, version, log)
 	if err != nil {
 		return err
 	}
-	err = n.Run(ctx)
+	if camerasDir == "" {
+		err = n.Run(ctx)
+	} else {
+		err = n.runWithAgent(ctx, camerasDir)
+	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	return errors.Join(err, n.Close(end))

@@ -86,6 +86,8 @@ type Client struct {
 	Name        string // program and version, for the node's log
 	Nodes       []string
 	DialOptions []grpc.DialOption
+	// ConfineFolders lets the console add only those folders as cameras that are below the configuration file's folder.
+	ConfineFolders bool
 }
 
 // Load reads a configuration file and the credentials that it names. A fault in one camera's entry is that Camera's

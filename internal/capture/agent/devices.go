@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -112,7 +113,12 @@ func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
 func (a *Agent) prepareFolder(dir string) error {
 	a.mu.Lock()
 	dir = a.cfg.resolvePath(dir)
+	home := filepath.Dir(a.cfg.File)
 	a.mu.Unlock()
+	if a.client.ConfineFolders && !isBelow(home, dir) {
+		return fmt.Errorf("this node reads only folders in %s: give a name such as samples, "+
+			"and copy the images into that folder afterwards", home)
+	}
 	entries, err := os.ReadDir(dir)
 	has := func(name string) bool {
 		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
@@ -125,6 +131,12 @@ func (a *Agent) prepareFolder(dir string) error {
 			"name a new or empty one, and copy the images into it afterwards")
 	}
 	return err
+}
+
+// isBelow reports whether dir is inside parent once symbolic links are resolved.
+func isBelow(parent, dir string) bool {
+	relative, err := filepath.Rel(realPath(parent), realPath(dir))
+	return err == nil && relative != "." && filepath.IsLocal(relative)
 }
 
 func (a *Agent) removeCamera(r *runner, reply *assayv1.AgentReply) error {

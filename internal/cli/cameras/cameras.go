@@ -30,7 +30,8 @@ const (
 
 type command struct {
 	*cli.App
-	file string
+	file    string
+	managed bool // a node has started the agent
 }
 
 // Command returns `assay cameras` with its subcommands.
@@ -66,9 +67,10 @@ func Command(app *cli.App) *cobra.Command {
 
 func (c *command) client() agent.Client {
 	return agent.Client{
-		Name:        "assay/" + c.Version,
-		Nodes:       c.Addresses(),
-		DialOptions: c.Options,
+		Name:           "assay/" + c.Version,
+		Nodes:          c.Addresses(),
+		DialOptions:    c.Options,
+		ConfineFolders: c.managed,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -49,6 +50,8 @@ func (c *command) runCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "log every verdict")
+	cmd.Flags().BoolVar(&c.managed, "managed", false,
+		"for 'assayd --cameras': stop when standard input ends, and let the console add folders only beside the file")
 	cmd.Flags().StringVar(&listen, "listen", "",
 		"loopback address of status, triggers and metrics (default: listen in the file, or "+agent.DefaultListen+")")
 	return cmd
@@ -62,6 +65,14 @@ func (c *command) run(ctx context.Context, listen string, log *slog.Logger) erro
 	listen = cmp.Or(listen, cfg.Listen)
 	if err := agent.CheckListen(listen); err != nil {
 		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.managed {
+		go func() {
+			_, _ = io.Copy(io.Discard, os.Stdin) // an error also means that the node is gone
+			cancel()
+		}()
 	}
 	a := agent.New(cfg, c.client(), log)
 	stopReloads := onHangup(a.Reload)

@@ -19,6 +19,8 @@ export type Settings = Record<string, string>
 /** Describes the state in which a test finds its node. */
 export interface NodeSetup {
   settings?: Settings
+  /** The node runs a camera agent in its folder `assay-cameras`, as that of `make run` does. */
+  cameras?: boolean
   /** Writes files into the node's empty folder before its first start. */
   prepare?(node: AssayNode): Promise<void>
   /** Fills the running node through its API or the command line. */
@@ -51,6 +53,7 @@ export class AssayNode {
   /** The address of the page, with a slash at its end. */
   url = ''
   grpcAddress = ''
+  cameras = false
   private readonly settings: Settings
   private server?: Program
   private readonly programs: Program[] = []
@@ -85,6 +88,7 @@ export class AssayNode {
     mkdirSync(this.path(this.settings['recipes.dir']), { recursive: true })
     if (existsSync(this.path(modelsDir))) this.settings['models.dir'] ??= modelsDir
     const args = Object.entries(this.settings).flatMap(([k, v]) => ['--set', `${k}=${v}`])
+    if (this.cameras) args.push('--cameras', 'assay-cameras')
     const addressFile = this.path('data/addresses.json')
     rmSync(addressFile, { force: true }) // a node that was killed has left its own behind
     this.server = new Program('assayd', args, this.dir)
@@ -217,6 +221,7 @@ export class NodePool {
 
   private create(setup: NodeSetup): AssayNode {
     const node = new AssayNode(setup.settings)
+    node.cameras = setup.cameras ?? false
     this.nodes.push(node)
     return node
   }

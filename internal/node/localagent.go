@@ -1,0 +1,69 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// agentRestartPause is the time between the end of the node's own camera agent and its next start.
+const agentRestartPause = 5 * time.Second
+
+// runWithAgent is Run with a camera agent as a child process, which has its file and its folders in dir. The agent
+// stops before the node does, so that its last frames are recorded.
+func (n *Node) runWithAgent(ctx context.Context, dir string) error {
+	if n.cfg.RequiresAuth(n.cfg.Listen.GRPC) {
+		return fmt.Errorf("--cameras: %s requires a credential: run 'assay --as FILE cameras run' beside the node",
+			n.cfg.Listen.GRPC)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program, err := exec.LookPath(filepath.Join(filepath.Dir(self), "assay"))
+	if err != nil {
+		if program, err = exec.LookPath("assay"); err != nil {
+			return fmt.Errorf("--cameras: %w: install it beside assayd", err)
+		}
+	}
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return fmt.Errorf("--cameras: %w: name a folder into which the node may write", err)
+	}
+	var work sync.WaitGroup
+	defer work.Wait()
+	agentCtx, stopAgent := context.WithCancel(ctx)
+	defer stopAgent()
+	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
+	work.Go(func() {
+		defer stopNode()
+		for again := true; again; again = syncutil.Sleep(agentCtx, agentRestartPause) {
+			if err := n.runAgent(agentCtx, program, dir); agentCtx.Err() == nil {
+				n.log.Error("the camera agent has ended, and is started again", "error", err)
+			}
+		}
+	})
+	return n.Run(nodeCtx)
+}
+
+// runAgent ends the agent by closing its standard input, because that also happens when the node is killed.
+func (n *Node) runAgent(ctx context.Context, program, dir string) error {
+	agent := exec.CommandContext(ctx, program, "--addr", n.GRPCAddr(), fmt.Sprint("--json=", n.cfg.Log.Format == "json"),
+		"cameras", "run", "--managed", "--listen", "127.0.0.1:0", "--config", filepath.Join(dir, "cameras.yaml"))
+	agent.Env = append(os.Environ(), "ASSAY_CREDENTIAL=") // a credential would be for another node
+	agent.Stderr = os.Stderr
+	agent.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the node
+	input, err := agent.StdinPipe()
+	if err != nil {
+		return err
+	}
+	agent.Cancel = input.Close
+	agent.WaitDelay = drainTimeout
+	return agent.Run()
+}
