@@ -32,12 +32,26 @@ type Training struct {
 	Turns int `yaml:"turns,omitempty"`
 	// The bad samples that teaching found while they were held out.
 	FoundHeldOut int `yaml:"found_held_out,omitempty"`
+	// How the version judged parts in cross-validation, at the threshold that it was taught with.
+	HeldOut HeldOut `yaml:"held_out,omitempty,flow"`
 	// Digest of the version that it was compared with.
 	BaseDigest string `yaml:"base_digest,omitempty"`
 	// Decided frames that were known and not learned. Values: result ids.
 	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
 	// The training images. They are part of the version and its digest. Values: at most 1500.
 	Images []TrainingImage `yaml:"images"`
+}
+
+// HeldOut counts physical parts, each scored by a model that has not seen the part.
+type HeldOut struct {
+	// The bad parts. A manifest counts only those that no model had selected.
+	BadParts int `yaml:"bad_parts,omitempty"`
+	// The bad parts that were called.
+	Found int `yaml:"found,omitempty"`
+	// The good parts.
+	GoodParts int `yaml:"good_parts,omitempty"`
+	// The good parts that were called.
+	FalseCalls int `yaml:"false_calls,omitempty"`
 }
 
 // TrainingImage is one image of a Training, at the size of the model's input.
@@ -136,6 +150,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	}
 	if t.Turns < 0 || t.Turns > maxTurns {
 		d.errorf("training.turns", "%d: want 0 to %d", t.Turns, maxTurns)
+	}
+	if h := t.HeldOut; min(h.Found, h.FalseCalls) < 0 || h.Found > h.BadParts || h.FalseCalls > h.GoodParts {
+		d.errorf("training.held_out", "want found from 0 to bad_parts, and false_calls from 0 to good_parts")
 	}
 	if len(t.Images) > MaxTrainingImages {
 		d.errorf("training.images", "%d images: want at most %d", len(t.Images), MaxTrainingImages)

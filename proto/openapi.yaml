@@ -7301,6 +7301,51 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get teaching progress
+  /v1/products/{name}/cancel:
+    post:
+      tags:
+        - Products
+      description: Stops a teaching job on this node. It does nothing if the job does not run.
+      operationId: cancelTeaching
+      parameters:
+        - name: name
+          in: path
+          description: The name of the model.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CancelTeachingRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CancelTeachingResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Cancel teaching
   /v1/results/{id}/taught:
     get:
       tags:
@@ -9413,6 +9458,15 @@ components:
           $ref: '#/components/schemas/Replay'
       required:
         - replay
+    CancelTeachingRequest:
+      type: object
+      properties:
+        job:
+          type: string
+          description: The field job of the request that started the teaching.
+    CancelTeachingResponse:
+      type: object
+      properties: {}
     Certificate:
       type: object
       properties:
@@ -10444,6 +10498,14 @@ components:
         evaluate:
           type: boolean
           description: Teach and report, but save nothing. If the same request follows without it, the node saves that model.
+        job:
+          type: string
+          description: An idempotency key of your choice. With it, teaching goes on if the connection ends, and a repeated request gets the answer of the first. Use a new key for other images or settings.
+        outline:
+          type: array
+          items:
+            type: string
+          description: The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected.
       description: A multipart form.
       required:
         - name
@@ -11835,6 +11897,30 @@ components:
         - area
         - low
         - high
+    HeldOutParts:
+      type: object
+      properties:
+        badParts:
+          type: integer
+          description: The bad parts that no model had selected.
+          format: int32
+        found:
+          type: integer
+          description: The bad parts that were called.
+          format: int32
+        goodParts:
+          type: integer
+          format: int32
+        falseCalls:
+          type: integer
+          description: The good parts that were called.
+          format: int32
+      description: How a version judged physical parts in cross-validation, at the threshold that it was taught with.
+      required:
+        - badParts
+        - found
+        - goodParts
+        - falseCalls
     Identity:
       type: object
       properties:
@@ -14221,6 +14307,11 @@ components:
           items:
             $ref: '#/components/schemas/LineRates'
           description: One for each recipe, if rates_of names this product.
+        heldOut:
+          allOf:
+            - $ref: '#/components/schemas/HeldOutParts'
+          description: Absent if the active version was imported, or was taught by release 0.1.0.
+          nullable: true
       required:
         - model
         - recipes
@@ -14229,6 +14320,7 @@ components:
         - retracted
         - proposal
         - lineRates
+        - heldOut
     ProductSelection:
       type: object
       properties:
@@ -16065,6 +16157,15 @@ components:
             - $ref: '#/components/schemas/Box'
           description: 'Of a bad part: where the model sees the defect, px of the request''s image.'
           nullable: true
+        guessOnBackground:
+          type: boolean
+          description: The guess seems to lie beside the part, so a person must not accept it unseen.
+        doubtful:
+          type: boolean
+          description: The image scores like a typical image with the other label, so a person should look at the part.
+        smallDefect:
+          type: boolean
+          description: One of the image's boxes is narrower than three pixels of the model's input.
       description: A training image, compared with the others.
       required:
         - name
@@ -16078,6 +16179,9 @@ components:
         - defective
         - misjudged
         - guess
+        - guessOnBackground
+        - doubtful
+        - smallDefect
     SelectProductRequest:
       type: object
       properties:
@@ -17087,6 +17191,12 @@ components:
         dryRun:
           type: boolean
           description: Only screen the images, and guess where the defects are.
+        job:
+          type: string
+          description: An idempotency key of your choice. With it, teaching goes on if the connection ends, and a repeated request gets the answer of the first. Use a new key for other images or settings.
+        addToTestSet:
+          type: boolean
+          description: Add the learned images to the recipe's test set. To see the report first, repeat the job with this field set.
     TeachToolResponse:
       type: object
       properties:
@@ -17105,10 +17215,16 @@ components:
             - $ref: '#/components/schemas/TeachingReport'
           description: Absent after a dry run.
           nullable: true
+        notes:
+          type: array
+          items:
+            type: string
+          description: About images that could not be added to the test set.
       required:
         - model
         - crops
         - report
+        - notes
     TeachingCandidate:
       type: object
       properties:
@@ -17190,6 +17306,26 @@ components:
         classifier:
           type: boolean
           description: The model has a classifier. Without one, boxes only say which region is bad.
+        pixelSize:
+          type: number
+          description: How many pixels of the given images one pixel of the model's input covers, along the side that shrinks more.
+          format: double
+        pixelSizeMm:
+          type: number
+          description: 'The same length in mm. 0: the recipe has no px_per_mm.'
+          format: double
+        inputImage:
+          type: string
+          description: 'A PNG of one image as the model sees it: the bad part with the smallest box, or else a good part.'
+          format: byte
+        backgroundVaries:
+          type: boolean
+          description: The parts lie on a background that differs from image to image.
+        outline:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: 'For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect only its inside, send the corners in the form''s field outline.'
       description: How a newly taught model does. Each part is scored by a model that has not seen it, and called from 0.5 on.
       required:
         - badParts
@@ -17203,6 +17339,11 @@ components:
         - fallback
         - budget
         - classifier
+        - pixelSize
+        - pixelSizeMm
+        - inputImage
+        - backgroundVaries
+        - outline
     TemplateFile:
       type: object
       properties:

@@ -27,8 +27,7 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 		printCandidate(out, r)
 		printComparison(out, r)
 	}
-	printLabels(out, r.GetDoubtful(),
-		"The model contradicts these labels. Look at them again, correct the wrong ones, and learn again:")
+	printLabels(out, r.GetDoubtful(), doubtfulHeading)
 	printLabels(
 		out,
 		r.GetOutliers(),

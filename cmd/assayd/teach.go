@@ -144,10 +144,14 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		return err
 	}
 	warnAboutTrainingSet(out, model)
+	t.printResolution(out, model, 0)
 	printValidation(out, model)
 	t.warnAboutMissedDefects(out, model)
 	printFallbacks(out, model.Choice)
 	t.printNextSteps(out, version)
+	if len(model.Defects) > 0 {
+		fmt.Fprintf(out, "Then protect these defects against later changes with 'assay testsets add %s FOLDER'.\n", t.name)
+	}
 	return nil
 }
 

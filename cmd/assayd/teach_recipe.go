@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -185,9 +184,7 @@ func trainTool(ctx context.Context, cfg config.Config, req teach.Request, c *cro
 
 // reportTools prints how each tool did on held-out parts at the recipe's thresholds, and what to do next.
 func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []taughtTool) error {
-	fmt.Fprintln(out, "\nEach crop was scored by a model that had not seen its part:")
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "TOOL\tMODEL\tINPUT\tGOOD CROPS CALLED\tDEFECTS MISSED")
+	fmt.Fprintln(out, "\nEach tool was tested on parts that it had not seen. The limits have 95 % confidence.")
 	var warnings []string
 	for _, name := range r.ModelTools() {
 		at := slices.IndexFunc(tools, func(tool taughtTool) bool { return tool.name == r.Tools[name].Model.Name })
@@ -195,16 +192,14 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 			continue
 		}
 		tool := tools[at]
-		v := tool.model.Validation
-		falseCalls, escapes := heldOutErrors(r.Tools[name], v)
-		fmt.Fprintf(table, "%s\t%s@%d\t%d x %d\t%d of %d\t%d of %d\n", name, tool.name, tool.version,
-			tool.model.Size.Width, tool.model.Size.Height, falseCalls, v.Good, escapes, v.Defective)
+		fmt.Fprintf(out, "\nTool %s has the model %s@%d, which sees %d x %d px.\n",
+			name, tool.name, tool.version, tool.model.Size.Width, tool.model.Size.Height)
+		printCounts(out, heldOutParts(r.Tools[name], tool.model.Validation))
 		if err := t.checkTool(r.ForTool(name), tool); err != nil {
 			warnings = append(warnings, fmt.Sprintf("\nWarning: tool %s will not use this model: %v\n", name, err))
 		}
 	}
-	_ = table.Flush()
-	fmt.Fprintln(out, "The thresholds come from these scores, so expect a few more calls on later parts.")
+	fmt.Fprintln(out, "\nThe thresholds come from these scores, so expect a few more calls on later parts.")
 	fmt.Fprint(out, strings.Join(warnings, ""))
 
 	for _, tool := range tools {
@@ -212,6 +207,7 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		for _, s := range tool.model.Skipped {
 			fmt.Fprintf(out, "Nothing was learned from %s: %v\n", s.Name, s.Err)
 		}
+		t.printResolution(out, tool.model, r.Scale(""))
 		if v := tool.model.Validation; v.Labelled {
 			printContradicted(out, v)
 		}
@@ -245,21 +241,16 @@ func printToolChoices(out io.Writer, r *inspection.Recipe, tools []taughtTool) {
 	printFallbacks(out, choices...)
 }
 
-// heldOutErrors applies a tool's rules to the held-out scores.
-func heldOutErrors(tool inspection.Tool, v teach.Validation) (falseCalls, escapes int) {
+// heldOutParts applies a tool's rules to the held-out scores.
+func heldOutParts(tool inspection.Tool, v teach.Validation) models.HeldOut {
 	rule, hasRule := tool.Rule("anomaly")
-	for _, s := range v.Scores {
-		called := hasRule && !rule.Ignore && s.Score >= rule.ReviewAt
+	return v.PartsBy(func(score float64) bool {
+		called := hasRule && !rule.Ignore && score >= rule.ReviewAt
 		for _, c := range tool.Classes {
-			called = called || c.Expect != nil && inspection.Presence(s.Score) < c.PresentAt
+			called = called || c.Expect != nil && inspection.Presence(score) < c.PresentAt
 		}
-		if called && !s.Defective {
-			falseCalls++
-		} else if !called && s.Defective {
-			escapes++
-		}
-	}
-	return falseCalls, escapes
+		return called
+	})
 }
 
 // checkTool checks a tool against its new version, as a node will. r is the result of Recipe.ForTool.

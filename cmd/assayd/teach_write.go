@@ -41,7 +41,7 @@ func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version
 	if err := os.Rename(dir, filepath.Join(t.modelDir(), strconv.Itoa(version))); err != nil {
 		return fmt.Errorf("write the model: %w", err)
 	}
-	return nil
+	return t.writeReportFiles(model)
 }
 
 func writeFile(name string, data []byte) error {

@@ -237,7 +237,7 @@ var unauditedRoutes = map[string][]string{
 		"RecordBulkDecision", "RemoveBulkDecision",
 	},
 	"it holds for minutes at most, and decides nothing": {
-		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction", "ReportExpiry",
+		"ClaimResult", "RemoveClaim", "ReportWaiting", "ReportEviction", "ReportExpiry", "CancelTeaching",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"a study keeps each sample, with its author": {"AddStudySample"},

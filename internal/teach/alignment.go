@@ -121,7 +121,7 @@ func describeObjects(p locate.Proposal) (note string) {
 			"So none is written. If neighbours are normal, trigger each part at the same place, and teach again."
 	}
 	if len(s.Window) == 0 {
-		return note + "\nA frame that shows a further object beside the part is refused."
+		return note + "\nAn image that shows a further object beside the part is refused."
 	}
 	b := s.Window[0].Bounds()
 	return note + fmt.Sprintf("\nThe images show neighbours. Only the part whose centre is between (%g, %g) and "+

@@ -29,6 +29,7 @@ type LearnedDefect struct {
 	Score   float64 // below 0.5 the model passes this image, although it learned from it
 	// Guess is where the model sees the defect, in px of the image as it was given.
 	Guess inspection.Box
+	peak  inspection.Box // Guess, in shares of the sides of Resized
 	given inspection.Size
 }
 

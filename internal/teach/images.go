@@ -60,6 +60,12 @@ func (m *Model) chooseInput(ctx context.Context, req Request, side int) error {
 	}
 	slices.Sort(ratios)
 	m.Size = taught.SizeFor(ratios[len(ratios)/2], side)
+	var shrinkage []float64
+	for size, n := range count {
+		by := max(float64(size.Width)/float64(m.Size.Width), float64(size.Height)/float64(m.Size.Height))
+		shrinkage = append(shrinkage, slices.Repeat([]float64{by}, n)...)
+	}
+	m.PixelSize = taught.Quantile(shrinkage, 0.5)
 	if allJPEG && req.BaseDecode == "" {
 		m.Decode = taught.InputOf(m.Size, "").ChooseDecode(m.Frames[0].Width, m.Frames[0].Height)
 	}

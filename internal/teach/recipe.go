@@ -30,7 +30,7 @@ var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
 func TemplateFolder(name string) string { return name + "-template" }
 
 // RecipeText returns the first recipe of a product. limits are those of Model.Limits; ignore is in px of the frame.
-func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box, a Alignment, c Choice) string {
+func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Region, a Alignment, c Choice) string {
 	var b strings.Builder
 	b.WriteString(recipe.ReferenceYAML(a.Reference, TemplateFolder(name)))
 	b.WriteString(limits.YAML())
@@ -40,9 +40,12 @@ func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.
 	if len(ignore) > 0 {
 		b.WriteString("regions:                       # the model is blind here: these may grow, but not shrink\n")
 	}
-	for i, r := range ignore {
-		fmt.Fprintf(&b, "  - {name: ignored-%d, kind: exclude, polygon: [[%g, %g], [%g, %g], [%g, %g], [%g, %g]]}\n",
-			i+1, r.X1, r.Y1, r.X2, r.Y1, r.X2, r.Y2, r.X1, r.Y2)
+	for _, g := range ignore {
+		var corners []string
+		for _, p := range g.Polygon {
+			corners = append(corners, fmt.Sprintf("[%g, %g]", p.X, p.Y))
+		}
+		fmt.Fprintf(&b, "  - {name: %s, kind: exclude, polygon: [%s]}\n", g.Name, strings.Join(corners, ", "))
 	}
 	if needsQuotes.MatchString(name) {
 		name = strconv.Quote(name)

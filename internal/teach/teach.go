@@ -123,6 +123,9 @@ type Model struct {
 	Images        []ScoredImage     // the good images that could be decoded
 	Defects       []LearnedDefect   // the defective images that were learned
 	Skipped       []SkippedImage    // the images that could not be used
+	// PixelSize is how many px of the median good image one px of the input covers, along the side that shrinks more.
+	// It is 0 for a later version.
+	PixelSize float64
 	// Choice has no times for a later version, and for a stated grade or size with FloatOnly.
 	Choice Choice
 	// Validation says how the model judges images that it has not learned.
@@ -303,6 +306,7 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		distance, patches := e.ofAllFolds(scorer.Classifier, i)
 		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
 		m.Defects[k].Guess = m.Size.PeakBox(patches, m.Defects[k].given)
+		m.Defects[k].peak = m.Size.PeakBox(patches, inspection.Size{Width: 1, Height: 1})
 	}
 	m.independent = t.independent
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
 )
 
 const (
@@ -33,6 +34,7 @@ type Validation struct {
 // HeldOutScore is an image's label, and its score by a model that has not seen it.
 type HeldOutScore struct {
 	Name      string
+	Part      string // see GoodImage
 	Defective bool
 	Score     float64 // 0..1, on the scale of the model's scores
 }
@@ -50,6 +52,31 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 	return falseCalls, escapes
 }
 
+// Parts counts physical parts and their errors at ProposedScore. A part is called if any of its images is.
+func (v Validation) Parts() models.HeldOut {
+	return v.PartsBy(func(score float64) bool { return score >= ProposedScore })
+}
+
+// PartsBy is Parts for another rule that says which scores are called.
+func (v Validation) PartsBy(calls func(score float64) bool) (counts models.HeldOut) {
+	good := map[string]bool{} // whether each part is called
+	bad := map[string]bool{}
+	for _, s := range v.Scores {
+		called, count := good, &counts.FalseCalls
+		if s.Defective {
+			called, count = bad, &counts.Found
+		}
+		part := cmp.Or(s.Part, s.Name)
+		if !called[part] && calls(s.Score) {
+			*count++
+		}
+		called[part] = called[part] || calls(s.Score)
+	}
+	counts.GoodParts = len(good)
+	counts.BadParts = len(bad)
+	return counts
+}
+
 // validate reports the held-out scores of the learned images.
 func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	v := Validation{
@@ -61,10 +88,19 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	ofGood := t.heldOut(e, s.Classifier, good)
 	ofDefects := t.heldOut(e, s.Classifier, t.defective())
 	for k, d := range ofGood {
-		v.Scores = append(v.Scores, HeldOutScore{Name: t.set.names[good[k]], Score: taught.ScoreOf(d, s.Threshold)})
+		v.Scores = append(v.Scores, HeldOutScore{
+			Name:  t.set.names[good[k]],
+			Part:  t.set.parts[good[k]],
+			Score: taught.ScoreOf(d, s.Threshold),
+		})
 	}
 	for k, d := range ofDefects {
-		v.Scores = append(v.Scores, HeldOutScore{t.defects[k].Name, true, taught.ScoreOf(d, s.Threshold)})
+		v.Scores = append(v.Scores, HeldOutScore{
+			Name:      t.defects[k].Name,
+			Part:      t.defects[k].Part,
+			Defective: true,
+			Score:     taught.ScoreOf(d, s.Threshold),
+		})
 	}
 	v.FalseCalls, v.Escapes = v.At(ProposedScore)
 	if v.Defective > 0 {
@@ -77,10 +113,11 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	return v
 }
 
-// contradicted returns the images that are misjudged, and score like nine in ten of those with the other label. A near
-// miss is more likely a hard case than a wrong label. The doubt grows with the share of those images that it surpasses.
+// contradicted returns the images that are misjudged, and that score beyond the median of the other label. Any other
+// error is more likely a hard case than a wrong label. The doubt is the share of the other label's images that an image
+// surpasses.
 func contradicted(good, defective []HeldOutScore) (out []HeldOutScore) {
-	const minDoubt = 0.1
+	const minDoubt = 0.5
 	doubt := func(s HeldOutScore) float64 {
 		others := defective
 		if s.Defective {

@@ -32,9 +32,8 @@ func (m *Model) Version(
 	var err error
 	t.Images = nil
 	t.Turns = m.turns
-	if m.independent {
-		t.FoundHeldOut = m.Validation.Defective - m.Validation.Escapes
-	}
+	t.HeldOut = m.independentParts()
+	t.FoundHeldOut = max(t.FoundHeldOut, t.HeldOut.Found)
 	keep := func(im image.Image, entry models.TrainingImage) {
 		var data bytes.Buffer
 		encoder := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
@@ -95,6 +94,16 @@ func (m *Model) Version(
 	maps.Copy(files, set.Files)
 	files[models.ManifestFile], err = models.WithTraining(set.Manifest, t)
 	return files, t, err
+}
+
+// independentParts is Validation.Parts, without the bad parts if a model has selected some of them.
+func (m *Model) independentParts() models.HeldOut {
+	parts := m.Validation.Parts()
+	if !m.independent {
+		parts.BadParts = 0
+		parts.Found = 0
+	}
+	return parts
 }
 
 // noteFile remembers the bytes of a training image, or of the file that it was cut from. A replay knows it by them.

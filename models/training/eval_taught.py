@@ -159,12 +159,35 @@ def labelled(args, home, name, grade, draw):
     start = time.monotonic()
     printed = first_version(args, home, grade, good, defects={"defect": bad})
     seconds = time.monotonic() - start
-    listed = [int(n) for n in re.findall(r"(?m)^ +[\d.]+  labelled .*/(\d+)\.\w+$", printed)]
-    note = f"taught in {seconds:.0f} s"
+    figures = {"note": f"taught in {seconds:.0f} s"}
     if swapped:
-        note = f"{sum(n < swapped for n in listed)} of {2 * swapped} wrong labels among {len(listed)} listed"
+        figures = doubts(home, printed, swapped)
+        figures["note"] = f"{figures['found']} of {2 * swapped} wrong labels among {figures['listed']} listed"
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": note}}
+        return {name: {**client.evaluate(*test), **figures}}
+
+
+def doubts(home, printed, swapped=0):
+    """Counts teaching's errors and doubtful labels. The first `swapped` images of each label are labelled wrongly.
+
+    The result also keeps each image's held-out score, so that another rule can be tried without teaching again.
+    """
+    listed = [int(n) for n in re.findall(r"(?m)^ +[\d.]+  labelled .*/(\d+)\.\w+$", printed)]
+    held_out = [
+        {"bad": r["label"] == "bad", "score": float(r["score"]), "wrong": int(pathlib.Path(r["image"]).stem) < swapped}
+        for r in csv.DictReader((home / "models/part/held-out.csv").read_text().splitlines())
+    ]
+    errors = sum((image["score"] >= 0.5) != image["bad"] for image in held_out)
+    return {"listed": len(listed), "found": sum(n < swapped for n in listed), "errors": errors, "held_out": held_out}
+
+
+def doubtful(args, home, name, grade, draw):
+    """Teaches 60 good and 30 bad images whose labels are right, so each label that is listed is listed wrongly."""
+    good, bad, *_ = split(args.data, name.split(",")[0], draw)
+    printed = first_version(args, home, grade, good[:60], defects={"defect": bad[:30]}, serials=tile_serials(args.data))
+    figures = doubts(home, printed)
+    note = f"{figures['listed']} of {figures['errors']} errors listed as doubtful"
+    return {name: {**figures, "n": "held out", "note": note}}
 
 
 def tiles_by_kind(args, draw):
@@ -310,6 +333,8 @@ def check_bars(rows):
     by_boxes = mean(["tiles, 60 good and 30 bad"], "default") - mean(["tiles, 60 good and 30 bad"], "fine")
     every, few = ([f"{p}, {labels} labels" for p in LABELLED] for labels in ("all", "few"))
     unseen_loss = mean([f"tiles without {k}" for k in KINDS], "fine") - mean(["tiles by kind, no labels"], "fine")
+    right, wrong = [f"{p}, right labels" for p in LINES], [f"{p}, wrong labels" for p in LABELLED]
+    doubted = mean(right, "standard", "listed") / mean(right, "standard", "errors")
     print("\n| bar | wanted | measured | result |\n|---|---|---|---|")
     missed = False
     for name, value, sign, bar in [
@@ -323,6 +348,8 @@ def check_bars(rows):
         ("10 bad parts added: rise of escapes, mean", np.mean(rises), "<=", 2),
         ("10 bad parts added: rise of escapes, worst", np.max(rises), "<=", 10),
         ("tiles: AUROC gained by boxes and time", by_boxes, ">=", 4),
+        ("right labels: errors listed as doubtful, %", 100 * doubted, "<=", 33.34),
+        ("wrong labels: listed, of 12", len(wrong) * mean(wrong, "standard", "found"), ">=", 7),
         ("all labels, standard: AUROC", mean(every, "standard"), ">=", 98),
         ("all labels, fine: AUROC", mean(every, "fine"), ">=", 99),
         ("all labels, fine: escapes, %", mean(every, "fine", "missed"), "<=", 5),
@@ -352,6 +379,7 @@ SETS = {
     "unseen": (unseen, [f"tiles without {kind}" for kind in ["none", *KINDS]], ["fine"]),
     "standard": (accuracy, PRODUCTS, ["standard"]),
     "wrong": (labelled, [f"{p}, wrong labels" for p in LABELLED], ["standard"]),
+    "doubtful": (doubtful, [f"{p}, right labels" for p in LINES], ["standard"]),
     "classes": (classes, ["tiles, classes"], STATED),
     "boards": (boards, ["boards"], ["fine"]),
 }

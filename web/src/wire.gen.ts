@@ -2770,6 +2770,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/products/{name}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel teaching
+         * @description Stops a teaching job on this node. It does nothing if the job does not run.
+         */
+        post: operations["cancelTeaching"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/results/{id}/taught": {
         parameters: {
             query?: never;
@@ -3872,6 +3892,11 @@ export interface components {
         CancelReplayResponse: {
             replay: components["schemas"]["Replay"];
         };
+        CancelTeachingRequest: {
+            /** @description The field job of the request that started the teaching. */
+            job?: string;
+        };
+        CancelTeachingResponse: Record<string, never>;
         /** @description Certificate describes the holder and scope of an issued certificate. */
         Certificate: {
             name: string;
@@ -4404,6 +4429,10 @@ export interface components {
             review_share?: number;
             /** @description Teach and report, but save nothing. If the same request follows without it, the node saves that model. */
             evaluate?: boolean;
+            /** @description An idempotency key of your choice. With it, teaching goes on if the connection ends, and a repeated request gets the answer of the first. Use a new key for other images or settings. */
+            job?: string;
+            /** @description The corners of an outline around the parts, each as x,y in whole px. Nothing outside their convex hull is inspected. */
+            outline?: string[];
         };
         /** @description The response of POST /v1/products. The request is a multipart form. */
         CreateProductResponse: {
@@ -5120,6 +5149,26 @@ export interface components {
             low: number;
             /** Format: double */
             high: number;
+        };
+        /** @description How a version judged physical parts in cross-validation, at the threshold that it was taught with. */
+        HeldOutParts: {
+            /**
+             * Format: int32
+             * @description The bad parts that no model had selected.
+             */
+            badParts: number;
+            /**
+             * Format: int32
+             * @description The bad parts that were called.
+             */
+            found: number;
+            /** Format: int32 */
+            goodParts: number;
+            /**
+             * Format: int32
+             * @description The good parts that were called.
+             */
+            falseCalls: number;
         };
         /** @description The caller. */
         Identity: {
@@ -6368,6 +6417,8 @@ export interface components {
             proposal: components["schemas"]["LearningReport"] | null;
             /** @description One for each recipe, if rates_of names this product. */
             lineRates: components["schemas"]["LineRates"][];
+            /** @description Absent if the active version was imported, or was taught by release 0.1.0. */
+            heldOut: components["schemas"]["HeldOutParts"] | null;
         };
         /** @description A PLC's choice of recipe and lot. */
         ProductSelection: {
@@ -7407,6 +7458,12 @@ export interface components {
             misjudged: boolean;
             /** @description Of a bad part: where the model sees the defect, px of the request's image. */
             guess: components["schemas"]["Box"] | null;
+            /** @description The guess seems to lie beside the part, so a person must not accept it unseen. */
+            guessOnBackground: boolean;
+            /** @description The image scores like a typical image with the other label, so a person should look at the part. */
+            doubtful: boolean;
+            /** @description One of the image's boxes is narrower than three pixels of the model's input. */
+            smallDefect: boolean;
         };
         SelectProductRequest: {
             /** @description Both are required. */
@@ -7982,6 +8039,10 @@ export interface components {
             size?: number;
             /** @description Only screen the images, and guess where the defects are. */
             dryRun?: boolean;
+            /** @description An idempotency key of your choice. With it, teaching goes on if the connection ends, and a repeated request gets the answer of the first. Use a new key for other images or settings. */
+            job?: string;
+            /** @description Add the learned images to the recipe's test set. To see the report first, repeat the job with this field set. */
+            addToTestSet?: boolean;
         };
         TeachToolResponse: {
             /** @description The new version. It is not active: name it in EditedRecipe.models, and in the draft. Absent after a dry run. */
@@ -7990,6 +8051,8 @@ export interface components {
             crops: components["schemas"]["ScreenedImage"][];
             /** @description Absent after a dry run. */
             report: components["schemas"]["TeachingReport"] | null;
+            /** @description About images that could not be added to the test set. */
+            notes: string[];
         };
         /** @description A grade and an input size that teaching has considered. */
         TeachingCandidate: {
@@ -8060,6 +8123,25 @@ export interface components {
             budget: string;
             /** @description The model has a classifier. Without one, boxes only say which region is bad. */
             classifier: boolean;
+            /**
+             * Format: double
+             * @description How many pixels of the given images one pixel of the model's input covers, along the side that shrinks more.
+             */
+            pixelSize: number;
+            /**
+             * Format: double
+             * @description The same length in mm. 0: the recipe has no px_per_mm.
+             */
+            pixelSizeMm: number;
+            /**
+             * Format: byte
+             * @description A PNG of one image as the model sees it: the bad part with the smallest box, or else a good part.
+             */
+            inputImage: string;
+            /** @description The parts lie on a background that differs from image to image. */
+            backgroundVaries: boolean;
+            /** @description For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect only its inside, send the corners in the form's field outline. */
+            outline: components["schemas"]["Point"][];
         };
         /** @description A template image. Consecutive ones of the same name are pieces of one file. */
         TemplateFile: {
@@ -8652,6 +8734,8 @@ export type CameraPreview = components['schemas']['CameraPreview'];
 export type CameraSettings = components['schemas']['CameraSettings'];
 export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
+export type CancelTeachingRequest = components['schemas']['CancelTeachingRequest'];
+export type CancelTeachingResponse = components['schemas']['CancelTeachingResponse'];
 export type Certificate = components['schemas']['Certificate'];
 export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
@@ -8749,6 +8833,7 @@ export type Handshake = components['schemas']['Handshake'];
 export type HandshakeRequest = components['schemas']['HandshakeRequest'];
 export type HandshakeSlot = components['schemas']['HandshakeSlot'];
 export type Heatmap = components['schemas']['Heatmap'];
+export type HeldOutParts = components['schemas']['HeldOutParts'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
@@ -14854,6 +14939,42 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    cancelTeaching: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The name of the model. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CancelTeachingRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CancelTeachingResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     findTaughtImage: {

@@ -123,6 +123,7 @@ func withoutEvidence(text []byte) (_ []byte, files []string, _ error) {
 		return text, m.Files(), err
 	}
 	m.Training.FoundHeldOut = 0
+	m.Training.HeldOut = models.HeldOut{}
 	m.Training.Considered = nil
 	for i := range m.Training.Images {
 		m.Training.Images[i].Independent = false

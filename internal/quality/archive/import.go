@@ -309,7 +309,7 @@ func (s handlers) commit(
 	if len(p.TestSet) > 0 {
 		set := testset.Change{Set: to.Name, By: r.By, Reason: r.Reason}
 		image := func(i int) (inspection.Image, error) { return s.testImage(p, i) }
-		if err := s.sets.AddItems(ctx, set, proto.MapSlice(p.TestSet, testItem.toItem), image); err != nil {
+		if _, err := s.sets.AddItems(ctx, set, proto.MapSlice(p.TestSet, testItem.toItem), image); err != nil {
 			return d, err
 		}
 		undo = append(undo, func(ctx context.Context) error {

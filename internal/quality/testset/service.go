@@ -210,14 +210,14 @@ func (s *Service) AddFiles(
 	return s.finish(ctx, c.Set, sum, nil)
 }
 
-// AddItems adds the items of another plant's set, all or none. They keep their ids, so a result of that plant's line
-// does not come to count as an independent defect.
+// AddItems adds the items of another plant's set or of a teaching, all or none. They keep their ids, so a result of a
+// line does not come to count as an independent defect. An item without an id gets that of a file.
 func (s *Service) AddItems(
 	ctx context.Context,
 	c Change,
 	items []inspection.TestItem,
 	image func(i int) (inspection.Image, error),
-) error {
+) (Addition, error) {
 	items = slices.Clone(items)
 	for i := range items {
 		im, err := image(i)
@@ -225,11 +225,11 @@ func (s *Service) AddItems(
 			items[i].Image, err = s.put(ctx, im, keepUntilAdded)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", items[i].Name(), err)
+			return Addition{}, fmt.Errorf("%s: %w", items[i].Name(), err)
 		}
+		items[i].ID = cmp.Or(items[i].ID, items[i].Image.SHA256[:32])
 	}
-	_, err := s.store.AddTestFiles(ctx, c, items)
-	return err
+	return s.store.AddTestFiles(ctx, c, items)
 }
 
 // finish copies the images of added results, and completes the summary.

@@ -48,7 +48,8 @@ func (s handlers) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
 		s.Errors.WriteHTTP(w, r, err)
 		return
 	}
-	created, err := api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (TaughtProduct, error) {
+	ctx := form.Context(r.Context())
+	created, err := api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (TaughtProduct, error) {
 		return s.learner.Create(ctx, form.NewProduct)
 	})
 	switch {
@@ -57,7 +58,7 @@ func (s handlers) handleCreateProduct(w http.ResponseWriter, r *http.Request) {
 	case form.DryRun, form.Evaluate:
 		httpjson.Write(s.Errors, w, r, http.StatusOK, FromTaughtProduct(created))
 	default:
-		if err := s.assignStation(r.Context(), form); err != nil {
+		if err := s.assignStation(ctx, form); err != nil {
 			created.Notes = append(created.Notes, "The station was not changed: "+apierror.From(err).Message)
 		}
 		httpjson.Write(s.Errors, w, r, http.StatusCreated, FromTaughtProduct(created))
@@ -145,11 +146,27 @@ func (f *productForm) set(key, value string) (err error) {
 	case "result":
 		f.Results = append(f.Results, inspection.ResultID(value))
 		err = api.ValidateID(inspection.ResultID(value))
+	default:
+		err = f.setAreaOrJob(key, value)
+	}
+	return err
+}
+
+func (f *productForm) setAreaOrJob(key, value string) (err error) {
+	switch key {
+	case "job":
+		f.Job = value
 	case "ignore":
 		err = f.addIgnore(value)
+	case "outline":
+		var x, y uint32
+		if _, err := fmt.Sscanf(value+"\n", "%d,%d\n", &x, &y); err != nil {
+			return errors.New("want x,y in whole px")
+		}
+		f.Outline = append(f.Outline, inspection.Point{X: float64(x), Y: float64(y)})
 	default:
 		err = errors.New("use name, grade, size, cycle_time, review_share, by, line, station, result, label, ignore, " +
-			"dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
+			"outline, job, dry_run, evaluate, accept_warnings, accept_hidden, or image for files")
 	}
 	return err
 }
@@ -173,6 +190,14 @@ func (s handlers) GetTeachingProgress(
 		Done:       int32(p.Done),
 		Total:      int32(p.Total),
 	}, nil
+}
+
+func (s handlers) CancelTeaching(
+	_ context.Context,
+	r *assayv1.CancelTeachingRequest,
+) (*assayv1.CancelTeachingResponse, error) {
+	s.learner.jobs.cancel(r.GetName(), r.GetJob())
+	return &assayv1.CancelTeachingResponse{}, nil
 }
 
 // ToSampleLabel returns the label in a message.
@@ -209,6 +234,12 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
 			PartsPerSecond: r.Choice.PartsPerSecond(),
 			Fallback:       string(r.Choice.Fallback),
 			Budget:         durationpb.New(r.Choice.Budget),
+
+			PixelSize:        r.PixelSize,
+			PixelSizeMm:      r.PixelSizeMM,
+			InputImage:       r.InputImage,
+			BackgroundVaries: r.BackgroundVaries,
+			Outline:          proto.MapSlice(r.Outline, proto.FromPoint),
 		}
 	}
 	return m
@@ -226,9 +257,12 @@ func fromScreenedImage(im worker.ScreenedImage) *assayv1.ScreenedImage {
 		Image:        int32(im.Image),
 		Defective:    im.Defective,
 		Misjudged:    im.Misjudged,
+		Doubtful:     im.Doubtful,
+		SmallDefect:  im.SmallDefect,
 	}
 	if im.Guess.W() > 0 {
 		m.Guess = proto.FromBox(im.Guess)
+		m.GuessOnBackground = im.GuessOnBackground
 	}
 	return m
 }

@@ -27,7 +27,12 @@ const (
 
 // Create teaches a model, activates it, submits its recipe, and waits until that is active. Errors wrap
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
-func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct, err error) {
+// The learned images become the recipe's test set.
+func (s *Service) Create(ctx context.Context, req NewProduct) (TaughtProduct, error) {
+	return s.jobs.do(ctx, req, func(ctx context.Context) (TaughtProduct, error) { return s.create(ctx, req) })
+}
+
+func (s *Service) create(ctx context.Context, req NewProduct) (out TaughtProduct, err error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return out, err
@@ -44,7 +49,8 @@ func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct
 		return out, err
 	}
 	out = taughtProduct(req, trained)
-	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore, trained.Alignment, trained.Report.Choice)
+	ignored := req.ignoredRegions(trained.Limits.Size["*"])
+	out.Recipe = teach.RecipeText(req.Name, trained.Limits, ignored, trained.Alignment, trained.Report.Choice)
 	if trained.Alignment.Rigid() {
 		out.Notes = append(out.Notes, trained.Alignment.Note)
 	}
@@ -65,8 +71,15 @@ func (s *Service) Create(ctx context.Context, req NewProduct) (out TaughtProduct
 	if found := warnings(out.Images); found != "" && !req.AcceptWarnings {
 		return out, refusal("%s: leave these images out, or set accept_warnings", found)
 	}
-	out.Model, err = s.publish(ctx, req, trained, out.Recipe)
-	return out, err
+	if out.Model, err = s.publish(ctx, req, trained, out.Recipe); err != nil {
+		return out, err
+	}
+	notes, err := s.addToTestSet(context.WithoutCancel(ctx), req.Name, req, inspection.Frame{}, out.Images)
+	if err != nil { // the product exists, so the request has not failed
+		notes = []string{fmt.Sprintf(notAdded, err)}
+	}
+	out.Notes = append(out.Notes, notes...)
+	return out, nil
 }
 
 func taughtProduct(req NewProduct, t worker.Trained) TaughtProduct {
@@ -151,8 +164,8 @@ func (s *Service) publish(
 	}
 	reason := fmt.Sprintf("new product, taught from %d images", len(t.Training.Images))
 	if r := t.Report; r.BadParts > 0 {
-		reason += fmt.Sprintf("; found %d of %d bad parts, called %d of %d good ones",
-			r.Found, r.BadParts, r.FalseCalls, r.GoodParts)
+		reason += fmt.Sprintf("; found %d of %d bad parts, so up to %s could be missed",
+			r.Found, r.BadParts, teach.UpperLimit(r.BadParts-r.Found, r.BadParts))
 	}
 	if t.Hidden > maxHidden {
 		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)

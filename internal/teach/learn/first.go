@@ -100,17 +100,22 @@ func (s *Service) trainProduct(ctx context.Context, req NewProduct) (none worker
 	if err != nil {
 		return none, err
 	}
-	task.Base.Ignore = models.CornersOf(req.Ignore)
 	frames, images, err := s.samples(ctx, req, inspection.Frame{})
 	if err != nil {
 		return none, err
 	}
 	addSamples(&task, frames)
+	ignore, err := req.blindBoxes(ctx, frames[0], images)
+	if err != nil {
+		return none, err
+	}
+	task.Base.Ignore = models.CornersOf(ignore)
+	task.Outlined = len(req.Outline) > 0
 	if req.DryRun {
 		return s.trainFirst(ctx, task, images)
 	}
 	// The examples have the labels, and the hashes of the images.
-	request := fmt.Sprintf("%#v", []any{task.New, req.Ignore, req.Grade, req.Size, req.CycleTime, req.ReviewShare})
+	request := fmt.Sprintf("%#v", []any{task.New, ignore, req.Grade, req.Size, req.CycleTime, req.ReviewShare})
 	if trained, matches := s.teaching.take(request); matches && !req.Evaluate {
 		return trained, nil
 	}

@@ -158,7 +158,10 @@ func (s *Service) compare(
 	t worker.Trained,
 ) (report Report, err error) {
 	t.Training.BaseDigest = r.model.Ref.Digest
-	t.Training.FoundHeldOut = max(t.Training.FoundHeldOut, countFrom(c.independent(t.Draft), teach.ProposedScore))
+	independent := c.independent(t.Draft)
+	t.Training.HeldOut.BadParts = len(independent)
+	t.Training.HeldOut.Found = countFrom(independent, teach.ProposedScore)
+	t.Training.FoundHeldOut = max(t.Training.FoundHeldOut, t.Training.HeldOut.Found)
 	t.Training.Considered = considered(r.frames, t.Training.Images)
 	if c.plan.postponed {
 		t.Training.Considered = r.base.Considered

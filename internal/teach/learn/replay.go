@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/quality/testset"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
 )
 
 // call is what a version makes of a frame or a region.
@@ -175,7 +176,7 @@ func (c *comparison) include(r replayed, frames []frame, d worker.Draft) calls {
 			continue
 		}
 		for _, kept := range c.plan.kept { // the whole image says more than what training has kept of it
-			if kept.Result == im.Result && im.Result != "" {
+			if wasCutFrom(kept, im) {
 				c.known = slices.DeleteFunc(c.known, func(f frame) bool { return f.file == kept.File })
 			}
 		}
@@ -188,4 +189,13 @@ func (c *comparison) include(r replayed, frames []frame, d worker.Draft) calls {
 		}
 	}
 	return r.draft
+}
+
+// wasCutFrom reports whether a training image comes from a replayed result, or from a file with the same bytes.
+func wasCutFrom(kept models.TrainingImage, im replay.ReplayImage) bool {
+	if im.Result != "" {
+		return kept.Result == im.Result
+	}
+	keys := models.PartKeys(inspection.Frame{}, im.Image.SHA256)
+	return slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(kept.Part, key) })
 }

@@ -43,6 +43,9 @@ type Replays interface {
 type TestSets interface {
 	Items(ctx context.Context, name string, replaces ...string) (testset.Set, []inspection.TestItem, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
+	AddItems(
+		ctx context.Context, c testset.Change, items []inspection.TestItem, image func(int) (inspection.Image, error),
+	) (testset.Addition, error)
 }
 
 // Catalog knows the active recipes. catalog.Catalog implements it.
@@ -92,6 +95,7 @@ type Service struct {
 	deps         Deps
 	trainingSlot chan struct{}
 	teaching     teaching
+	jobs         jobs
 
 	mu       sync.Mutex
 	warnings []string // from the last checkContradictions
@@ -183,6 +187,7 @@ func (s *Service) Products(ctx context.Context) ([]Product, error) {
 			NewGood:      pl.fresh.Good,
 			NewDefective: pl.fresh.Defective,
 			Retracted:    pl.retracted,
+			HeldOut:      base.HeldOut,
 		}
 		if _, out.Proposal, err = s.proposal(ctx, p); err != nil {
 			return nil, err

@@ -232,6 +232,12 @@ func (*serviceFixture) Keep(context.Context, inspection.Image) (inspection.Image
 	return inspection.ImageInfo{}, errors.ErrUnsupported
 }
 
+func (*serviceFixture) AddItems(
+	context.Context, testset.Change, []inspection.TestItem, func(int) (inspection.Image, error),
+) (testset.Addition, error) {
+	return testset.Addition{}, errors.ErrUnsupported
+}
+
 // Requests takes a draft's id for its version, as fakeCatalog does.
 func (*serviceFixture) Requests(_ context.Context, draftID, _ string) ([]replay.Request, error) {
 	return []replay.Request{{DraftID: draftID}}, nil

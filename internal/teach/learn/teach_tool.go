@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -16,6 +17,24 @@ import (
 // need not be saved. files has the view and reference of req.Files. The version is added, and not activated. Errors
 // wrap inspection.ErrInvalid, or ErrRefused if the model is not this recipe's to teach.
 func (s *Service) TeachTool(
+	ctx context.Context,
+	r *inspection.Recipe,
+	req NewProduct,
+	files inspection.Frame,
+) (TaughtProduct, error) {
+	out, err := s.jobs.do(ctx, req, func(ctx context.Context) (TaughtProduct, error) {
+		return s.teachTool(ctx, r, req, files)
+	})
+	if err != nil || !req.AddToTestSet || req.DryRun {
+		return out, err
+	}
+	if out.Notes, err = s.addToTestSet(ctx, r.Name, req, files, out.Images); err != nil {
+		out.Notes = []string{fmt.Sprintf(notAdded, err)}
+	}
+	return out, nil
+}
+
+func (s *Service) teachTool(
 	ctx context.Context,
 	r *inspection.Recipe,
 	req NewProduct,
@@ -93,11 +112,7 @@ func (s *Service) toolTask(r *inspection.Recipe, req NewProduct) (t worker.Train
 	}
 	// What differs from part to part would raise the threshold, so the model is blind where the recipe calls nothing.
 	if size, ok := r.SizeOf(""); ok && len(r.Tools) == 0 && r.Reference.Align == inspection.AlignNone {
-		for _, g := range r.Regions {
-			if b := inspection.BoxOf(g.Rect()); g.Exclude && r.Excludes(size, b) {
-				t.Base.Ignore = append(t.Base.Ignore, models.CornersOf([]inspection.Box{b})...)
-			}
-		}
+		t.Base.Ignore = models.CornersOf(teach.BlindBoxes(r, size))
 	}
 	return t, nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
 )
 
 // Product is a taught model in use on a node, with counts of the operator decisions since its training.
@@ -14,8 +15,9 @@ type Product struct {
 	Images  int                 // training images
 	// NewGood and NewDefective count decided frames that the active version was neither trained nor compared on.
 	NewGood, NewDefective int
-	Retracted             int     // training images whose decision was withdrawn or contradicted
-	Proposal              *Report // a version that waits for activation; nil: none
+	Retracted             int            // training images whose decision was withdrawn or contradicted
+	Proposal              *Report        // a version that waits for activation; nil: none
+	HeldOut               models.HeldOut // of the active version; zero: unknown
 }
 
 // Request asks for the next version of a product. Operator decisions are always used.
@@ -129,6 +131,9 @@ type NewProduct struct {
 	CycleTime      time.Duration         // see teach.Request
 	ReviewShare    float64               // see teach.Request
 	Ignore         []inspection.Box      // px of the frame
+	Outline        []inspection.Point    // px of the frame; what lies outside its convex hull is ignored too
+	Job            string                // an idempotency key, see jobs; may be empty
+	AddToTestSet   bool                  // for TeachTool; Create always does that
 	DryRun         bool                  // only screen the images
 	Evaluate       bool                  // teach and report, but save nothing
 	AcceptWarnings bool

@@ -14,6 +14,14 @@ func fromProduct(p Product) *assayv1.Product {
 		NewDecisions: fromFrameCounts(FrameCounts{Good: p.NewGood, Defective: p.NewDefective}),
 		Retracted:    int32(p.Retracted),
 	}
+	if h := p.HeldOut; h.GoodParts > 0 {
+		m.HeldOut = &assayv1.HeldOutParts{
+			BadParts:   int32(h.BadParts),
+			Found:      int32(h.Found),
+			GoodParts:  int32(h.GoodParts),
+			FalseCalls: int32(h.FalseCalls),
+		}
+	}
 	if p.Proposal != nil {
 		m.Proposal = fromLearningReport(*p.Proposal)
 	}

@@ -148,6 +148,9 @@ func (s handlers) teach(
 		Labels:    proto.MapSlice(m.GetLabels(), learn.ToSampleLabel),
 		By:        api.AuthorName(r.Context(), m.GetBy()),
 		Peer:      r.RemoteAddr,
+
+		Job:          m.GetJob(),
+		AddToTestSet: m.GetAddToTestSet(),
 	}
 	like := inspection.Frame{View: m.GetView(), Reference: m.GetReference()}
 	edited, err := editedDraft(files, m.GetEdited())
@@ -160,14 +163,20 @@ func (s handlers) teach(
 		}
 		req.Results = append(req.Results, inspection.ResultID(id))
 	}
-	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TeachToolResponse, error) {
+	ctx := req.Context(r.Context())
+	return api.AbortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.TeachToolResponse, error) {
 		taught, err := s.trials.Teach(ctx, edited, m.GetTool(), req, like)
 		all := learn.FromTaughtProduct(taught)
 		for _, crop := range all.GetImages() {
 			crop.Heatmap = nil
 			crop.HeatmapWidth = 0
 		}
-		return &assayv1.TeachToolResponse{Model: all.GetModel(), Crops: all.GetImages(), Report: all.GetReport()}, err
+		return &assayv1.TeachToolResponse{
+			Model:  all.GetModel(),
+			Crops:  all.GetImages(),
+			Report: all.GetReport(),
+			Notes:  all.GetNotes(),
+		}, err
 	})
 }
 

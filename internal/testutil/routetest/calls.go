@@ -80,7 +80,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn",
-	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
+	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products", "/assay.v1.ProductService/CancelTeaching",
 	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try", "POST /v1/models/golden",
 	"/assay.v1.ProductArchiveService/ExportProduct", "/assay.v1.ProductArchiveService/ImportProduct",
 	"POST /v1/recipes/import",

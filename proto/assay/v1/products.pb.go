@@ -273,7 +273,9 @@ type Product struct {
 	// A version that waits for activation.
 	Proposal *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
 	// One for each recipe, if rates_of names this product.
-	LineRates     []*LineRates `protobuf:"bytes,7,rep,name=line_rates,json=lineRates,proto3" json:"line_rates,omitempty"`
+	LineRates []*LineRates `protobuf:"bytes,7,rep,name=line_rates,json=lineRates,proto3" json:"line_rates,omitempty"`
+	// Absent if the active version was imported, or was taught by release 0.1.0.
+	HeldOut       *HeldOutParts `protobuf:"bytes,8,opt,name=held_out,json=heldOut,proto3" json:"held_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -357,6 +359,85 @@ func (x *Product) GetLineRates() []*LineRates {
 	return nil
 }
 
+func (x *Product) GetHeldOut() *HeldOutParts {
+	if x != nil {
+		return x.HeldOut
+	}
+	return nil
+}
+
+// How a version judged physical parts in cross-validation, at the threshold that it was taught with.
+type HeldOutParts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bad parts that no model had selected.
+	BadParts int32 `protobuf:"varint,1,opt,name=bad_parts,json=badParts,proto3" json:"bad_parts,omitempty"`
+	// The bad parts that were called.
+	Found     int32 `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
+	GoodParts int32 `protobuf:"varint,3,opt,name=good_parts,json=goodParts,proto3" json:"good_parts,omitempty"`
+	// The good parts that were called.
+	FalseCalls    int32 `protobuf:"varint,4,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldOutParts) Reset() {
+	*x = HeldOutParts{}
+	mi := &file_assay_v1_products_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldOutParts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldOutParts) ProtoMessage() {}
+
+func (x *HeldOutParts) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldOutParts.ProtoReflect.Descriptor instead.
+func (*HeldOutParts) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *HeldOutParts) GetBadParts() int32 {
+	if x != nil {
+		return x.BadParts
+	}
+	return 0
+}
+
+func (x *HeldOutParts) GetFound() int32 {
+	if x != nil {
+		return x.Found
+	}
+	return 0
+}
+
+func (x *HeldOutParts) GetGoodParts() int32 {
+	if x != nil {
+		return x.GoodParts
+	}
+	return 0
+}
+
+func (x *HeldOutParts) GetFalseCalls() int32 {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return 0
+}
+
 type ErrorRates struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The share of the good frames that is called.
@@ -369,7 +450,7 @@ type ErrorRates struct {
 
 func (x *ErrorRates) Reset() {
 	*x = ErrorRates{}
-	mi := &file_assay_v1_products_proto_msgTypes[3]
+	mi := &file_assay_v1_products_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -381,7 +462,7 @@ func (x *ErrorRates) String() string {
 func (*ErrorRates) ProtoMessage() {}
 
 func (x *ErrorRates) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[3]
+	mi := &file_assay_v1_products_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -394,7 +475,7 @@ func (x *ErrorRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorRates.ProtoReflect.Descriptor instead.
 func (*ErrorRates) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ErrorRates) GetFalseCalls() *Rate {
@@ -433,7 +514,7 @@ type LineRates struct {
 
 func (x *LineRates) Reset() {
 	*x = LineRates{}
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -445,7 +526,7 @@ func (x *LineRates) String() string {
 func (*LineRates) ProtoMessage() {}
 
 func (x *LineRates) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -458,7 +539,7 @@ func (x *LineRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineRates.ProtoReflect.Descriptor instead.
 func (*LineRates) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LineRates) GetRecipe() string {
@@ -525,7 +606,7 @@ type ReviewedFrames struct {
 
 func (x *ReviewedFrames) Reset() {
 	*x = ReviewedFrames{}
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +618,7 @@ func (x *ReviewedFrames) String() string {
 func (*ReviewedFrames) ProtoMessage() {}
 
 func (x *ReviewedFrames) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +631,7 @@ func (x *ReviewedFrames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReviewedFrames.ProtoReflect.Descriptor instead.
 func (*ReviewedFrames) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReviewedFrames) GetFrames() int32 {
@@ -591,7 +672,7 @@ type FrameCounts struct {
 
 func (x *FrameCounts) Reset() {
 	*x = FrameCounts{}
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +684,7 @@ func (x *FrameCounts) String() string {
 func (*FrameCounts) ProtoMessage() {}
 
 func (x *FrameCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +697,7 @@ func (x *FrameCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameCounts.ProtoReflect.Descriptor instead.
 func (*FrameCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FrameCounts) GetGood() int32 {
@@ -696,7 +777,7 @@ type LearningReport struct {
 
 func (x *LearningReport) Reset() {
 	*x = LearningReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +789,7 @@ func (x *LearningReport) String() string {
 func (*LearningReport) ProtoMessage() {}
 
 func (x *LearningReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +802,7 @@ func (x *LearningReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearningReport.ProtoReflect.Descriptor instead.
 func (*LearningReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LearningReport) GetOutcome() LearningOutcome {
@@ -936,7 +1017,7 @@ type ImageLabel struct {
 
 func (x *ImageLabel) Reset() {
 	*x = ImageLabel{}
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1029,7 @@ func (x *ImageLabel) String() string {
 func (*ImageLabel) ProtoMessage() {}
 
 func (x *ImageLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1042,7 @@ func (x *ImageLabel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageLabel.ProtoReflect.Descriptor instead.
 func (*ImageLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ImageLabel) GetResult() string {
@@ -1007,7 +1088,7 @@ type RuleChange struct {
 
 func (x *RuleChange) Reset() {
 	*x = RuleChange{}
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1100,7 @@ func (x *RuleChange) String() string {
 func (*RuleChange) ProtoMessage() {}
 
 func (x *RuleChange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1113,7 @@ func (x *RuleChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RuleChange.ProtoReflect.Descriptor instead.
 func (*RuleChange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RuleChange) GetRecipe() string {
@@ -1090,7 +1171,7 @@ type VersionScore struct {
 
 func (x *VersionScore) Reset() {
 	*x = VersionScore{}
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1102,7 +1183,7 @@ func (x *VersionScore) String() string {
 func (*VersionScore) ProtoMessage() {}
 
 func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1115,7 +1196,7 @@ func (x *VersionScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
 func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *VersionScore) GetFalseCalls() int32 {
@@ -1173,7 +1254,7 @@ type LearnRequest struct {
 
 func (x *LearnRequest) Reset() {
 	*x = LearnRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1266,7 @@ func (x *LearnRequest) String() string {
 func (*LearnRequest) ProtoMessage() {}
 
 func (x *LearnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1279,7 @@ func (x *LearnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnRequest.ProtoReflect.Descriptor instead.
 func (*LearnRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LearnRequest) GetName() string {
@@ -1231,7 +1312,7 @@ type LearnResponse struct {
 
 func (x *LearnResponse) Reset() {
 	*x = LearnResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1324,7 @@ func (x *LearnResponse) String() string {
 func (*LearnResponse) ProtoMessage() {}
 
 func (x *LearnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[12]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1337,7 @@ func (x *LearnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnResponse.ProtoReflect.Descriptor instead.
 func (*LearnResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LearnResponse) GetReport() *LearningReport {
@@ -1281,7 +1362,7 @@ type LearnFromFilesRequest struct {
 
 func (x *LearnFromFilesRequest) Reset() {
 	*x = LearnFromFilesRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1374,7 @@ func (x *LearnFromFilesRequest) String() string {
 func (*LearnFromFilesRequest) ProtoMessage() {}
 
 func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[13]
+	mi := &file_assay_v1_products_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1387,7 @@ func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnFromFilesRequest.ProtoReflect.Descriptor instead.
 func (*LearnFromFilesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *LearnFromFilesRequest) GetMessage() isLearnFromFilesRequest_Message {
@@ -1385,7 +1466,7 @@ type LabelledFile struct {
 
 func (x *LabelledFile) Reset() {
 	*x = LabelledFile{}
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1478,7 @@ func (x *LabelledFile) String() string {
 func (*LabelledFile) ProtoMessage() {}
 
 func (x *LabelledFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[14]
+	mi := &file_assay_v1_products_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1491,7 @@ func (x *LabelledFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LabelledFile.ProtoReflect.Descriptor instead.
 func (*LabelledFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LabelledFile) GetName() string {
@@ -1485,7 +1566,7 @@ type LearnFromFilesResponse struct {
 
 func (x *LearnFromFilesResponse) Reset() {
 	*x = LearnFromFilesResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1497,7 +1578,7 @@ func (x *LearnFromFilesResponse) String() string {
 func (*LearnFromFilesResponse) ProtoMessage() {}
 
 func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[15]
+	mi := &file_assay_v1_products_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1510,7 +1591,7 @@ func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnFromFilesResponse.ProtoReflect.Descriptor instead.
 func (*LearnFromFilesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LearnFromFilesResponse) GetReport() *LearningReport {
@@ -1536,7 +1617,7 @@ type ActivateProposalRequest struct {
 
 func (x *ActivateProposalRequest) Reset() {
 	*x = ActivateProposalRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1629,7 @@ func (x *ActivateProposalRequest) String() string {
 func (*ActivateProposalRequest) ProtoMessage() {}
 
 func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[16]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1642,7 @@ func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalRequest.ProtoReflect.Descriptor instead.
 func (*ActivateProposalRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ActivateProposalRequest) GetName() string {
@@ -1608,7 +1689,7 @@ type ActivateProposalResponse struct {
 
 func (x *ActivateProposalResponse) Reset() {
 	*x = ActivateProposalResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1620,7 +1701,7 @@ func (x *ActivateProposalResponse) String() string {
 func (*ActivateProposalResponse) ProtoMessage() {}
 
 func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[17]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1633,7 +1714,7 @@ func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalResponse.ProtoReflect.Descriptor instead.
 func (*ActivateProposalResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ActivateProposalResponse) GetActivation() *Activation {
@@ -1664,7 +1745,7 @@ type CreateProductResponse struct {
 
 func (x *CreateProductResponse) Reset() {
 	*x = CreateProductResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1757,7 @@ func (x *CreateProductResponse) String() string {
 func (*CreateProductResponse) ProtoMessage() {}
 
 func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[18]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1770,7 @@ func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProductResponse.ProtoReflect.Descriptor instead.
 func (*CreateProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CreateProductResponse) GetModel() *ModelRef {
@@ -1750,7 +1831,7 @@ type SampleLabel struct {
 
 func (x *SampleLabel) Reset() {
 	*x = SampleLabel{}
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1843,7 @@ func (x *SampleLabel) String() string {
 func (*SampleLabel) ProtoMessage() {}
 
 func (x *SampleLabel) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[19]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1856,7 @@ func (x *SampleLabel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SampleLabel.ProtoReflect.Descriptor instead.
 func (*SampleLabel) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SampleLabel) GetImage() int32 {
@@ -1829,14 +1910,25 @@ type TeachingReport struct {
 	// The budget that matches the model and the cycle time.
 	Budget *durationpb.Duration `protobuf:"bytes,10,opt,name=budget,proto3" json:"budget,omitempty"`
 	// The model has a classifier. Without one, boxes only say which region is bad.
-	Classifier    bool `protobuf:"varint,11,opt,name=classifier,proto3" json:"classifier,omitempty"`
+	Classifier bool `protobuf:"varint,11,opt,name=classifier,proto3" json:"classifier,omitempty"`
+	// How many pixels of the given images one pixel of the model's input covers, along the side that shrinks more.
+	PixelSize float64 `protobuf:"fixed64,12,opt,name=pixel_size,json=pixelSize,proto3" json:"pixel_size,omitempty"`
+	// The same length in mm. 0: the recipe has no px_per_mm.
+	PixelSizeMm float64 `protobuf:"fixed64,13,opt,name=pixel_size_mm,json=pixelSizeMm,proto3" json:"pixel_size_mm,omitempty"`
+	// A PNG of one image as the model sees it: the bad part with the smallest box, or else a good part.
+	InputImage []byte `protobuf:"bytes,14,opt,name=input_image,json=inputImage,proto3" json:"input_image,omitempty"`
+	// The parts lie on a background that differs from image to image.
+	BackgroundVaries bool `protobuf:"varint,15,opt,name=background_varies,json=backgroundVaries,proto3" json:"background_varies,omitempty"`
+	// For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect
+	// only its inside, send the corners in the form's field outline.
+	Outline       []*Point `protobuf:"bytes,16,rep,name=outline,proto3" json:"outline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TeachingReport) Reset() {
 	*x = TeachingReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1848,7 +1940,7 @@ func (x *TeachingReport) String() string {
 func (*TeachingReport) ProtoMessage() {}
 
 func (x *TeachingReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[20]
+	mi := &file_assay_v1_products_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1861,7 +1953,7 @@ func (x *TeachingReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingReport.ProtoReflect.Descriptor instead.
 func (*TeachingReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TeachingReport) GetBadParts() int32 {
@@ -1941,6 +2033,41 @@ func (x *TeachingReport) GetClassifier() bool {
 	return false
 }
 
+func (x *TeachingReport) GetPixelSize() float64 {
+	if x != nil {
+		return x.PixelSize
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetPixelSizeMm() float64 {
+	if x != nil {
+		return x.PixelSizeMm
+	}
+	return 0
+}
+
+func (x *TeachingReport) GetInputImage() []byte {
+	if x != nil {
+		return x.InputImage
+	}
+	return nil
+}
+
+func (x *TeachingReport) GetBackgroundVaries() bool {
+	if x != nil {
+		return x.BackgroundVaries
+	}
+	return false
+}
+
+func (x *TeachingReport) GetOutline() []*Point {
+	if x != nil {
+		return x.Outline
+	}
+	return nil
+}
+
 // A grade and an input size that teaching has considered.
 type TeachingCandidate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1961,7 +2088,7 @@ type TeachingCandidate struct {
 
 func (x *TeachingCandidate) Reset() {
 	*x = TeachingCandidate{}
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2100,7 @@ func (x *TeachingCandidate) String() string {
 func (*TeachingCandidate) ProtoMessage() {}
 
 func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[21]
+	mi := &file_assay_v1_products_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2113,7 @@ func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
 func (*TeachingCandidate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TeachingCandidate) GetGrade() string {
@@ -2048,7 +2175,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2187,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2200,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -2096,7 +2223,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2235,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2248,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
@@ -2145,6 +2272,96 @@ func (x *GetTeachingProgressResponse) GetTotal() int32 {
 	return 0
 }
 
+type CancelTeachingRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the model.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The field job of the request that started the teaching.
+	Job           string `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelTeachingRequest) Reset() {
+	*x = CancelTeachingRequest{}
+	mi := &file_assay_v1_products_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelTeachingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelTeachingRequest) ProtoMessage() {}
+
+func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
+func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *CancelTeachingRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CancelTeachingRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+type CancelTeachingResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelTeachingResponse) Reset() {
+	*x = CancelTeachingResponse{}
+	mi := &file_assay_v1_products_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelTeachingResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelTeachingResponse) ProtoMessage() {}
+
+func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
+func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
+}
+
 // A training image, compared with the others.
 type ScreenedImage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -2164,14 +2381,20 @@ type ScreenedImage struct {
 	// It shows a bad part that was missed, or it makes a good part a false call.
 	Misjudged bool `protobuf:"varint,10,opt,name=misjudged,proto3" json:"misjudged,omitempty"`
 	// Of a bad part: where the model sees the defect, px of the request's image.
-	Guess         *Box `protobuf:"bytes,11,opt,name=guess,proto3" json:"guess,omitempty"`
+	Guess *Box `protobuf:"bytes,11,opt,name=guess,proto3" json:"guess,omitempty"`
+	// The guess seems to lie beside the part, so a person must not accept it unseen.
+	GuessOnBackground bool `protobuf:"varint,12,opt,name=guess_on_background,json=guessOnBackground,proto3" json:"guess_on_background,omitempty"`
+	// The image scores like a typical image with the other label, so a person should look at the part.
+	Doubtful bool `protobuf:"varint,13,opt,name=doubtful,proto3" json:"doubtful,omitempty"`
+	// One of the image's boxes is narrower than three pixels of the model's input.
+	SmallDefect   bool `protobuf:"varint,14,opt,name=small_defect,json=smallDefect,proto3" json:"small_defect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2406,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2196,7 +2419,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -2276,6 +2499,27 @@ func (x *ScreenedImage) GetGuess() *Box {
 	return nil
 }
 
+func (x *ScreenedImage) GetGuessOnBackground() bool {
+	if x != nil {
+		return x.GuessOnBackground
+	}
+	return false
+}
+
+func (x *ScreenedImage) GetDoubtful() bool {
+	if x != nil {
+		return x.Doubtful
+	}
+	return false
+}
+
+func (x *ScreenedImage) GetSmallDefect() bool {
+	if x != nil {
+		return x.SmallDefect
+	}
+	return false
+}
+
 type FindTaughtImageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id: 32 hexadecimal digits.
@@ -2286,7 +2530,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2298,7 +2542,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2311,7 +2555,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -2337,7 +2581,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2593,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2606,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -2406,7 +2650,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2662,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2675,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -2463,7 +2707,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x13ListProductsRequest\x12\x19\n" +
 	"\brates_of\x18\x01 \x01(\tR\aratesOf\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
-	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xa9\x02\n" +
+	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xdc\x02\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +
@@ -2472,7 +2716,15 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\tretracted\x18\x05 \x01(\x05R\tretracted\x124\n" +
 	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\x122\n" +
 	"\n" +
-	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\"g\n" +
+	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\x121\n" +
+	"\bheld_out\x18\b \x01(\v2\x16.assay.v1.HeldOutPartsR\aheldOut\"\x81\x01\n" +
+	"\fHeldOutParts\x12\x1b\n" +
+	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
+	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1d\n" +
+	"\n" +
+	"good_parts\x18\x03 \x01(\x05R\tgoodParts\x12\x1f\n" +
+	"\vfalse_calls\x18\x04 \x01(\x05R\n" +
+	"falseCalls\"g\n" +
 	"\n" +
 	"ErrorRates\x12/\n" +
 	"\vfalse_calls\x18\x01 \x01(\v2\x0e.assay.v1.RateR\n" +
@@ -2592,7 +2844,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
 	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
-	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x8b\x03\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\"\xc7\x04\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -2611,7 +2863,14 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1e\n" +
 	"\n" +
 	"classifier\x18\v \x01(\bR\n" +
-	"classifier\"\xd8\x01\n" +
+	"classifier\x12\x1d\n" +
+	"\n" +
+	"pixel_size\x18\f \x01(\x01R\tpixelSize\x12\"\n" +
+	"\rpixel_size_mm\x18\r \x01(\x01R\vpixelSizeMm\x12\x1f\n" +
+	"\vinput_image\x18\x0e \x01(\fR\n" +
+	"inputImage\x12+\n" +
+	"\x11background_varies\x18\x0f \x01(\bR\x10backgroundVaries\x12)\n" +
+	"\aoutline\x18\x10 \x03(\v2\x0f.assay.v1.PointR\aoutline\"\xd8\x01\n" +
 	"\x11TeachingCandidate\x12\x14\n" +
 	"\x05grade\x18\x01 \x01(\tR\x05grade\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
@@ -2627,7 +2886,11 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"candidates\x18\x01 \x03(\v2\x1b.assay.v1.TeachingCandidateR\n" +
 	"candidates\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x05R\x04done\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x05R\x05total\"\xd5\x02\n" +
+	"\x05total\x18\x03 \x01(\x05R\x05total\"=\n" +
+	"\x15CancelTeachingRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\"\x18\n" +
+	"\x16CancelTeachingResponse\"\xc4\x03\n" +
 	"\rScreenedImage\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\alearned\x18\x02 \x01(\bR\alearned\x12\x14\n" +
@@ -2640,7 +2903,10 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\tdefective\x18\t \x01(\bR\tdefective\x12\x1c\n" +
 	"\tmisjudged\x18\n" +
 	" \x01(\bR\tmisjudged\x12#\n" +
-	"\x05guess\x18\v \x01(\v2\r.assay.v1.BoxR\x05guess\"(\n" +
+	"\x05guess\x18\v \x01(\v2\r.assay.v1.BoxR\x05guess\x12.\n" +
+	"\x13guess_on_background\x18\f \x01(\bR\x11guessOnBackground\x12\x1a\n" +
+	"\bdoubtful\x18\r \x01(\bR\bdoubtful\x12!\n" +
+	"\fsmall_defect\x18\x0e \x01(\bR\vsmallDefect\"(\n" +
 	"\x16FindTaughtImageRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"y\n" +
 	"\x13TaughtImageResponse\x12\x10\n" +
@@ -2670,13 +2936,14 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xdd\x05\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xe0\x06\n" +
 	"\x0eProductService\x12i\n" +
 	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\"\x1a\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x0e\x12\f/v1/products\x12f\n" +
 	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\",\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02\x1e:\x01*\"\x19/v1/products/{name}/learn\x12]\n" +
 	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse\"\x06\x8a\xb5\x18\x02\b\t(\x01\x12\x8a\x01\n" +
 	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponse\"/\x8a\xb5\x18\x04\b\t \x01\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/v1/products/{name}/activate\x12\x8e\x01\n" +
-	"\x13GetTeachingProgress\x12$.assay.v1.GetTeachingProgressRequest\x1a%.assay.v1.GetTeachingProgressResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/products/{name}/progress\x12{\n" +
+	"\x13GetTeachingProgress\x12$.assay.v1.GetTeachingProgressRequest\x1a%.assay.v1.GetTeachingProgressResponse\"*\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1e\x12\x1c/v1/products/{name}/progress\x12\x80\x01\n" +
+	"\x0eCancelTeaching\x12\x1f.assay.v1.CancelTeachingRequest\x1a .assay.v1.CancelTeachingResponse\"+\x8a\xb5\x18\x02\b\t\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/v1/products/{name}/cancel\x12{\n" +
 	"\x0fFindTaughtImage\x12 .assay.v1.FindTaughtImageRequest\x1a\x1d.assay.v1.TaughtImageResponse\"'\x8a\xb5\x18\x04\b\x04\x10\x01\x82\xd3\xe4\x93\x02\x19\x12\x17/v1/results/{id}/taughtB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -2692,105 +2959,113 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
 	(*ListProductsRequest)(nil),         // 2: assay.v1.ListProductsRequest
 	(*ListProductsResponse)(nil),        // 3: assay.v1.ListProductsResponse
 	(*Product)(nil),                     // 4: assay.v1.Product
-	(*ErrorRates)(nil),                  // 5: assay.v1.ErrorRates
-	(*LineRates)(nil),                   // 6: assay.v1.LineRates
-	(*ReviewedFrames)(nil),              // 7: assay.v1.ReviewedFrames
-	(*FrameCounts)(nil),                 // 8: assay.v1.FrameCounts
-	(*LearningReport)(nil),              // 9: assay.v1.LearningReport
-	(*ImageLabel)(nil),                  // 10: assay.v1.ImageLabel
-	(*RuleChange)(nil),                  // 11: assay.v1.RuleChange
-	(*VersionScore)(nil),                // 12: assay.v1.VersionScore
-	(*LearnRequest)(nil),                // 13: assay.v1.LearnRequest
-	(*LearnResponse)(nil),               // 14: assay.v1.LearnResponse
-	(*LearnFromFilesRequest)(nil),       // 15: assay.v1.LearnFromFilesRequest
-	(*LabelledFile)(nil),                // 16: assay.v1.LabelledFile
-	(*LearnFromFilesResponse)(nil),      // 17: assay.v1.LearnFromFilesResponse
-	(*ActivateProposalRequest)(nil),     // 18: assay.v1.ActivateProposalRequest
-	(*ActivateProposalResponse)(nil),    // 19: assay.v1.ActivateProposalResponse
-	(*CreateProductResponse)(nil),       // 20: assay.v1.CreateProductResponse
-	(*SampleLabel)(nil),                 // 21: assay.v1.SampleLabel
-	(*TeachingReport)(nil),              // 22: assay.v1.TeachingReport
-	(*TeachingCandidate)(nil),           // 23: assay.v1.TeachingCandidate
-	(*GetTeachingProgressRequest)(nil),  // 24: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 25: assay.v1.GetTeachingProgressResponse
-	(*ScreenedImage)(nil),               // 26: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 27: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 28: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 29: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 30: assay.v1.ModelRef
-	(*Rate)(nil),                        // 31: assay.v1.Rate
-	(*Thresholds)(nil),                  // 32: assay.v1.Thresholds
-	(*Box)(nil),                         // 33: assay.v1.Box
-	(ImageFormat)(0),                    // 34: assay.v1.ImageFormat
-	(*Activation)(nil),                  // 35: assay.v1.Activation
-	(*durationpb.Duration)(nil),         // 36: google.protobuf.Duration
-	(*Pose)(nil),                        // 37: assay.v1.Pose
+	(*HeldOutParts)(nil),                // 5: assay.v1.HeldOutParts
+	(*ErrorRates)(nil),                  // 6: assay.v1.ErrorRates
+	(*LineRates)(nil),                   // 7: assay.v1.LineRates
+	(*ReviewedFrames)(nil),              // 8: assay.v1.ReviewedFrames
+	(*FrameCounts)(nil),                 // 9: assay.v1.FrameCounts
+	(*LearningReport)(nil),              // 10: assay.v1.LearningReport
+	(*ImageLabel)(nil),                  // 11: assay.v1.ImageLabel
+	(*RuleChange)(nil),                  // 12: assay.v1.RuleChange
+	(*VersionScore)(nil),                // 13: assay.v1.VersionScore
+	(*LearnRequest)(nil),                // 14: assay.v1.LearnRequest
+	(*LearnResponse)(nil),               // 15: assay.v1.LearnResponse
+	(*LearnFromFilesRequest)(nil),       // 16: assay.v1.LearnFromFilesRequest
+	(*LabelledFile)(nil),                // 17: assay.v1.LabelledFile
+	(*LearnFromFilesResponse)(nil),      // 18: assay.v1.LearnFromFilesResponse
+	(*ActivateProposalRequest)(nil),     // 19: assay.v1.ActivateProposalRequest
+	(*ActivateProposalResponse)(nil),    // 20: assay.v1.ActivateProposalResponse
+	(*CreateProductResponse)(nil),       // 21: assay.v1.CreateProductResponse
+	(*SampleLabel)(nil),                 // 22: assay.v1.SampleLabel
+	(*TeachingReport)(nil),              // 23: assay.v1.TeachingReport
+	(*TeachingCandidate)(nil),           // 24: assay.v1.TeachingCandidate
+	(*GetTeachingProgressRequest)(nil),  // 25: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 26: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 27: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 28: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 29: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 30: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 31: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 32: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 33: assay.v1.ModelRef
+	(*Rate)(nil),                        // 34: assay.v1.Rate
+	(*Thresholds)(nil),                  // 35: assay.v1.Thresholds
+	(*Box)(nil),                         // 36: assay.v1.Box
+	(ImageFormat)(0),                    // 37: assay.v1.ImageFormat
+	(*Activation)(nil),                  // 38: assay.v1.Activation
+	(*durationpb.Duration)(nil),         // 39: google.protobuf.Duration
+	(*Point)(nil),                       // 40: assay.v1.Point
+	(*Pose)(nil),                        // 41: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	30, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
-	8,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
-	9,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
-	6,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
-	31, // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	31, // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
-	7,  // 7: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
-	7,  // 8: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
-	5,  // 9: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
-	0,  // 10: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
-	8,  // 11: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
-	8,  // 12: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
-	12, // 13: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
-	12, // 14: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
-	10, // 15: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
-	10, // 16: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
-	10, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
-	5,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
-	11, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	32, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	32, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
-	9,  // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
-	13, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
-	16, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	33, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	34, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
-	9,  // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	35, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	30, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	26, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
-	22, // 31: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
-	33, // 32: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
-	23, // 33: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	36, // 34: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	36, // 35: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	23, // 36: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	1,  // 37: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	33, // 38: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	37, // 39: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 40: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	13, // 41: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	15, // 42: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	18, // 43: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	24, // 44: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	27, // 45: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 46: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	14, // 47: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	17, // 48: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	19, // 49: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	25, // 50: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	28, // 51: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	46, // [46:52] is the sub-list for method output_type
-	40, // [40:46] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	33, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
+	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
+	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
+	5,  // 5: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
+	34, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	34, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	8,  // 8: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
+	8,  // 9: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
+	6,  // 10: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
+	0,  // 11: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
+	9,  // 12: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
+	9,  // 13: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
+	13, // 14: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
+	13, // 15: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
+	11, // 16: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
+	11, // 17: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
+	11, // 18: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
+	6,  // 19: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
+	12, // 20: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
+	35, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	35, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	10, // 23: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
+	14, // 24: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
+	17, // 25: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
+	36, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	37, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	10, // 28: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
+	38, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	33, // 30: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	29, // 31: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
+	23, // 32: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
+	36, // 33: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
+	24, // 34: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
+	39, // 35: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	40, // 36: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	39, // 37: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	24, // 38: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	1,  // 39: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	36, // 40: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	41, // 41: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 42: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 43: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 44: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 45: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	25, // 46: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	27, // 47: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	30, // 48: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 49: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 50: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 51: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 52: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	26, // 53: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	28, // 54: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	31, // 55: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	49, // [49:56] is the sub-list for method output_type
+	42, // [42:49] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -2802,7 +3077,7 @@ func file_assay_v1_products_proto_init() {
 	file_assay_v1_options_proto_init()
 	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_products_proto_msgTypes[13].OneofWrappers = []any{
+	file_assay_v1_products_proto_msgTypes[14].OneofWrappers = []any{
 		(*LearnFromFilesRequest_Header)(nil),
 		(*LearnFromFilesRequest_File)(nil),
 		(*LearnFromFilesRequest_Chunk)(nil),
@@ -2813,7 +3088,7 @@ func file_assay_v1_products_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   28,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -24,6 +24,7 @@ const (
 	ProductService_LearnFromFiles_FullMethodName      = "/assay.v1.ProductService/LearnFromFiles"
 	ProductService_ActivateProposal_FullMethodName    = "/assay.v1.ProductService/ActivateProposal"
 	ProductService_GetTeachingProgress_FullMethodName = "/assay.v1.ProductService/GetTeachingProgress"
+	ProductService_CancelTeaching_FullMethodName      = "/assay.v1.ProductService/CancelTeaching"
 	ProductService_FindTaughtImage_FullMethodName     = "/assay.v1.ProductService/FindTaughtImage"
 )
 
@@ -45,6 +46,8 @@ type ProductServiceClient interface {
 	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
 	// Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
 	GetTeachingProgress(ctx context.Context, in *GetTeachingProgressRequest, opts ...grpc.CallOption) (*GetTeachingProgressResponse, error)
+	// Stops a teaching job on this node. It does nothing if the job does not run.
+	CancelTeaching(ctx context.Context, in *CancelTeachingRequest, opts ...grpc.CallOption) (*CancelTeachingResponse, error)
 	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
 	FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error)
 }
@@ -110,6 +113,16 @@ func (c *productServiceClient) GetTeachingProgress(ctx context.Context, in *GetT
 	return out, nil
 }
 
+func (c *productServiceClient) CancelTeaching(ctx context.Context, in *CancelTeachingRequest, opts ...grpc.CallOption) (*CancelTeachingResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelTeachingResponse)
+	err := c.cc.Invoke(ctx, ProductService_CancelTeaching_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *productServiceClient) FindTaughtImage(ctx context.Context, in *FindTaughtImageRequest, opts ...grpc.CallOption) (*TaughtImageResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(TaughtImageResponse)
@@ -138,6 +151,8 @@ type ProductServiceServer interface {
 	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
 	// Says how far this node is with teaching a new product or a tool. The response is empty while it does not.
 	GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error)
+	// Stops a teaching job on this node. It does nothing if the job does not run.
+	CancelTeaching(context.Context, *CancelTeachingRequest) (*CancelTeachingResponse, error)
 	// Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
 	FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error)
 	mustEmbedUnimplementedProductServiceServer()
@@ -164,6 +179,9 @@ func (UnimplementedProductServiceServer) ActivateProposal(context.Context, *Acti
 }
 func (UnimplementedProductServiceServer) GetTeachingProgress(context.Context, *GetTeachingProgressRequest) (*GetTeachingProgressResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetTeachingProgress not implemented")
+}
+func (UnimplementedProductServiceServer) CancelTeaching(context.Context, *CancelTeachingRequest) (*CancelTeachingResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelTeaching not implemented")
 }
 func (UnimplementedProductServiceServer) FindTaughtImage(context.Context, *FindTaughtImageRequest) (*TaughtImageResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FindTaughtImage not implemented")
@@ -268,6 +286,24 @@ func _ProductService_GetTeachingProgress_Handler(srv interface{}, ctx context.Co
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ProductService_CancelTeaching_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelTeachingRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProductServiceServer).CancelTeaching(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProductService_CancelTeaching_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProductServiceServer).CancelTeaching(ctx, req.(*CancelTeachingRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ProductService_FindTaughtImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FindTaughtImageRequest)
 	if err := dec(in); err != nil {
@@ -308,6 +344,10 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetTeachingProgress",
 			Handler:    _ProductService_GetTeachingProgress_Handler,
+		},
+		{
+			MethodName: "CancelTeaching",
+			Handler:    _ProductService_CancelTeaching_Handler,
 		},
 		{
 			MethodName: "FindTaughtImage",

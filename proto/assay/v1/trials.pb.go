@@ -452,7 +452,12 @@ type TeachToolRequest struct {
 	// The side of the model's input in px.
 	Size int32 `protobuf:"varint,10,opt,name=size,proto3" json:"size,omitempty"`
 	// Only screen the images, and guess where the defects are.
-	DryRun        bool `protobuf:"varint,11,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	DryRun bool `protobuf:"varint,11,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// An idempotency key of your choice. With it, teaching goes on if the connection ends, and a repeated request gets
+	// the answer of the first. Use a new key for other images or settings.
+	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
+	// Add the learned images to the recipe's test set. To see the report first, repeat the job with this field set.
+	AddToTestSet  bool `protobuf:"varint,13,opt,name=add_to_test_set,json=addToTestSet,proto3" json:"add_to_test_set,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -564,6 +569,20 @@ func (x *TeachToolRequest) GetDryRun() bool {
 	return false
 }
 
+func (x *TeachToolRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *TeachToolRequest) GetAddToTestSet() bool {
+	if x != nil {
+		return x.AddToTestSet
+	}
+	return false
+}
+
 type TeachToolResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The new version. It is not active: name it in EditedRecipe.models, and in the draft. Absent after a dry run.
@@ -571,7 +590,9 @@ type TeachToolResponse struct {
 	// One for each crop, named IMAGE/REGION, without a heatmap.
 	Crops []*ScreenedImage `protobuf:"bytes,2,rep,name=crops,proto3" json:"crops,omitempty"`
 	// Absent after a dry run.
-	Report        *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
+	Report *TeachingReport `protobuf:"bytes,3,opt,name=report,proto3" json:"report,omitempty"`
+	// About images that could not be added to the test set.
+	Notes         []string `protobuf:"bytes,4,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -627,6 +648,13 @@ func (x *TeachToolResponse) GetReport() *TeachingReport {
 	return nil
 }
 
+func (x *TeachToolResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 var File_assay_v1_trials_proto protoreflect.FileDescriptor
 
 const file_assay_v1_trials_proto_rawDesc = "" +
@@ -659,7 +687,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
-	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\xde\x02\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\x97\x03\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -673,11 +701,14 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"cycle_time\x18\t \x01(\v2\x19.google.protobuf.DurationR\tcycleTime\x12\x12\n" +
 	"\x04size\x18\n" +
 	" \x01(\x05R\x04size\x12\x17\n" +
-	"\adry_run\x18\v \x01(\bR\x06dryRun\"\x9e\x01\n" +
+	"\adry_run\x18\v \x01(\bR\x06dryRun\x12\x10\n" +
+	"\x03job\x18\f \x01(\tR\x03job\x12%\n" +
+	"\x0fadd_to_test_set\x18\r \x01(\bR\faddToTestSet\"\xb4\x01\n" +
 	"\x11TeachToolResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12-\n" +
 	"\x05crops\x18\x02 \x03(\v2\x17.assay.v1.ScreenedImageR\x05crops\x120\n" +
-	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06reportB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x06report\x18\x03 \x01(\v2\x18.assay.v1.TeachingReportR\x06report\x12\x14\n" +
+	"\x05notes\x18\x04 \x03(\tR\x05notesB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_trials_proto_rawDescOnce sync.Once

@@ -1,7 +1,9 @@
 package worker
 
 import (
+	"bytes"
 	"image"
+	"image/png"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -18,12 +20,17 @@ type Progress struct {
 
 // Report says how a first version judges parts that it has not seen. A part is called if any of its images is.
 type Report struct {
-	BadParts, Found       int
-	Selected              int // of BadParts, see Example
-	GoodParts, FalseCalls int
-	Boxes                 int
-	Classifier            bool // only a classifier uses the boxes
-	Choice                teach.Choice
+	models.HeldOut
+	Selected   int // of BadParts, see Example
+	Boxes      int
+	Classifier bool // only a classifier uses the boxes
+	Choice     teach.Choice
+
+	PixelSize        float64 // see teach.Model
+	PixelSizeMM      float64 // 0: the scale is unknown
+	InputImage       []byte  // a PNG of teach.Model.InputImage
+	BackgroundVaries bool
+	Outline          inspection.Polygon // see teach.Background; only for a new product that can use it
 }
 
 // placement says where a crop lies in its frame.
@@ -109,6 +116,9 @@ func (t *TrainTask) describeFirst(
 	cfg teach.Config, m *teach.Model, req teach.Request, set trainingSet, out *Trained,
 ) (err error) {
 	out.Screened, out.Report = t.report(m, set)
+	if err := t.describeInput(m, out); err != nil {
+		return err
+	}
 	out.Limits = m.Limits()
 	out.Hidden = m.Hidden
 	if t.For == nil && !t.ScreenOnly {
@@ -117,15 +127,42 @@ func (t *TrainTask) describeFirst(
 	return err
 }
 
+// describeInput adds what the model sees of the images: their resolution, and their background.
+func (t *TrainTask) describeInput(m *teach.Model, out *Trained) error {
+	r := &out.Report
+	background := m.Background()
+	for i, im := range out.Screened {
+		out.Screened[i].GuessOnBackground = slices.Contains(background.Guesses, im.Name)
+	}
+	r.BackgroundVaries = background.Outline != nil && !out.Alignment.Rigid()
+	if r.BackgroundVaries && t.For == nil && len(m.Frames) == 1 {
+		r.Outline = background.Outline
+	}
+	r.PixelSize = m.PixelSize
+	if t.For != nil && t.For.Scale(t.New[0].View) > 0 {
+		r.PixelSizeMM = m.PixelSize / t.For.Scale(t.New[0].View)
+	}
+	var file bytes.Buffer
+	err := png.Encode(&file, m.InputImage())
+	r.InputImage = file.Bytes()
+	return err
+}
+
 // report describes each new image of a first version, in the order of t.New, and counts the parts.
 func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedImage, r Report) {
 	byName := screen(m, set)
 	for _, d := range m.Defects {
-		byName[d.Name] = ScreenedImage{Name: d.Name, Learned: true, Guess: t.placements[d.Name].toFrame(d.Guess)}
+		byName[d.Name] = ScreenedImage{
+			Name:        d.Name,
+			Learned:     true,
+			Guess:       t.placements[d.Name].toFrame(d.Guess),
+			SmallDefect: d.TooSmall() && !t.ScreenOnly,
+		}
 	}
 	for _, heldOut := range m.Validation.Scores {
 		im := byName[heldOut.Name]
 		im.Score = heldOut.Score
+		im.Doubtful = slices.Contains(m.Validation.Contradicted, heldOut)
 		byName[heldOut.Name] = im
 	}
 	for _, e := range t.New {
@@ -134,32 +171,25 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 		im.Defective = e.Origin.Defective()
 		images = append(images, im)
 	}
-	r = t.countParts(images)
+	r.HeldOut = m.Validation.Parts()
+	r.Selected = t.markMisjudged(images)
 	r.Boxes = m.Boxes()
 	r.Classifier = m.Validation.Classifier
 	r.Choice = m.Choice
 	return images, r
 }
 
-// countParts counts the parts of the learned images, which are in the order of t.New. It sets their Misjudged.
-func (t *TrainTask) countParts(images []ScreenedImage) Report {
-	bad := map[string]bool{}
+// markMisjudged sets Misjudged of the images, which are in the order of t.New. It returns Report.Selected.
+func (t *TrainTask) markMisjudged(images []ScreenedImage) int {
 	found := map[string]bool{}
 	selected := map[string]bool{}
-	good := map[string]bool{}
-	falseCalls := map[string]bool{}
 	for i, im := range images {
-		add := func(parts map[string]bool, applies bool) {
-			if applies && im.Learned {
-				parts[t.Parts[im.Name]] = true
-			}
+		if im.Learned && im.Defective && im.Score >= teach.ProposedScore {
+			found[t.Parts[im.Name]] = true
 		}
-		called := im.Score >= teach.ProposedScore
-		add(bad, im.Defective)
-		add(found, im.Defective && called)
-		add(selected, t.New[i].Selected)
-		add(good, !im.Defective)
-		add(falseCalls, !im.Defective && called)
+		if im.Learned && t.New[i].Selected {
+			selected[t.Parts[im.Name]] = true
+		}
 	}
 	for i, im := range images {
 		wrong := im.Score >= teach.ProposedScore
@@ -168,11 +198,5 @@ func (t *TrainTask) countParts(images []ScreenedImage) Report {
 		}
 		images[i].Misjudged = im.Learned && wrong && !t.ScreenOnly // screening uses another model
 	}
-	return Report{
-		BadParts:   len(bad),
-		Found:      len(found),
-		Selected:   len(selected),
-		GoodParts:  len(good),
-		FalseCalls: len(falseCalls),
-	}
+	return len(selected)
 }

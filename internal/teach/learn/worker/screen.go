@@ -108,4 +108,8 @@ type ScreenedImage struct {
 	Defective bool
 	Misjudged bool           // it shows a bad part that was missed, or makes a good part a false call
 	Guess     inspection.Box // of a bad part: where the model sees the defect, px of the frame
+
+	GuessOnBackground bool // see teach.Background
+	Doubtful          bool // see teach.Validation.Contradicted
+	SmallDefect       bool // see teach.LearnedDefect.TooSmall
 }

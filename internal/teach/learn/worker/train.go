@@ -36,6 +36,7 @@ type TrainTask struct {
 	ReviewShare float64        // see teach.Request
 	OnProgress  func(Progress) // may be nil
 	ScreenOnly  bool           // Trained has no files
+	Outlined    bool           // Base.Ignore includes the background, so the parts may still turn within the outline
 	// For is the recipe that the model is made for. Recipes must have it. nil: the worker proposes an alignment.
 	For *inspection.Recipe
 
@@ -197,10 +198,8 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	if t.For != nil && len(t.For.Tools) == 0 {
 		req.Turns = teach.AlignmentOf(t.For).Turns
 	}
-	if t.For == nil && t.BaseFiles == nil && len(req.Ignore) == 0 { // regions to ignore are fixed in the frame
-		if out.Alignment, err = teach.ProposeAlignment(ctx, req.Good, len(set.good), false); err != nil {
-			return out, err
-		}
+	if out.Alignment, err = t.proposeAlignment(ctx, req, len(set.good)); err != nil {
+		return out, err
 	}
 	m, err := out.Alignment.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -224,6 +223,19 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		}
 	}
 	return out, nil
+}
+
+// proposeAlignment returns the alignment of a new product. Regions to ignore are fixed in the frame, so they rule out
+// locating the part.
+func (t *TrainTask) proposeAlignment(ctx context.Context, req teach.Request, images int) (teach.Alignment, error) {
+	if t.For != nil || t.BaseFiles != nil || len(req.Ignore) > 0 && !t.Outlined {
+		return teach.Alignment{}, nil
+	}
+	a, err := teach.ProposeAlignment(ctx, req.Good, images, false)
+	if a.Rigid() && t.Outlined {
+		return teach.Alignment{}, err
+	}
+	return a, err
 }
 
 // chooseThreshold sets the threshold of a later version, and describes it in out.

@@ -1,0 +1,115 @@
+package teach
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// Background is what a model's training images show beside the parts. It is zero if the parts fill the images.
+type Background struct {
+	// Guesses names the defective images whose LearnedDefect.Guess has its centre beside the part.
+	Guesses []string
+	// Outline lies around all parts, in whole px of the commonest image size. It is nil unless the background varies.
+	Outline inspection.Polygon
+}
+
+// Background examines the training images of a first version.
+func (m *Model) Background() (b Background) {
+	var all []taught.Silhouette
+	for _, p := range m.Images {
+		if !p.Excluded {
+			all = append(all, taught.SilhouetteOf(p.Resized))
+		}
+	}
+	if !taught.OnBackground(all) {
+		return b
+	}
+	for _, d := range m.Defects {
+		s := taught.SilhouetteOf(d.Resized)
+		all = append(all, s)
+		centre := inspection.Point{X: (d.peak.X1 + d.peak.X2) / 2, Y: (d.peak.Y1 + d.peak.Y2) / 2}
+		if !(inspection.Area{Polygon: s.Hull}).Contains(centre) {
+			b.Guesses = append(b.Guesses, d.Name)
+		}
+	}
+	frame := m.Frames[0]
+	b.Outline = taught.ProposeOutline(all).Map(func(p inspection.Point) inspection.Point {
+		return inspection.Point{X: math.Round(p.X * float64(frame.Width)), Y: math.Round(p.Y * float64(frame.Height))}
+	})
+	return b
+}
+
+// Outside returns polygons that together cover what a frame shows outside the convex hull of an outline. There is one
+// for each corner of the frame that the hull leaves free, because a region cannot have a hole.
+func Outside(outline []inspection.Point, frame inspection.Size) (pieces []inspection.Polygon) {
+	if len(outline) == 0 {
+		return nil
+	}
+	size := inspection.Point{X: float64(frame.Width), Y: float64(frame.Height)}
+	for _, corner := range (inspection.Box{X2: size.X, Y2: size.Y}).Polygon() {
+		mirror := func(points []inspection.Point) (mirrored []inspection.Point) { // puts the corner at the origin
+			for _, p := range points {
+				mirrored = append(mirrored, inspection.Point{X: math.Abs(corner.X - p.X), Y: math.Abs(corner.Y - p.Y)})
+			}
+			return mirrored
+		}
+		if piece := beforeHull(inspection.ConvexHull(mirror(outline))); math.Abs(piece.Area()) >= 1 {
+			pieces = append(pieces, mirror(piece))
+		}
+	}
+	return pieces
+}
+
+// beforeHull returns the area between the origin and a hull. The hull begins at its upper leftmost corner, and runs
+// along its top. Sides that are parallel to an axis are included, unless they lie on the axis.
+func beforeHull(hull inspection.Polygon) inspection.Polygon {
+	chain := inspection.Polygon{hull[0]}
+	if last := hull[len(hull)-1]; last.X == hull[0].X && last.X > 0 {
+		chain = inspection.Polygon{last, hull[0]}
+	}
+	for _, p := range hull[1:] {
+		if before := chain[len(chain)-1]; p.Y > before.Y || before.Y == 0 {
+			break
+		}
+		chain = append(chain, p)
+	}
+	piece := slices.Concat(inspection.Polygon{{}, {Y: chain[0].Y}}, chain)
+	return slices.Compact(append(piece, inspection.Point{X: chain[len(chain)-1].X}))
+}
+
+// BlindBoxes returns boxes for Request.Ignore that fill the exclude regions of a recipe, in frames of one size. A
+// rectangle is one box, and any other polygon is filled with horizontal strips.
+func BlindBoxes(r *inspection.Recipe, frame inspection.Size) (boxes []inspection.Box) {
+	const steps = 48 // along each side of the frame
+	dx := math.Ceil(float64(frame.Width) / steps)
+	dy := math.Ceil(float64(frame.Height) / steps)
+	for _, g := range r.Regions {
+		bounds := inspection.BoxOf(g.Rect())
+		if !g.Exclude {
+			continue
+		}
+		if r.Excludes(frame, bounds) {
+			boxes = append(boxes, bounds)
+			continue
+		}
+		// The strips overlap, because a pixel of the input is ignored only if one box contains all of it.
+		for y := bounds.Y1; y < bounds.Y2; y += dy {
+			strip := inspection.Box{X1: bounds.X1, Y1: y, Y2: min(y+dy+math.Ceil(dy/2), bounds.Y2)}
+			for x := bounds.X1; x < bounds.X2; x += dx {
+				strip.X2 = min(x+dx, bounds.X2)
+				switch {
+				case !r.Excludes(frame, strip):
+					strip.X1 = strip.X2
+				case strip.X1 == x:
+					boxes = append(boxes, strip)
+				default:
+					boxes[len(boxes)-1] = strip
+				}
+			}
+		}
+	}
+	return boxes
+}

@@ -1,0 +1,130 @@
+package learn
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// keptJobs bounds the finished jobs whose answers a node remembers. An answer has up to a few MB of heatmaps.
+	keptJobs = 8
+	// maxUnfinishedJobs bounds the jobs that run or wait. Each holds its uploaded files, also without a connection.
+	maxUnfinishedJobs = 8
+)
+
+// jobs makes teaching idempotent (ADR 0125): a request that repeats the key of an earlier one waits for the earlier
+// answer. A job that has failed is forgotten, so that it can be tried again. The zero value is ready.
+type jobs struct {
+	mu  sync.Mutex
+	all []*job // the oldest first
+}
+
+// jobKey includes the mode, so that the answer of an evaluation is never taken for a created product.
+type jobKey struct {
+	model, id        string
+	dryRun, evaluate bool
+}
+
+type job struct {
+	key    jobKey
+	cancel context.CancelCauseFunc
+	done   chan struct{} // closed after the fields below are set
+
+	finished bool
+	answer   TaughtProduct
+	err      error
+}
+
+// Context returns the context in which a request is taught. A job outlives the connection that has started it.
+func (p NewProduct) Context(request context.Context) context.Context {
+	if p.Job == "" {
+		return request
+	}
+	return context.WithoutCancel(request)
+}
+
+// do runs work on the calling goroutine, unless the request's job runs already or has an answer.
+func (js *jobs) do(
+	ctx context.Context,
+	req NewProduct,
+	work func(context.Context) (TaughtProduct, error),
+) (none TaughtProduct, _ error) {
+	if req.Job == "" {
+		return work(ctx)
+	}
+	if err := inspection.ValidName("job", req.Job); err != nil {
+		return none, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	own := &job{key: jobKey{req.Name, req.Job, req.DryRun, req.Evaluate}, cancel: cancel, done: make(chan struct{})}
+	j, err := js.join(own)
+	if err != nil {
+		return none, err
+	}
+	if j == own {
+		j.err = inspection.CatchPanic(func() (err error) {
+			j.answer, err = work(ctx)
+			return err
+		})
+		if j.err != nil && ctx.Err() != nil {
+			j.err = context.Cause(ctx)
+		}
+		js.finish(j)
+	}
+	<-j.done // a shutdown ends the job too
+	answer := j.answer
+	answer.Notes = slices.Clone(answer.Notes) // callers append to them
+	return answer, j.err
+}
+
+// join returns the job with the key of own. If there is none, it adds own.
+func (js *jobs) join(own *job) (*job, error) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	unfinished := 0
+	for _, j := range js.all {
+		if j.key == own.key {
+			return j, nil
+		}
+		if !j.finished {
+			unfinished++
+		}
+	}
+	if unfinished >= maxUnfinishedJobs {
+		return nil, fmt.Errorf("%w: %d teachings are not finished yet: try again later",
+			inspection.ErrOverloaded, unfinished)
+	}
+	js.all = append(js.all, own)
+	return own, nil
+}
+
+func (js *jobs) finish(j *job) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	j.finished = true
+	close(j.done)
+	js.all = slices.DeleteFunc(js.all, func(other *job) bool { return other == j })
+	if j.err != nil {
+		return
+	}
+	oldest := slices.IndexFunc(js.all, func(other *job) bool { return other.finished })
+	if oldest >= 0 && len(js.all) >= keptJobs {
+		js.all = slices.Delete(js.all, oldest, oldest+1)
+	}
+	js.all = append(js.all, j)
+}
+
+func (js *jobs) cancel(model, id string) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	for _, j := range js.all {
+		if j.key.model == model && j.key.id == id {
+			j.cancel(refusal("somebody has stopped this teaching: teach again"))
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package teach
+
+import (
+	"cmp"
+	"image"
+	"image/color"
+	"math"
+	"slices"
+)
+
+// MinDefectPixels is the width, in px of a model's input, below which a defect is likely to vanish in its surroundings.
+const MinDefectPixels = 3
+
+// Narrowest returns the shortest side of the image's boxes in px of the model's input, or +Inf without a box.
+func (d LearnedDefect) Narrowest() float64 {
+	side := math.Inf(1)
+	for _, b := range d.Boxes {
+		side = min(side, b.W(), b.H())
+	}
+	return side
+}
+
+// TooSmall reports whether a marked defect has shrunk to less than MinDefectPixels.
+func (d LearnedDefect) TooSmall() bool { return d.Narrowest() < MinDefectPixels }
+
+// InputImage returns one training image as the model sees it, with the ignored areas in grey. It takes the bad part
+// with the narrowest box, because that shows best what is lost, and without bad parts the most ordinary good one.
+func (m *Model) InputImage() *image.NRGBA {
+	shown := *slices.MinFunc(m.Images, func(a, b ScoredImage) int { return cmp.Compare(a.Score, b.Score) }).Resized
+	if len(m.Defects) > 0 {
+		byWidth := func(a, b LearnedDefect) int { return cmp.Compare(a.Narrowest(), b.Narrowest()) }
+		shown = *slices.MinFunc(m.Defects, byWidth).Resized
+	}
+	shown.Pix = slices.Clone(shown.Pix)
+	for i, visible := range m.float.extractor.Mask {
+		if visible == 0 {
+			shown.Set(i%m.Size.Width, i/m.Size.Width, color.Gray{Y: 128})
+		}
+	}
+	return &shown
+}

@@ -1,0 +1,163 @@
+package taught
+
+import (
+	"image"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// gridSide is the number of cells along each side of a Silhouette. Averaging over a cell removes fine texture.
+	gridSide = 64
+	// minEdge is the least difference of a colour channel, 0..255, across an edge.
+	minEdge = 10
+	// edgeOverGround is how many times as strong as the median gradient along the image's border an edge must be.
+	edgeOverGround = 4
+	// minEdgeCells is the size of the smallest group of edge cells that is no speck on the background.
+	minEdgeCells = 24
+	// minVariation is the standard deviation, in grey levels from image to image, from which a background varies.
+	minVariation = 6
+)
+
+// Silhouette says roughly where the part lies in one image. It needs no template, so it also works for parts that
+// cannot be located, but it fails on a background with edges as strong as the part's.
+type Silhouette struct {
+	// Hull is the convex hull of the image's edges, in shares (0..1) of its sides. It is nil if there are no edges.
+	Hull   inspection.Polygon
+	ground float64      // the median gradient along the border
+	cells  [][3]float64 // mean colours, row by row
+}
+
+// SilhouetteOf finds the part in an image of any size.
+func SilhouetteOf(im *image.NRGBA) Silhouette {
+	s := Silhouette{cells: shrink(im)}
+	gradients := make([]float64, len(s.cells))
+	var border []float64
+	for i := range gradients {
+		x := i % gridSide
+		y := i / gridSide
+		for c := range 3 {
+			dx := s.cells[cellAt(x+1, y)][c] - s.cells[cellAt(x-1, y)][c]
+			dy := s.cells[cellAt(x, y+1)][c] - s.cells[cellAt(x, y-1)][c]
+			gradients[i] = max(gradients[i], math.Hypot(dx, dy))
+		}
+		if min(x, y, gridSide-1-x, gridSide-1-y) == 1 {
+			border = append(border, gradients[i])
+		}
+	}
+	s.ground = median(border)
+	level := max(minEdge, edgeOverGround*s.ground)
+	var edges []inspection.Point
+	for i := range gradients {
+		if group := takeConnected(gradients, level, i); len(group) >= minEdgeCells && !alongBorder(group) {
+			edges = append(edges, group...)
+		}
+	}
+	if len(edges) > 0 {
+		s.Hull = inspection.ConvexHull(edges)
+	}
+	return s
+}
+
+// alongBorder reports whether edges touch the image's border and stay near it, as those of a belt or a rail do.
+func alongBorder(edges inspection.Polygon) bool {
+	const touch, near = 1. / gridSide, 0.25
+	b := edges.Bounds()
+	hugs := func(from, to float64) bool { return from < touch && to < near || to > 1-touch && from > 1-near }
+	return hugs(b.X1, b.X2) || hugs(b.Y1, b.Y2)
+}
+
+// takeConnected returns the centres of the cells that reach a level and are connected to start. It sets them to 0.
+func takeConnected(values []float64, level float64, start int) (centres []inspection.Point) {
+	for queue := []int{start}; len(queue) > 0; queue = queue[1:] {
+		if i := queue[0]; values[i] >= level {
+			values[i] = 0
+			centres = append(centres, cellCentre(i))
+			for neighbour := range 9 {
+				queue = append(queue, cellAt(i%gridSide+neighbour%3-1, i/gridSide+neighbour/3-1))
+			}
+		}
+	}
+	return centres
+}
+
+// cellAt returns the index of a cell. Beyond the grid, the border repeats.
+func cellAt(x, y int) int { return min(max(y, 0), gridSide-1)*gridSide + min(max(x, 0), gridSide-1) }
+
+func cellCentre(i int) inspection.Point {
+	row := i / gridSide
+	return inspection.Point{X: (float64(i%gridSide) + 0.5) / gridSide, Y: (float64(row) + 0.5) / gridSide}
+}
+
+func shrink(im *image.NRGBA) [][3]float64 {
+	cells := make([][3]float64, gridSide*gridSide)
+	span := func(cell, side int) (from, to int) {
+		from = cell * side / gridSide
+		return from, max((cell+1)*side/gridSide, from+1)
+	}
+	for i := range cells {
+		left, right := span(i%gridSide, im.Rect.Dx())
+		top, bottom := span(i/gridSide, im.Rect.Dy())
+		for y := top; y < bottom; y++ {
+			for x := left; x < right; x++ {
+				for c := range 3 {
+					cells[i][c] += float64(im.Pix[im.PixOffset(x, y)+c]) / float64((right-left)*(bottom-top))
+				}
+			}
+		}
+	}
+	return cells
+}
+
+// OnBackground reports whether a set of images shows parts on a background. That is so if nearly all of them have a
+// hull of a similar area, and if their borders are mostly smooth. The edges within a surface that fills the image, such
+// as the threads of a screw, must not be taken for its outline.
+func OnBackground(all []Silhouette) bool {
+	const minArea, maxArea, maxSpread = 0.02, 0.85, 1.6
+	areas := make([]float64, len(all))
+	grounds := make([]float64, len(all))
+	for i, s := range all {
+		grounds[i] = s.ground
+		areas[i] = math.Abs(s.Hull.Area())
+	}
+	small := Quantile(areas, 0.2)
+	large := Quantile(areas, 0.8)
+	return small > minArea && large < maxArea && large < maxSpread*small && median(grounds) < minEdge
+}
+
+// ProposeOutline returns a convex outline with a margin around all parts, in shares of the images' sides. It returns
+// nil unless the background outside the outline is of some size, and varies from image to image.
+func ProposeOutline(all []Silhouette) inspection.Polygon {
+	const sides, margin, minBackground = 16, 0.02, 0.05
+	outline := inspection.Box{X2: 1, Y2: 1}.Polygon()
+	for side := range sides { // each cuts off what lies beyond the parts in one direction
+		sin, cos := math.Sincos(2 * math.Pi * float64(side) / sides)
+		reach := -2.0
+		for _, s := range all {
+			for _, p := range s.Hull {
+				reach = max(reach, p.X*cos+p.Y*sin+margin)
+			}
+		}
+		halfPlane := inspection.Box{X1: -3, Y1: -3, X2: reach, Y2: 3}.Polygon()
+		outline = halfPlane.Map(func(p inspection.Point) inspection.Point {
+			return inspection.Point{X: p.X*cos - p.Y*sin, Y: p.X*sin + p.Y*cos}
+		}).Clip(outline)
+	}
+	var deviations []float64
+	greys := make([]float64, len(all))
+	for i := range gridSide * gridSide {
+		if len(outline) == 0 || (inspection.Area{Polygon: outline}).Contains(cellCentre(i)) {
+			continue
+		}
+		for k, s := range all {
+			greys[k] = (s.cells[i][0] + s.cells[i][1] + s.cells[i][2]) / 3
+		}
+		_, deviation := Spread(greys)
+		deviations = append(deviations, deviation)
+	}
+	if float64(len(deviations)) < minBackground*gridSide*gridSide || Quantile(deviations, 0.75) < minVariation {
+		return nil
+	}
+	return outline
+}
