@@ -1,10 +1,12 @@
 import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
-import type { Box } from '../../wire.gen.ts'
+import type { Box, Point } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import { Preview } from './Preview.tsx'
+import { OutlineShade, Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
+
+const tapPixels = 2
 
 const normalizeBox = (box: Box): Box => ({
   x1: Math.min(box.x1, box.x2),
@@ -18,6 +20,8 @@ interface Props {
   boxes: Box[]
   /** Is shown dashed. */
   guess?: Box
+  /** What lies outside it is shaded. */
+  outline?: Point[]
   labels: { box(n: number): string; add: string }
   onChange(boxes: Box[]): void
   onDrawn?(): void
@@ -26,7 +30,7 @@ interface Props {
 const rectOf = ({ x1, y1, x2, y2 }: Box) => ({ x: x1, y: y1, width: x2 - x1, height: y2 - y1 })
 
 /** Rectangles in px of the frame: drawn with a pointer, or typed. */
-export function BoxEditor({ sample, boxes, guess, labels, onChange, onDrawn }: Props) {
+export function BoxEditor({ sample, boxes, guess, outline, labels, onChange, onDrawn }: Props) {
   const text = useTexts(texts)
   const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
@@ -46,9 +50,10 @@ export function BoxEditor({ sample, boxes, guess, labels, onChange, onDrawn }: P
   }
   const endDrag = (event: PointerEvent) => {
     const box = drag && normalizeBox({ ...drag, ...dragEnd(event) })
-    if (box && box.x2 - box.x1 > width / 100 && box.y2 - box.y1 > height / 100) {
-      onChange([...boxes, box])
-    } // not a tap
+    // A tap draws nothing. It is measured on the screen, because a speck on a large image is tiny.
+    const tap = (tapPixels * width) / event.currentTarget.getBoundingClientRect().width
+    const sides = box ? [box.x2 - box.x1, box.y2 - box.y1] : [0]
+    if (Math.min(...sides) > 0 && Math.max(...sides) > tap) onChange([...boxes, box!])
     setDrag(undefined)
     onDrawn?.()
   }
@@ -65,6 +70,7 @@ export function BoxEditor({ sample, boxes, guess, labels, onChange, onDrawn }: P
           onPointerMove={(event) => drag && setDrag({ ...drag, ...dragEnd(event) })}
           onPointerCancel={() => setDrag(undefined)}
         >
+          <OutlineShade sample={sample} outline={outline} />
           {[...boxes, ...(drag ? [drag] : [])].map(normalizeBox).map((box, i) => (
             <rect key={i} {...rectOf(box)} />
           ))}

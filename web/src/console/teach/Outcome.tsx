@@ -6,7 +6,10 @@ import { UploadSteps } from '../ui/Steps.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
+import { badPartsNeeded, maxMissed } from './confidence.ts'
 import { texts } from './i18n/index.ts'
+import { BackgroundAdvice, ModelInput } from './ModelInput.tsx'
+import { QualityCounts } from './Quality.tsx'
 import { SampleDialog } from './SampleDialog.tsx'
 import type { Sample } from './samples.ts'
 import type { Teaching } from './useTeaching.ts'
@@ -15,7 +18,7 @@ import type { Teaching } from './useTeaching.ts'
 const pollInterval = 700
 
 /** The progress of teaching a model, and then what it finds and misses. */
-export function Outcome({ model, teaching }: { model: string; teaching: Teaching }) {
+export function Outcome({ teaching }: { teaching: Teaching }) {
   const { running, answer, tour } = teaching
   const top = useRef<HTMLDivElement>(null)
   useEffect(() => {
@@ -26,9 +29,9 @@ export function Outcome({ model, teaching }: { model: string; teaching: Teaching
       {(running || answer?.report) && (
         <div ref={top} className="teach-outcome">
           {running ? (
-            <Progress model={model} teaching={teaching} />
+            <Progress teaching={teaching} />
           ) : (
-            <Report report={answer!.report!} teaching={teaching} />
+            <Findings report={answer!.report!} teaching={teaching} />
           )}
         </div>
       )}
@@ -37,9 +40,9 @@ export function Outcome({ model, teaching }: { model: string; teaching: Teaching
   )
 }
 
-function Progress({ model, teaching }: { model: string; teaching: Teaching }) {
+function Progress({ teaching }: { teaching: Teaching }) {
   const text = useTexts(texts)
-  const url = apiURL('/v1/products/{name}/progress', { path: { name: model } })
+  const url = apiURL('/v1/products/{name}/progress', { path: { name: teaching.model } })
   const { done = 0, total = 0, candidates = [] } = useResource(url, pollInterval).value ?? {}
   const isCounting = done < total - 1 // the last step is long, and a full bar would look stuck
   const steps =
@@ -62,16 +65,20 @@ function Progress({ model, teaching }: { model: string; teaching: Teaching }) {
         at={at}
         share={isCounting ? done / total : undefined}
       />
-      {candidates.length > 0 && <Candidates candidates={candidates} />}
+      {teaching.request.uploaded === 1 && !teaching.isUnstored && (
+        <p className="muted">{text.mayClose}</p>
+      )}
     </Card>
   )
 }
 
-function Report({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
+function Findings({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
   const text = useTexts(texts)
-  const { badParts, found, goodParts, falseCalls, candidates, fallback } = report
+  const { badParts, found, candidates, fallback } = report
   const { good, bad, selected, screened } = teaching
-  const missesMany = 5 * (badParts - found) > badParts
+  const missesMany = (badParts - found) / badParts > maxMissed
+  const needed = badPartsNeeded(badParts - found)
+  const doubtful = selected.filter((sample) => screened(sample)?.doubtful)
   const isMisjudged = (sample: Sample) => screened(sample)?.misjudged
   const leftOut = selected.filter((sample) => screened(sample)?.learned === false)
   const unmarked = bad.filter(({ boxes }) => boxes.length === 0)
@@ -89,16 +96,16 @@ function Report({ report, teaching }: { report: TeachingReport; teaching: Teachi
         <div>
           <Note tone={badParts === report.selected || missesMany ? 'warning' : 'neutral'}>
             <p className="teach-counts">
-              {badParts > 0
-                ? text.counts(found, badParts, falseCalls, goodParts)
-                : text.goodCounts(falseCalls, goodParts)}
+              <QualityCounts counts={report} />
             </p>
+            {badParts > 0 && !missesMany && needed > badParts && <p>{text.tooFewBad(needed)}</p>}
             <p>{badParts > 0 ? text.heldOut : text.noBadParts}</p>
             {report.selected > 0 && <p>{text.selected(report.selected)}</p>}
           </Note>
           <div className="button-row">
             {tour(text.showMisses, bad.filter(isMisjudged))}
             {tour(text.showFalseCalls, good.filter(isMisjudged))}
+            {tour(text.showDoubtful, doubtful)}
             {tour(text.showLeftOut, leftOut)}
             {tour(text.showUnmarked, unmarked)}
           </div>
@@ -112,22 +119,32 @@ function Report({ report, teaching }: { report: TeachingReport; teaching: Teachi
               </ol>
             </>
           )}
-        </div>
-        <div>
-          <Candidates candidates={candidates} />
-          <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
-          {badParts > 0 && (
-            <p>
-              {text.boxes(report.boxes)}{' '}
-              {report.boxes > 0 && !report.classifier && text.noClassifier}
-            </p>
-          )}
           {fallback && (
             <Note tone="warning">
               {text.fallback}{' '}
               {fallback === 'too_slow' ? text.fineTooSlow(cycleForFine) : text.noBackbone}
             </Note>
           )}
+          <details className="teach-advanced">
+            <summary>{text.advancedResult}</summary>
+            <Candidates candidates={candidates} />
+            <p>{text.speed(Number(report.partsPerSecond.toPrecision(2)))}</p>
+            {badParts > 0 && (
+              <p>
+                {text.boxes(report.boxes)}{' '}
+                {report.boxes > 0 && !report.classifier && text.noClassifier}
+              </p>
+            )}
+          </details>
+        </div>
+        <div>
+          <ModelInput report={report} teaching={teaching} />
+          <BackgroundAdvice report={report} teaching={teaching} />
+          {teaching.answer?.notes?.map((note) => (
+            <Note key={note} tone="warning">
+              <span lang="en">{note}</span>
+            </Note>
+          ))}
         </div>
       </div>
     </Card>

@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
-import type { Box, ScreenedImage } from '../../wire.gen.ts'
+import type { Box, Point, ScreenedImage } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
 import type { Sample } from './samples.ts'
@@ -34,6 +34,16 @@ export function Preview({
   )
 }
 
+/** Shades what lies outside an outline. It belongs into an SVG in px of the sample. */
+export function OutlineShade({ sample, outline = [] }: { sample: Sample; outline?: Point[] }) {
+  const corners = outline.map(({ x, y }) => `${x} ${y}`).join(' ')
+  return (
+    corners && (
+      <path fillRule="evenodd" d={`M0 0H${sample.width}V${sample.height}H0Z M${corners}Z`} />
+    )
+  )
+}
+
 /** Red from a score of 0.4 on, strongest at 0.7. */
 function heatLayer({ heatmap, heatmapWidth }: ScreenedImage): OffscreenCanvas {
   const pixels = new ImageData(heatmapWidth, heatmap.length / heatmapWidth)
@@ -56,6 +66,8 @@ export function Caption({ sample, screened }: { sample: Sample; screened?: Scree
       {screened?.misjudged && (
         <span className="teach-warning">{screened.defective ? text.missed : text.falseCall}</span>
       )}
+      {screened?.doubtful && <span className="teach-warning">{text.doubtful}</span>}
+      {screened?.smallDefect && <span className="teach-warning">{text.smallDefect}</span>}
       {screened?.warnings.map((warning) => (
         <span key={warning} className="teach-warning">
           {text.warning[shortName(warning, 'IMAGE_WARNING_')]}

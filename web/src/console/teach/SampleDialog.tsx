@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'react'
 import { Dialog } from '../../ui/Dialog.tsx'
 import type { Box } from '../../wire.gen.ts'
-import { ErrorText } from '../ui/layout.tsx'
+import { ErrorText, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { BoxEditor } from './BoxEditor.tsx'
 import { texts } from './i18n/index.ts'
@@ -46,8 +46,11 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
   const guess = isUnmarked && screened?.guess ? inWholePixels(screened.guess, sample) : undefined
 
   const primary = useRef<HTMLButtonElement>(null)
-  const focus = () => primary.current!.focus({ preventScroll: true })
-  useEffect(focus, [at])
+  const warning = useRef<HTMLParagraphElement>(null)
+  // The warning takes the focus, so that Enter does nothing until the person has chosen.
+  const isSuspect = !!guess && !!screened?.guessOnBackground
+  const focus = () => (warning.current ?? primary.current)!.focus({ preventScroll: true })
+  useEffect(focus, [at, isSuspect])
   return (
     <Dialog
       title={isBad ? text.whereIsIt : sample.name}
@@ -55,7 +58,18 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
       persistent
       onClose={() => teaching.show([])}
     >
-      {isBad && <p className="muted">{guess ? text.guessHint : text.drawHint}</p>}
+      {isBad && (
+        <Note tone={isSuspect ? 'warning' : 'neutral'}>
+          {isSuspect ? (
+            <p ref={warning} tabIndex={-1} role="alert">
+              {text.guessOnBackground}
+            </p>
+          ) : (
+            <p>{guess ? text.guessHint : text.drawHint}</p>
+          )}
+        </Note>
+      )}
+      {screened?.doubtful && <p className="hint">{text.lookAtPart}</p>}
       <div
         className="teach-stage"
         style={{ maxWidth: `max(320px, ${(56 * sample.width) / sample.height}vh)` }}
@@ -90,13 +104,19 @@ export function SampleDialog({ teaching }: { teaching: Teaching }) {
             {text.noBox}
           </button>
         )}
+        {isSuspect && (
+          <button className="button-secondary" onClick={() => teaching.next([guess])}>
+            {text.defectIsThere}
+          </button>
+        )}
         <button
           ref={primary}
+          disabled={isSuspect}
           className="button-primary"
           onKeyDown={(event) => event.repeat && event.preventDefault()} // a held key would accept unseen guesses
           onClick={() => teaching.next(guess ? [guess] : sample.boxes)}
         >
-          {guess ? text.acceptGuess : text.next} <kbd aria-hidden="true">Enter</kbd>
+          {guess && !isSuspect ? text.acceptGuess : text.next} <kbd aria-hidden="true">Enter</kbd>
         </button>
       </div>
     </Dialog>

@@ -1,13 +1,13 @@
 import { Field } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { texts } from './i18n/index.ts'
-import type { Settings, Teaching } from './useTeaching.ts'
+import type { Teaching } from './useTeaching.ts'
 
 /** What teaching asks besides images. `share` is the percentage that applies if none is typed. */
 export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; share?: number }) {
   const text = useTexts(texts)
   const { settings, setSettings } = teaching
-  const bind = (key: keyof Settings) => ({
+  const bind = (key: 'grade' | 'cycleTime' | 'reviewShare') => ({
     value: settings[key],
     onChange: ({ target }: { target: { value: string } }) =>
       setSettings({ ...settings, [key]: target.value }),
@@ -17,24 +17,27 @@ export function SettingsFields({ teaching, share = 10 }: { teaching: Teaching; s
       <Field label={text.cycleTime} hint={text.cycleTimeHint}>
         <input type="number" min={0} step="any" placeholder="1" {...bind('cycleTime')} />
       </Field>
-      <Field label={text.reviewShare} hint={text.reviewShareHint}>
-        <input
-          type="number"
-          min={0}
-          max={50}
-          step="any"
-          placeholder={`${share}`}
-          {...bind('reviewShare')}
-        />
-      </Field>
-      <Field label={text.grade}>
-        <select {...bind('grade')}>
-          <option value="">{text.automatic}</option>
-          <option value="standard">{text.grades.standard}</option>
-          <option value="fast">{text.fast}</option>
-          <option value="fine">{text.fine}</option>
-        </select>
-      </Field>
+      <details className="teach-advanced">
+        <summary>{text.advanced}</summary>
+        <Field label={text.reviewShare} hint={text.reviewShareHint}>
+          <input
+            type="number"
+            min={0}
+            max={50}
+            step="any"
+            placeholder={`${share}`}
+            {...bind('reviewShare')}
+          />
+        </Field>
+        <Field label={text.grade}>
+          <select {...bind('grade')}>
+            <option value="">{text.automatic}</option>
+            <option value="standard">{text.grades.standard}</option>
+            <option value="fast">{text.fast}</option>
+            <option value="fine">{text.fine}</option>
+          </select>
+        </Field>
+      </details>
     </>
   )
 }

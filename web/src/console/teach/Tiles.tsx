@@ -20,6 +20,7 @@ export function Tiles({ teaching }: { teaching: Teaching }) {
           {problem}
         </p>
       )}
+      {teaching.isUnstored && <p className="hint">{text.unstored}</p>}
       <ul className="teach-tiles">
         {samples
           .toSorted(

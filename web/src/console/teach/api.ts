@@ -1,7 +1,7 @@
 // The node's API for teaching a product. Names and meaning: proto/assay/v1/products.proto.
 import { apiURL, call, longCall, type Query } from '../../api/routes.ts'
 import type { Work } from '../../ui/hooks.ts'
-import type { Box, Result, SampleLabel } from '../../wire.gen.ts'
+import type { Box, Point, Result, SampleLabel } from '../../wire.gen.ts'
 
 export interface StationKey {
   line: string
@@ -25,12 +25,15 @@ export interface Lesson {
   cycleTime?: string
   /** 0: not stated. */
   reviewPercent: number
+  /** With this key the node goes on without the page, and repeats its answer. */
+  job: string
 }
 
 export interface Draft extends Lesson {
   name: string
   place?: StationKey
   ignore: Box[]
+  outline: Point[]
   acceptHidden: boolean
   by: string
 }
@@ -42,12 +45,13 @@ export function createProduct(
   work?: Partial<Work>,
 ) {
   const form = new FormData()
-  const { name, grade, size, by } = draft
+  const { name, grade, size, by, job } = draft
   const fields = {
     name,
     grade,
     size,
     by,
+    job,
     ...draft.place,
     cycle_time: draft.cycleTime,
     review_share: draft.reviewPercent / 100,
@@ -57,6 +61,7 @@ export function createProduct(
   for (const [key, value] of Object.entries(fields)) if (value) form.append(key, `${value}`)
   for (const label of draft.labels) form.append('label', JSON.stringify(label))
   for (const box of draft.ignore) form.append('ignore', [box.x1, box.y1, box.x2, box.y2].join())
+  for (const { x, y } of draft.outline) form.append('outline', `${x},${y}`)
   for (const image of draft.images) {
     form.append(typeof image === 'string' ? 'result' : 'image', image)
   }

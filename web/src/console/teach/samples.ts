@@ -11,6 +11,7 @@ export interface Sample {
   id: number
   name: string
   source: ImageSource
+  checksum: number
   preview: ImageBitmap
   width: number
   height: number
@@ -25,7 +26,8 @@ export interface Sample {
 
 const previewWidth = 480
 const largeWidth = 1600
-let count = 0
+/** Ids must differ from those of the samples that an earlier page has stored. */
+let count = 1000 * Date.now()
 
 export async function sampleFromFile(file: File): Promise<Sample> {
   if (!/^image\/(jpeg|png)$/.test(file.type)) throw new Error(file.type)
@@ -40,6 +42,7 @@ export async function sampleFromFile(file: File): Promise<Sample> {
     id: ++count,
     name: file.name,
     source: file,
+    checksum: await checksumOf(file),
     preview,
     width,
     height,
@@ -47,6 +50,24 @@ export async function sampleFromFile(file: File): Promise<Sample> {
     boxes: [],
     serial: '',
   }
+}
+
+/** Whether an image was chosen twice, such as a product's first image, and later its whole folder. */
+export const isSameImage = (a: Sample, b: Sample) =>
+  a.source === b.source || (a.name === b.name && a.checksum === b.checksum)
+
+/** FNV-1a. Files of different folders can share their name, size and date. */
+async function checksumOf(file: File): Promise<number> {
+  const bytes = new Uint8Array(await file.arrayBuffer())
+  return bytes.reduce((sum, byte) => Math.imul(sum ^ byte, 0x01000193), 0x811c9dc5)
+}
+
+/** Gives a stored sample its preview again. */
+export async function restoreSample(sample: Omit<Sample, 'preview'>): Promise<Sample> {
+  const { source, name } = sample
+  const file =
+    source instanceof File ? source : await fetchFile(previewURL(source, previewWidth), name)
+  return { ...sample, preview: (await sampleFromFile(file)).preview }
 }
 
 /** The image at a size at which a small defect shows. */

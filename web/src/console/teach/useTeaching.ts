@@ -1,10 +1,13 @@
-import { useState } from 'react'
+import { useEffect, useRef, useState } from 'react'
+import { call } from '../../api/routes.ts'
+import { useApp } from '../../app/context.ts'
 import { useRequest, type Work } from '../../ui/hooks.ts'
-import type { Box, ScreenedImage, TeachingReport } from '../../wire.gen.ts'
+import type { Box, Point, ScreenedImage, TeachingReport } from '../../wire.gen.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import type { Lesson } from './api.ts'
 import { texts } from './i18n/index.ts'
-import type { Label, Sample } from './samples.ts'
+import { isSameImage, type Label, type Sample } from './samples.ts'
+import * as storage from './storage.ts'
 
 const minGood = 3
 
@@ -13,12 +16,31 @@ export interface Settings {
   grade: string
   cycleTime: string
   reviewShare: string
+  /** Only a new product has areas to ignore and an outline. Both are in px of the images. */
+  ignore: Box[]
+  outline: Point[]
 }
+
+const defaults: Settings = { grade: '', cycleTime: '', reviewShare: '', ignore: [], outline: [] }
+
+/** A request to the node. Sent again with the same id, it joins the work that is under way. */
+export interface Job {
+  id: string
+  /** Stands for the samples and settings of the request. */
+  key: string
+  dryRun: boolean
+  /** The samples to show once the answer is there. */
+  tour?: Tour
+}
+
+/** crypto.randomUUID is missing on a page without TLS. */
+const newJobID = () => crypto.getRandomValues(new Uint32Array(3)).join('-')
 
 interface Answer {
   images: ScreenedImage[]
   report?: TeachingReport | null
   hiddenShare?: number
+  notes?: string[]
 }
 
 /** The samples that a dialog shows one after another. */
@@ -34,7 +56,12 @@ const select = (samples: Sample[]) =>
     .filter(({ label }) => label !== 'out')
     .sort((a, b) => Number(b.source instanceof File) - Number(a.source instanceof File))
 
-const lessonOf = (selected: Sample[], { grade, cycleTime, reviewShare }: Settings): Lesson => ({
+const lessonOf = (
+  selected: Sample[],
+  { grade, cycleTime, reviewShare }: Settings,
+  job: string,
+): Lesson => ({
+  job,
   images: selected.map(({ source }) => source),
   labels: selected.map(({ label, boxes, serial }, image) => ({
     image,
@@ -49,37 +76,90 @@ const lessonOf = (selected: Sample[], { grade, cycleTime, reviewShare }: Setting
 
 export type Teaching = ReturnType<typeof useTeaching>
 
+interface Options {
+  product: string
+  /** The model of the tool that is taught. Without it, the product is new. */
+  toolModel?: string
+  /** Anything else whose change makes the node's answer stale. */
+  context?: unknown
+  send(lesson: Lesson, dryRun: boolean, work: Work, settings: Settings): Promise<Answer>
+}
+
 /**
- * The samples and settings of a product or tool, and what the node says of them.
- * `context` is whatever else a change of which makes that answer stale.
+ * The samples and settings of a product or tool, and what the node says of them. They are stored in
+ * the browser until `discard` is called. The product and the tool must not change.
  */
-export function useTeaching(
-  send: (lesson: Lesson, dryRun: boolean, work: Work) => Promise<Answer>,
-  context?: unknown,
-) {
+export function useTeaching({ product, toolModel = '', context, send }: Options) {
+  const { operator } = useApp()
   const text = useTexts(texts)
   const request = useRequest()
+  const [owner] = useState<storage.Owner>([operator, product, toolModel])
   const [samples, setSamples] = useState<Sample[]>([])
-  const [settings, setSettings] = useState<Settings>({ grade: '', cycleTime: '', reviewShare: '' })
-  const [answer, setAnswer] = useState<Answer & { key: string; ids: number[] }>()
+  const [settings, setSettings] = useState(defaults)
+  const [job, setJob] = useState<Job>()
+  const [answer, setAnswer] = useState<Answer & { key: string; job: string; ids: number[] }>()
   const [tour, setTour] = useState<Tour>()
   const [problem, setProblem] = useState('')
   const [running, setRunning] = useState<'check' | 'teach'>()
   const [loading, setLoading] = useState(0)
+  const [isRestored, setRestored] = useState(false)
+  const [isUnstored, setUnstored] = useState(false)
+  const model = toolModel || product
 
-  const keyOf = (selected: Sample[]) =>
-    JSON.stringify([selected.map(({ id, label, boxes }) => [id, label, boxes]), settings, context])
-  const ask = (selected: Sample[], dryRun: boolean, next?: Tour) =>
+  const keyOf = (selected: Sample[], chosen = settings) =>
+    JSON.stringify([selected.map(({ id, label, boxes }) => [id, label, boxes]), chosen, context])
+  const run = (next: Job, selected: Sample[], chosen: Settings) =>
     request.run(async (work) => {
-      setRunning(dryRun ? 'check' : 'teach')
+      setJob(next)
+      setRunning(next.dryRun ? 'check' : 'teach')
       try {
-        const got = await send(lessonOf(selected, settings), dryRun, work)
-        setAnswer({ ...got, key: keyOf(selected), ids: selected.map(({ id }) => id) })
-        setTour(next)
+        const got = await send(lessonOf(selected, chosen, next.id), next.dryRun, work, chosen)
+        setAnswer({ ...got, key: next.key, job: next.id, ids: selected.map(({ id }) => id) })
+        setTour(next.tour)
       } finally {
         setRunning(undefined)
       }
     })
+  const ask = (selected: Sample[], dryRun: boolean, next?: Tour, chosen = settings) => {
+    const asked = keyOf(selected, chosen)
+    // After a broken connection the node is still at work, so the same request joins that job.
+    const isRetry = job?.key === asked && job.dryRun === dryRun && answer?.job !== job.id
+    run({ id: isRetry ? job.id : newJobID(), key: asked, dryRun, tour: next }, selected, chosen)
+  }
+  const cancel = () => {
+    request.cancel()
+    setJob(undefined)
+    call('POST /v1/products/{name}/cancel', {
+      path: { name: model },
+      body: { job: job?.id },
+    }).catch((error: Error) => setProblem(error.message))
+  }
+
+  const restore = async () => {
+    const saved = await storage.restore(owner)
+    if (!saved) return
+    setSamples((added) => [...saved.samples, ...added])
+    setSettings(saved.settings)
+    if (saved.lost.length > 0) setProblem(text.unreadable(saved.lost.join(', ')))
+    const sent = select(saved.samples)
+    if (saved.job?.key === keyOf(sent, saved.settings)) run(saved.job, sent, saved.settings)
+  }
+  const hasBegun = useRef(false) // effects run again when a hidden page is shown
+  useEffect(() => {
+    if (hasBegun.current) return
+    hasBegun.current = true
+    void restore()
+      .catch(() => setUnstored(true))
+      .finally(() => setRestored(true))
+  }, [])
+  useEffect(() => {
+    // One image is only the first of a new product, which may yet get another kind of check.
+    if (!isRestored || samples.length < 2) return
+    storage.save(owner, { samples, settings, job }).then(
+      () => setUnstored(false),
+      () => setUnstored(true),
+    )
+  }, [isRestored, samples, settings, job])
 
   /** Keeps the form from being sent until the returned function is called. */
   const expectImages = () => {
@@ -96,7 +176,7 @@ export function useTeaching(
   const tourOf = (shown: Sample[]) => ({ ids: shown.map(({ id }) => id), at: 0 })
   const add = (sample: Sample, label: Label) =>
     setSamples((all) => [
-      ...all.filter(({ source }) => source !== sample.source),
+      ...all.filter((other) => !isSameImage(other, sample)),
       { ...sample, label },
     ])
   /** What the node said of a sample under its present label. Of several crops, the highest that was learned. */
@@ -108,6 +188,9 @@ export function useTeaching(
       .at(0)
 
   return {
+    model,
+    isRestored,
+    isUnstored,
     request,
     running,
     samples,
@@ -123,9 +206,12 @@ export function useTeaching(
     setProblem,
     add,
     expectImages,
-    isLoading: loading > 0,
+    isLoading: loading > 0 || !isRestored,
     screened,
-    lesson: lessonOf(selected, settings),
+    /** Whether a marked defect is too small for the model, in any crop of the sample. */
+    isTooSmall: ({ id }: Sample) =>
+      answer?.images.some(({ image, smallDefect }) => smallDefect && answer.ids[image] === id),
+    lesson: lessonOf(selected, settings, answer?.job ?? ''),
     hasEnough: good.length >= minGood && loading === 0,
     isCurrent: answer?.key === key,
     /** Adds images one by one, and names those that cannot be read. */
@@ -153,7 +239,21 @@ export function useTeaching(
       if (unasked.length > 0) ask(selected, true, { ...tourOf(unasked), thenTeach: true })
       else ask(selected, false)
     },
-    cancel: request.cancel,
+    /** Changes settings, and teaches with them at once. */
+    teachWith(change: Partial<Settings>) {
+      setSettings({ ...settings, ...change })
+      ask(selected, false, undefined, { ...settings, ...change })
+    },
+    cancel,
+    /** Stops teaching, empties the form, and removes it from the browser's storage. */
+    async discard() {
+      if (running) cancel()
+      setSamples([])
+      setSettings(defaults)
+      setAnswer(undefined)
+      setJob(undefined)
+      await storage.forget(owner).catch(() => setUnstored(true))
+    },
     show: (shown: Sample[]) => setTour(shown.length > 0 ? tourOf(shown) : undefined),
     back: () => setTour({ ...tour!, at: tour!.at - 1 }),
     /** Gives the shown sample its boxes, and goes on. */

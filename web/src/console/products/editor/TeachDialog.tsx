@@ -2,8 +2,10 @@ import { useEffect, useState } from 'react'
 import { call, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
 import { Dialog } from '../../../ui/Dialog.tsx'
+import type { Work } from '../../../ui/hooks.ts'
 import type { ModelRef, TeachToolRequest } from '../../../wire.gen.ts'
-import { texts as teachTexts } from '../../teach/i18n/index.ts'
+import type { Lesson } from '../../teach/api.ts'
+import { texts } from '../../teach/i18n/index.ts'
 import { Outcome } from '../../teach/Outcome.tsx'
 import { sampleFromFile, sampleFromFrame } from '../../teach/samples.ts'
 import { SettingsFields } from '../../teach/SettingsFields.tsx'
@@ -16,7 +18,6 @@ import { toEdited, toForm, type TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
-import { texts } from './i18n/index.ts'
 import { cropsOf, factsOf, millisecondsOf, modelOf, textAt } from './recipe.ts'
 import { setValue } from './yamlEdit.ts'
 
@@ -47,49 +48,74 @@ async function sampleOf(image: TestImage) {
 export function TeachDialog({ tool, shownKey, onClose }: Props) {
   const { t, operator } = useApp()
   const text = useTexts(texts)
-  const teachText = useTexts(teachTexts)
   const { name, edit, recipe, missing, change } = useEditing()
   const model = modelOf(recipe, tool)
   const [isNew] = useState(missing.includes(model))
   const [raisedBudget, setRaisedBudget] = useState(0)
+  const [notes, setNotes] = useState<string[]>([])
 
-  const teaching = useTeaching(async ({ images, reviewPercent, ...lesson }, dryRun, work) => {
-    let { yaml } = edit
-    if (reviewPercent) yaml = setValue(yaml, ['review_share'], `${reviewPercent}%`)
-    const request = {
+  const withShare = (yaml: string, percent: number) =>
+    percent ? setValue(yaml, ['review_share'], `${percent}%`) : yaml
+  const post = (
+    { images, reviewPercent, ...lesson }: Lesson,
+    mode: Partial<TeachToolRequest>,
+    work: Work,
+  ) => {
+    const body = {
       ...factsOf(recipe, shownKey),
       ...lesson,
-      edited: toEdited({ ...edit, yaml }),
+      ...mode,
+      edited: toEdited({ ...edit, yaml: withShare(edit.yaml, reviewPercent) }),
       tool,
       results: images.filter((image) => typeof image === 'string'),
-      dryRun,
       by: operator,
     } satisfies TeachToolRequest
     const files = images.filter((image) => image instanceof File).map((file) => ({ file }))
-    const response = await longCall('POST /v1/recipes/teach', {
-      body: toForm(request, edit.templates, files),
+    return longCall('POST /v1/recipes/teach', {
+      body: toForm(body, edit.templates, files),
       ...work,
     })
-    const { model: version, report } = response
-    if (version && report) {
-      const partTime = 1000 / report.partsPerSecond
-      if (millisecondsOf(textAt(recipe, ['budget'])) < 2 * partTime) {
-        const budget = Math.round(millisecondsOf(report.budget))
-        yaml = setValue(yaml, ['budget'], `${budget}ms`)
-        setRaisedBudget(budget)
+  }
+  const taughtCrops = cropsOf(edit)[model]
+  const teaching = useTeaching({
+    product: name,
+    toolModel: model,
+    context: taughtCrops,
+    async send(lesson, dryRun, work) {
+      const { model: version, report, crops: images } = await post(lesson, { dryRun }, work)
+      if (version && report) {
+        const isTooShort = millisecondsOf(textAt(recipe, ['budget'])) < 2000 / report.partsPerSecond
+        const budget = isTooShort ? Math.round(millisecondsOf(report.budget)) : 0
+        if (budget) setRaisedBudget(budget)
+        change((now) => {
+          const yaml = withShare(now.yaml, lesson.reviewPercent)
+          return {
+            ...withVersion(now, version, taughtCrops),
+            yaml: budget ? setValue(yaml, ['budget'], `${budget}ms`) : yaml,
+          }
+        })
       }
-      change((now) => ({ ...withVersion(now, version, cropsOf(edit)[model]), yaml }))
-    }
-    return { images: response.crops, report }
+      return { images, report }
+    },
   })
-  useEffect(() => teaching.cancel, [])
+  // Only the page stops waiting. The node goes on, and the dialog finds the job when it is opened again.
+  useEffect(() => teaching.request.cancel, [])
+
+  const discard = () => void teaching.discard().then(onClose)
+  // The labels are final only now, and a test set does not let a label change without a reason.
+  const finish = () =>
+    teaching.request.run(async (work) => {
+      const response = await post(teaching.lesson, { addToTestSet: true }, work)
+      if (response.notes.length > 0) setNotes(response.notes)
+      else discard()
+    })
 
   const { request, answer, selected, samples } = teaching
   const crops = teaching.isCurrent && answer?.report ? answer.images : undefined
   const leftOut = crops?.filter(({ learned, defective }) => !learned && !defective) ?? []
   const status = crops
     ? text.taught(crops.filter(({ learned }) => learned).length)
-    : teachText.chosen(selected.length, samples.length)
+    : text.chosen(selected.length, samples.length)
   return (
     <Dialog
       title={text.teachTitle(tool || model)}
@@ -97,16 +123,16 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
       persistent
       onClose={onClose}
     >
-      <Outcome model={model} teaching={teaching} />
+      <Outcome teaching={teaching} />
       {raisedBudget > 0 && <Note tone="warning">{text.budgetRaised(raisedBudget)}</Note>}
       {leftOut.length > 0 && (
         <>
           <p>{text.leftOut}</p>
-          <ul className="left-out">
+          <ul className="teach-left-out">
             {leftOut.map(({ name: crop, image, detail }) => (
               <li key={crop}>
                 <b>{crop.replace(/^[^/]*/, () => selected[image].name)}</b>{' '}
-                <span className="muted">{detail || text.outlier}</span>
+                <span className="muted">{detail || text.warning.outlier}</span>
               </li>
             ))}
           </ul>
@@ -127,8 +153,8 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
           <ImageChooser
             key={label}
             multiple={label}
-            label={teachText.imagesOf[label]}
-            prompt={teachText.drop[label]}
+            label={text.imagesOf[label]}
+            prompt={text.drop[label]}
             recipe={name}
             onChosen={(images) => void teaching.load(images.map(named), sampleOf, label)}
           />
@@ -137,12 +163,22 @@ export function TeachDialog({ tool, shownKey, onClose }: Props) {
       </div>
       <div className="button-row">
         <div className="grow">
-          <ErrorText error={request.error} />
-          <p role="status">{request.busy ? text.teaching : status}</p>
+          <ErrorText error={request.error || notes.join(' ')} />
+          <p role="status">{request.busy ? text.working : status}</p>
         </div>
-        <button className={crops ? 'button-primary' : 'button-secondary'} onClick={onClose}>
-          {answer?.report ? text.done : t.cancel}
-        </button>
+        {crops ? (
+          <button
+            className="button-primary"
+            disabled={request.busy}
+            onClick={notes.length > 0 ? discard : finish}
+          >
+            {text.done}
+          </button>
+        ) : (
+          <button className="button-secondary" onClick={discard}>
+            {t.cancel}
+          </button>
+        )}
         {!crops && (
           <button
             className="button-primary"

@@ -1,23 +1,20 @@
 // The English texts of teaching a product.
 import { byValue } from '../../../i18n/helpers.ts'
+import type { Odds } from '../confidence.ts'
 
 export const en = {
-  product: 'Product',
-  rendered: 'The node has drawn these pump covers. Add bad ones to see what the model misses.',
+  rendered: 'These pump covers are drawn by Assay. Add bad ones to see what the model misses.',
   checkedHint:
     'Bad parts and the least typical images come first. Red shows where an image differs.',
-  takeSeries: (n: number) => `Take the next ${n} frames`,
-  takeOne: 'Take one frame',
-  lost: (why: string) => `A frame of the camera was lost: ${why}`,
+  takeSeries: (n: number) => `Take the next ${n} images`,
+  takeOne: 'Take one image',
+  lost: (why: string) => `An image was lost: ${why}`,
   created: (name: string) => `“${name}” is created`,
   next: 'Continue',
   intro:
-    'Give one image each of 20 or more good parts, taken with the camera and the light of the line. Bad parts show what the model misses.',
-  name: 'Product name',
-  nameRule: 'a–z, 0–9, _ and -',
-  station: 'Station and camera',
-  noStation: 'None',
-  stationRule: 'A camera is listed once it has sent a frame.',
+    'Give one image each of 20 or more good parts, taken just as they will be in production. Bad parts show what the model misses.',
+  station: 'Take images from',
+  noStation: 'Files only',
   grade: 'Model grade',
   grades: byValue({ standard: 'Standard', fine: 'Fine' }),
   fast: 'Standard at 256 px: faster, less accurate',
@@ -35,15 +32,15 @@ export const en = {
   unreadable: (names: string) => `Not added, because they are no readable JPEG or PNG: ${names}`,
   labels: { good: 'Good', bad: 'Bad', out: 'Leave out' },
   chosen: (n: number, total: number) => `${n} of ${total} chosen`,
-  fewImages: 'With fewer than 20 good images, many good parts may be called.',
-  hidesMost: 'The regions hide most of the part. Make them smaller, or confirm them.',
+  fewImages: 'With fewer than 20 good images, many good parts may be flagged.',
+  hidesMost: 'The ignored areas hide most of the image. Make them smaller, or confirm them.',
   acceptHidden: (percent: number) =>
-    `The regions hide ${percent} % of what the images show. I accept that no defect is found there.`,
-  regions: 'Regions to ignore',
+    `The ignored areas hide ${percent} % of what the images show. I accept that no defect is found there.`,
+  regions: 'Areas to ignore',
   regionsHint:
     'Drag over what differs from part to part, such as a date code. No defect is found there.',
-  region: (n: number) => `Region ${n}`,
-  addRegion: 'Add region',
+  region: (n: number) => `Area ${n}`,
+  addRegion: 'Add area',
   remove: 'Remove',
   edge: {
     x1: 'left',
@@ -53,14 +50,13 @@ export const en = {
   },
   check: 'Check images',
   create: 'Create product',
-  createAnyway: 'Create despite warnings',
-  incomplete: 'Enter a name, and choose at least 3 good images.',
-  working: 'Working. The line has priority, so this takes longer on a busy node.',
+  incomplete: 'Choose at least 3 good images.',
+  working: 'Working. This takes longer while parts are being inspected.',
   unsaved: 'Nothing is saved yet.',
   warned: (n: number) => `Images with warnings: ${n}. Nothing is saved yet.`,
   automatic: 'Automatic',
-  cycleTime: 'Cycle time, s',
-  cycleTimeHint: 'From one part to the next. The model may take half of it.',
+  cycleTime: 'Seconds from one part to the next',
+  cycleTimeHint: 'More time allows a more accurate model.',
   reviewShare: 'Good parts to review, %',
   reviewShareHint: 'Optional. With more, fewer defects are missed.',
   dropInZone:
@@ -84,18 +80,15 @@ export const en = {
   abort: 'Stop',
   result: 'What the model finds',
   stale: 'Changed since: teach again',
-  counts: (found: number, bad: number, called: number, good: number) =>
-    `Found ${found} of ${bad} bad parts, called ${called} of ${good} good ones.`,
-  goodCounts: (called: number, good: number) => `Called ${called} of ${good} good parts.`,
   heldOut:
-    'Each part was scored by a model that had not seen it, and called from 0.50 on. The line may do worse.',
+    'Each part was judged by a model that had not seen it. “Up to” is the limit at 95 % confidence, for parts like these.',
   noBadParts: 'What it misses is unknown. Add bad parts to find out.',
   selected: (n: number) =>
-    `A model had already called ${n} of the bad parts. Those are the easy ones.`,
+    `A model had already flagged ${n} of the bad parts. Those are the easy ones, so it may miss more than this says.`,
   missed: 'Missed',
-  falseCall: 'False call',
+  falseCall: 'Wrongly flagged',
   showMisses: (n: number) => `Show misses (${n})`,
-  showFalseCalls: (n: number) => `Show false calls (${n})`,
+  showFalseCalls: (n: number) => `Show wrongly flagged (${n})`,
   showLeftOut: (n: number) => `Show images not counted (${n})`,
   showUnmarked: (n: number) => `Add missing boxes (${n})`,
   missesMany: 'It misses more than a fifth. This helps, in this order:',
@@ -109,28 +102,81 @@ export const en = {
   boxes: (n: number) => `Boxes: ${n}.`,
   noClassifier: 'The model does not use them yet. More bad parts may change that.',
   fallback:
-    'The grade is standard. On some products it misses twice as many defects as fine, or more.',
-  noBackbone: 'To get fine, run “make fine” and copy dinov2-small.onnx into models.dir.',
-  fineTooSlow: (seconds: number) => `Fine needs a cycle time above ${seconds} s on this node.`,
+    'This is the simpler model, which can miss twice as many defects as the more accurate one.',
+  noBackbone: 'The more accurate model is not installed.',
+  fineTooSlow: (seconds: number) =>
+    `The more accurate model needs over ${seconds} s from one part to the next.`,
   helps: {
     light: 'Light and optics: the defect must be plain to see in each missed image.',
     boxes: 'Boxes: draw a tight one around every defect.',
     parts: 'More parts: aim at 60 good and 30 bad ones, with every kind of defect.',
-    time: 'More time: with a longer cycle time, the automatic grade tries finer models.',
+    time: 'More time: with more seconds from one part to the next, finer models are tried.',
   },
   warning: {
     unusable: 'Cannot be used',
     outlier: 'Unlike the others: empty fixture or bad part?',
-    would_pass: 'Frames like this would pass',
+    would_pass: 'Images like this would pass',
     same_part: 'Same part as another image',
     other_light: 'Other lighting',
     another_size: 'Another image size',
   },
   arriving: 'Images are still arriving.',
+  settings: 'Settings',
+  advanced: 'Advanced',
+  advancedResult: 'Advanced: the models that were tried',
+  found: (found: number, bad: number, [n, of]: Odds) =>
+    `Found ${found} of ${bad} bad parts, so up to ${n} in ${of} could be missed.`,
+  flagged: (flagged: number, good: number, [n, of]: Odds) =>
+    `Wrongly flagged ${flagged} of ${good} good parts, so up to ${n} in ${of} could be flagged.`,
+  untested: 'Not yet tested with bad parts.',
+  whenTaught: (model: string) => (model ? `When ${model} was taught:` : 'When taught:'),
+  tooFewBad: (needed: number) =>
+    `These are too few bad parts to tell whether it misses less than a fifth. ${needed} in all would do, if it finds all the new ones.`,
+  doubtful: 'Look at this part again',
+  showDoubtful: (n: number) => `Look at doubtful parts (${n})`,
+  lookAtPart:
+    'The model disagrees with your label, and may well be wrong. Change the label only if the part itself shows that you should.',
+  asSeen: 'What the model sees',
+  length: (px: number, mm: number) => (mm ? `${px} px (${mm} mm)` : `${px} px`),
+  pixelSize: (one: string, least: string) =>
+    `One of its pixels covers ${one} of your images, so it may not see a defect narrower than ${least}.`,
+  smallDefect: 'Defect too small for the model',
+  showSmall: (n: number) => `Show small defects (${n})`,
+  tooSmall:
+    'Some marked defects shrink to less than three of the model’s pixels. ' +
+    'Take the images from closer, check a smaller area or a grid of areas, or allow more seconds for a part.',
+  guessOnBackground:
+    'This guess seems to lie on the background. Drag a box around the real defect.',
+  defectIsThere: 'The defect is there',
+  backgroundVaries: 'The background differs from image to image.',
+  tighten: 'If good parts are flagged there, draw the checked area more tightly around the part.',
+  outlineHint:
+    'The model can ignore what lies outside this outline. No defect is found there, so every part must lie inside.',
+  useOutline: 'Teach with this outline',
+  removeOutline: 'Remove the outline',
+  mayClose:
+    'You can close this page. Teaching goes on, and this browser shows the result when you come back.',
+  unstored: 'This browser cannot store the images, so keep the page open until you have finished.',
+  unfinished: (name: string) => `You have begun to teach “${name}”.`,
+  resume: 'Go on teaching',
+  discard: 'Discard',
+  teachTitle: (tool: string) => `Teach ${tool}`,
+  teachIntro:
+    'Give one whole image each of 20 or more good parts. The check learns from its own areas in them.',
+  teachAnew:
+    'The new version knows only these images, and none of the decisions that were learned.',
+  badRegions:
+    'On a bad part, draw a box in each area that is bad. Its other areas are not learned.',
+  budgetRaised: (ms: number) =>
+    `The time allowed for an image was too short for this model, and is now ${ms} ms.`,
+  taught: (n: number) =>
+    `Taught from ${n} examples. “Done” keeps the images, to test later changes with them.`,
+  leftOut: 'These were left out:',
+  done: 'Done',
   steps: {
     locate: 'Find the part',
     screen: 'Compare the images',
-    learn: (n: number) => `Learn candidate ${n}`,
+    learn: (n: number) => `Learn model ${n}`,
     finish: 'Finish the model',
     load: 'Load the model',
   },

@@ -73,7 +73,7 @@ export const en = {
   change: (recipe: string, rule: string, to: string, from: string) =>
     `Activation changes recipe ${recipe}, ${rule}: ${to}, was ${from}.`,
   doubtful:
-    'The model contradicts these labels. Open each, correct the wrong ones, and learn again.',
+    'The model disagrees with these labels, and may well be wrong. Look at each part, and change a label only if the part shows that you should.',
   doubtfulImage: 'A label that the model contradicts',
   defective: 'Defective',
   measure: 'Measure',

@@ -61,7 +61,8 @@ export const zh: typeof en = {
   namesClasses: (names) => `可识别的类别：${names}。`,
   change: (recipe, rule, to, from) =>
     `启用时将修改配方 ${recipe} 的 ${rule}：${to}，原为 ${from}。`,
-  doubtful: '模型与这些标签不一致。请逐一打开，更正错误的标签后重新学习。',
+  doubtful:
+    '模型与这些标签不一致，但很可能是模型错了。请逐一查看工件，只有工件本身表明标签有误时才更改。',
   doubtfulImage: '与模型不一致的标签',
   defective: '不良',
   measure: '指标',

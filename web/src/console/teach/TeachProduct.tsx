@@ -1,0 +1,285 @@
+import { ImagePlus } from 'lucide-react'
+import { useEffect, useRef, useState, type DragEvent, type ReactNode } from 'react'
+import { useApp } from '../../app/context.ts'
+import { droppedFiles } from '../products/try/files.ts'
+import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { UploadSteps } from '../ui/Steps.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { createProduct, fetchRenderedPart, type StationKey } from './api.ts'
+import { BoxEditor } from './BoxEditor.tsx'
+import { Capture } from './Capture.tsx'
+import { texts } from './i18n/index.ts'
+import { Outcome } from './Outcome.tsx'
+import { sampleFromFile } from './samples.ts'
+import { SettingsFields } from './SettingsFields.tsx'
+import './style.css'
+import { advisedImages, Tiles } from './Tiles.tsx'
+import { useCameras } from './useCameras.ts'
+import { useTeaching } from './useTeaching.ts'
+
+const renderedBadParts = 8
+/** The guide tries parts with lower numbers. */
+const firstBadPart = 1000
+
+interface Props {
+  name: string
+  /** Becomes the first good image. */
+  first?: File
+  /** The station that gets the product, and whose camera is chosen. Without it, the form offers all cameras. */
+  station?: StationKey
+  /** Fills the form with rendered parts. */
+  rendered?: boolean
+  onCreated(name: string): void
+}
+
+/** The form that teaches a new product from good and bad parts. It belongs into a Page. */
+export const TeachProduct = (props: Props) => <Form key={props.name} {...props} />
+
+function Form({ name, first, station, rendered, onCreated }: Props) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
+  const cameras = useCameras(station)
+  const [chosenCamera, setChosenCamera] = useState<string>()
+  const [acceptedKey, setAcceptedKey] = useState('')
+  const [notes, setNotes] = useState<string[]>()
+
+  const cameraLabels = [...cameras.keys()].sort()
+  const cameraLabel = chosenCamera ?? (station && cameraLabels[0]) ?? ''
+  const camera = cameras.get(cameraLabel)
+  const place = station ?? (camera && { line: camera.line, station: camera.station })
+  const draft = { name, place, acceptHidden: false, by: operator }
+  const teaching = useTeaching({
+    product: name,
+    send: (lesson, dryRun, work, { ignore, outline }) =>
+      createProduct(
+        { ...draft, ...lesson, ignore, outline },
+        dryRun ? 'dry_run' : 'evaluate',
+        work,
+      ),
+  })
+  const { request, samples, selected, good, answer, settings, isCurrent, isRestored } = teaching
+  const { ignore, outline } = settings
+  const isTaught = isCurrent && !!answer?.report
+  const warned = selected.filter((sample) => teaching.screened(sample)?.warnings.length).length
+  const hidden = (isCurrent && answer?.hiddenShare) || 0
+  const acceptHidden = hidden > 0 && acceptedKey === teaching.key
+  const mustAccept = hidden > 0 && !acceptHidden
+  const complete = teaching.hasEnough
+
+  const addRendered = (label: 'good' | 'bad', from: number, count: number) =>
+    request.run(async () => {
+      for (let n = from; n < from + count; n++) {
+        teaching.add(await sampleFromFile(await fetchRenderedPart(label, n)), label)
+      }
+    })
+  const filled = useRef(false)
+  useEffect(() => {
+    if (!isRestored || filled.current || !(rendered || first)) return
+    filled.current = true
+    if (samples.length > 0) return
+    if (rendered) addRendered('good', 0, advisedImages)
+    else void teaching.load([first!], sampleFromFile, 'good')
+  }, [isRestored, rendered, first])
+
+  const create = () =>
+    request.run(async ({ onUpload }) => {
+      const response = await createProduct(
+        { ...draft, ...teaching.lesson, ignore, outline, acceptHidden },
+        'accept_warnings',
+        { onUpload },
+      )
+      await teaching.discard()
+      const unread = response.notes.filter((note) => !answer?.notes?.includes(note))
+      if (unread.length > 0) setNotes(unread)
+      else onCreated(name)
+    })
+
+  const intro = rendered ? text.rendered : text.intro
+  const statusText = () => {
+    if (request.busy) return text.working
+    if (teaching.isLoading) return text.arriving
+    if (!complete) return text.incomplete
+    if (!isCurrent) return ''
+    if (mustAccept) return text.hidesMost
+    return warned ? text.warned(warned) : text.unsaved
+  }
+  const submitLabel = () => {
+    if (!isTaught) return answer?.report ? text.teachAgain : text.teach
+    return text.create
+  }
+
+  if (notes) {
+    return (
+      <Card title={text.created(name)}>
+        {notes.map((note) => (
+          <Note key={note} tone="warning">
+            <span lang="en">{note}</span>
+          </Note>
+        ))}
+        <button className="button-primary" onClick={() => onCreated(name)}>
+          {text.next}
+        </button>
+      </Card>
+    )
+  }
+
+  return (
+    // A file that is dropped beside both zones has no label. The browser must not open it in place of the form.
+    <div
+      className="teach"
+      onDragOver={(event) => event.preventDefault()}
+      onDrop={(event) => {
+        if (!event.defaultPrevented) teaching.setProblem(text.dropInZone)
+        event.preventDefault()
+      }}
+    >
+      <Outcome teaching={teaching} />
+      {hidden > 0 && (
+        <label className="check hint">
+          <input
+            type="checkbox"
+            checked={acceptHidden}
+            onChange={(event) => setAcceptedKey(event.target.checked ? teaching.key : '')}
+          />
+          {text.acceptHidden(Math.round(100 * hidden))}
+        </label>
+      )}
+      <div className="teach-columns" inert={request.busy}>
+        <Card
+          title={text.images}
+          actions={samples.length > 0 && <b>{text.chosen(selected.length, samples.length)}</b>}
+        >
+          <p className="muted">{answer ? text.checkedHint : intro}</p>
+          {(['good', 'bad'] as const).map((label) => (
+            <DropZone
+              key={label}
+              label={label}
+              onFiles={(files) => void teaching.load(files, sampleFromFile, label)}
+            >
+              {camera && (
+                <Capture
+                  key={cameraLabel}
+                  camera={camera}
+                  bad={label === 'bad'}
+                  onSample={(sample) => teaching.add(sample, label)}
+                  onProblem={teaching.setProblem}
+                  expectImages={teaching.expectImages}
+                />
+              )}
+              {rendered && label === 'bad' && (
+                <button
+                  className="button-secondary"
+                  onClick={() =>
+                    addRendered(label, firstBadPart + samples.length, renderedBadParts)
+                  }
+                >
+                  {text.renderBad(renderedBadParts)}
+                </button>
+              )}
+            </DropZone>
+          ))}
+          <Tiles teaching={teaching} />
+        </Card>
+        <div className="teach-side">
+          {good[0] && (
+            <Card title={text.regions}>
+              <p className="muted">{text.regionsHint}</p>
+              <BoxEditor
+                sample={good[0]}
+                labels={{ box: text.region, add: text.addRegion }}
+                boxes={ignore}
+                outline={outline}
+                onChange={(boxes) => teaching.setSettings({ ...settings, ignore: boxes })}
+              />
+              {outline.length > 0 && (
+                <button
+                  className="button-secondary"
+                  onClick={() => teaching.setSettings({ ...settings, outline: [] })}
+                >
+                  {text.removeOutline}
+                </button>
+              )}
+            </Card>
+          )}
+          <Card title={text.settings}>
+            {!rendered && cameraLabels.length > (station ? 1 : 0) && (
+              <Field label={text.station}>
+                <select
+                  value={cameraLabel}
+                  onChange={(event) => setChosenCamera(event.target.value)}
+                >
+                  <option value="">{text.noStation}</option>
+                  {cameraLabels.map((label) => (
+                    <option key={label}>{label}</option>
+                  ))}
+                </select>
+              </Field>
+            )}
+            <SettingsFields teaching={teaching} />
+          </Card>
+        </div>
+      </div>
+      {request.busy && !teaching.running && request.uploaded !== undefined && (
+        <UploadSteps uploaded={request.uploaded} steps={[text.steps.load]} />
+      )}
+      <div className="actions">
+        <ErrorText error={request.error} />
+        <p className="grow" role="status">
+          {statusText()}
+        </p>
+        {!isCurrent && (
+          <button
+            className="button-secondary"
+            disabled={!complete || request.busy}
+            onClick={teaching.check}
+          >
+            {text.check}
+          </button>
+        )}
+        <button
+          className="button-primary"
+          disabled={!complete || request.busy || mustAccept}
+          onClick={isTaught ? create : teaching.teach}
+        >
+          {submitLabel()}
+        </button>
+      </div>
+    </div>
+  )
+}
+
+function DropZone(props: {
+  label: 'good' | 'bad'
+  children: ReactNode
+  onFiles(files: File[]): void
+}) {
+  const { label, children, onFiles } = props
+  const text = useTexts(texts)
+  const picker = useRef<HTMLInputElement>(null)
+  const onDrop = (event: DragEvent) => {
+    event.preventDefault()
+    void droppedFiles(event.dataTransfer).then(onFiles)
+  }
+  return (
+    <div className={`drop-zone for-${label}`} onDrop={onDrop}>
+      <ImagePlus size={22} />
+      <span className="grow">{text.drop[label]}</span>
+      <button className="button-secondary" onClick={() => picker.current!.click()}>
+        {text.choose}
+      </button>
+      {children}
+      <input
+        ref={picker}
+        type="file"
+        accept="image/jpeg,image/png"
+        aria-label={text.imagesOf[label]}
+        multiple
+        hidden
+        onChange={(event) => {
+          onFiles([...event.target.files!])
+          event.target.value = ''
+        }}
+      />
+    </div>
+  )
+}
