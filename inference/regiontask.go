@@ -98,7 +98,8 @@ type regionTask struct {
 	output   inspection.Observation // in pixels of the frame
 	started  time.Time              // when its batch began to run
 	timings  inspection.Timings
-	err      error // set by the frame's goroutine: why it did not finish
+	err      error       // set by the frame's goroutine: why it did not finish
+	luma     *image.Gray // a copy of the crop, only in a trial
 
 	// What a reduced image needs for this region.
 	input       *reduced.Patch    // of its model; nil: the region itself
@@ -143,6 +144,9 @@ func (t *regionTask) Fill(worker int, slots [][]byte) error {
 		err = t.fillSample(th, slots)
 	}
 	t.timings.ComputeInput = time.Since(start) - t.timings.ComputeInfer
+	if err == nil && t.model == nil && f.trial != nil {
+		crop.saveLuma()
+	}
 	return err
 }
 

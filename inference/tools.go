@@ -27,7 +27,8 @@ type toolFrame struct {
 	optics    inspection.Optics
 	pixels    *imaging.Image
 	reduction reduction
-	refs      atomic.Int64 // unreleased tasks, plus the caller
+	trial     *inspection.Trial // nil on the line
+	refs      atomic.Int64      // unreleased tasks, plus the caller
 
 	regions []*regionTask
 	groups  []*toolGroup
@@ -116,6 +117,7 @@ func (e *Engine) inspectTools(
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
 	f.reduction = reduction
+	f.trial = job.Trial
 	f.optics = job.Frame.Optics()
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()
@@ -291,6 +293,9 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
 	j.Reduced = f.reduce(ruling.Verdict)
+	if f.trial != nil {
+		f.fillTrial(ruling.Refusals)
+	}
 	return j, nil
 }
 

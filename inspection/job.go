@@ -36,6 +36,7 @@ type Job struct {
 	OrderDoubt string    // why its recipe may contradict the job order; if set, the frame is not judged
 	Repeated   bool      // the image equals the camera's previous one, see package frozen
 	ArmDoubt   string    // why the frame may show another part than the armed one; if set, it is not judged
+	Trial      *Trial    // nil on the line; only the local engine fills it
 }
 
 // RefusesRepeats reports whether the frame must differ from its camera's previous one. Simulated frames are exempt:

@@ -96,6 +96,7 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	ruling := c.ruling()
 	ruling.Regions = c.regions
 	ruling.Codes = c.codes
+	ruling.Refusals = c.refused
 	ruling.Heatmap = o.Heatmap
 	return ruling
 }
@@ -116,6 +117,7 @@ type evaluation struct {
 	exceeded      []string // one message per exceeded count limit
 	notes         []string // one message for each defect that no class threshold has called
 	regions       []RegionResult
+	refused       map[string]string // see Ruling.Refusals
 	codes         []CodeReading
 	values        []Value
 	edges         []Edge

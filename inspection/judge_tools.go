@@ -77,6 +77,12 @@ func (c *evaluation) merge(part *evaluation) {
 	c.called = append(c.called, part.called...)
 	c.kept = append(c.kept, part.kept...)
 	c.codes = part.codes
+	if len(part.refusals) > 0 {
+		if c.refused == nil {
+			c.refused = map[string]string{}
+		}
+		c.refused[name] = part.refusals[0].detail
+	}
 	for _, r := range part.refusals {
 		c.refuse(r.reason, "region %s: %s", name, r.detail)
 	}

@@ -249,6 +249,8 @@ type Ruling struct {
 	Heatmap *Heatmap       // copied from the Observation
 	Regions []RegionResult // without their models
 	Codes   []CodeReading
+	// Refusals says why a region could not be judged, by its name. Detail has room for only the first few reasons.
+	Refusals map[string]string
 }
 
 // Timings are the durations of a frame's processing steps, on the judging node's monotonic clock. Zero means that the

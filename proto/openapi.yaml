@@ -2182,6 +2182,7 @@ paths:
       parameters:
         - name: line
           in: query
+          description: Without a line and a station, the list has every camera that the caller may see.
           schema:
             type: string
         - name: station
@@ -14959,6 +14960,28 @@ components:
         - values
         - edges
         - warning
+    RegionSketch:
+      type: object
+      properties:
+        name:
+          type: string
+          description: Of the region.
+        marks:
+          type: array
+          items:
+            $ref: '#/components/schemas/SketchMark'
+        refusal:
+          type: string
+          description: Why the region was not judged, or with propose why no settings suit it. It ends with the remedy.
+        proposal:
+          type: string
+          description: 'A JSON merge patch (RFC 7396) for the keys below the tool''s kind, such as {"min": 14, "threshold": null}.'
+      description: What a tool has found in one region of a tried image.
+      required:
+        - name
+        - marks
+        - refusal
+        - proposal
     ReleaseDraftRequest:
       type: object
       properties:
@@ -16413,6 +16436,24 @@ components:
         - SIMULATED_ONLY
         - SIMULATED_INCLUDE
       type: string
+    SketchMark:
+      type: object
+      properties:
+        role:
+          type: string
+          description: 'edge_points and stray_points are separate points. value is the point at which the value that label names was found. object, text and rejected are outlines, whose label is a number, the text, or a code for the reason. seen_colour and taught_colour have only a label, as #rrggbb.'
+        points:
+          type: array
+          items:
+            $ref: '#/components/schemas/Point'
+          description: In px of the image.
+        label:
+          type: string
+      description: One element of a drawing. Ignore a role that you do not know.
+      required:
+        - role
+        - points
+        - label
     Source:
       description: |-
         The origin of a verdict.
@@ -17810,6 +17851,16 @@ components:
           type: string
         lot:
           type: string
+        sketch:
+          type: boolean
+          description: Also return what each tool has found, for drawing.
+        propose:
+          type: boolean
+          description: 'The image shows a good part: return the settings that each tool without a model proposes for it, in place of marks.'
+        optics:
+          allOf:
+            - $ref: '#/components/schemas/Optics'
+          description: 'The optics with which the form''s image is measured. Absent: those of a gauge''s last master, or none.'
     TryImageResponse:
       type: object
       properties:
@@ -17830,13 +17881,19 @@ components:
         optics:
           allOf:
             - $ref: '#/components/schemas/Optics'
-          description: Of the tried result. Empty for a file.
+          description: Of the tried result. For a file, those of the request.
           nullable: true
+        sketches:
+          type: array
+          items:
+            $ref: '#/components/schemas/RegionSketch'
+          description: One for each region with a tool, if the request has sketch or propose.
       required:
         - judgement
         - regions
         - budget
         - optics
+        - sketches
     UnconfirmedImage:
       type: object
       properties:

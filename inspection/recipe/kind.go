@@ -64,6 +64,9 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 			d.fail(o.at(key), o.name(clip(key)), suggest(key, allowed), "a %s tool has no such key", kind.Name)
 		}
 	}
+	if o.has("proposed") {
+		d.object(o.at("proposed"), o.name("proposed"))
+	}
 	t := kind.Parse(s)
 	t.Kind = kind.Name
 	t.Bit = o.integer("bit", 0, inspection.LastToolBit, noBit, "write one of the 32 bits of a PLC's double word")

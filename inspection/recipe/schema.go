@@ -216,6 +216,9 @@ type toolKeys struct {
 	// The tool's bit in a PLC's result. Tools may share one. Values: 0 to 31. Default: the lowest free bit, in the
 	// order of the file.
 	Bit int `yaml:"bit"`
+	// The settings that the editor has taken from the template. The editor marks a setting as proposed for as long as
+	// it has the value that stands here. No verdict depends on this key. Values: `key: value` lines. Default: none.
+	Proposed any `yaml:"proposed"`
 }
 
 type keepKeys struct {

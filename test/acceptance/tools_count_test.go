@@ -36,7 +36,7 @@ func realCounts(t *testing.T, dir string) {
 		t.Logf("%s: %v, %v", c.file, template.Verdict, template.Regions[0].Values)
 		atMost(t, c.file+": error of the count", math.Abs(valueOf(t, template, "count")-c.want), 0)
 
-		// The margin is that of web/src/console/products/editor/greyLevels.ts.
+		// The margin is that of inference/tools/count/assist.go.
 		low := max(math.Floor(0.75*valueOf(t, template, "darkest_grey"))-5, 0)
 		high := min(math.Ceil(1.25*valueOf(t, template, "brightest_grey"))+5, 255)
 		tool := fmt.Sprintf("count: {%s%s, grey: [%g, %g]}", keys, c.areas, low, high)

@@ -6783,6 +6783,16 @@ export interface components {
             /** @description A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does. */
             warning: string;
         };
+        /** @description What a tool has found in one region of a tried image. */
+        RegionSketch: {
+            /** @description Of the region. */
+            name: string;
+            marks: components["schemas"]["SketchMark"][];
+            /** @description Why the region was not judged, or with propose why no settings suit it. It ends with the remedy. */
+            refusal: string;
+            /** @description A JSON merge patch (RFC 7396) for the keys below the tool's kind, such as {"min": 14, "threshold": null}. */
+            proposal: string;
+        };
         ReleaseDraftRequest: {
             /** @description The name of the caller's credential takes its place. */
             by?: string;
@@ -7612,6 +7622,14 @@ export interface components {
          * @enum {string}
          */
         Simulated: "SIMULATED_EXCLUDE" | "SIMULATED_ONLY" | "SIMULATED_INCLUDE";
+        /** @description One element of a drawing. Ignore a role that you do not know. */
+        SketchMark: {
+            /** @description edge_points and stray_points are separate points. value is the point at which the value that label names was found. object, text and rejected are outlines, whose label is a number, the text, or a code for the reason. seen_colour and taught_colour have only a label, as #rrggbb. */
+            role: string;
+            /** @description In px of the image. */
+            points: components["schemas"]["Point"][];
+            label: string;
+        };
         /**
          * @description The origin of a verdict.
          *
@@ -8407,6 +8425,12 @@ export interface components {
             reference?: string;
             serial?: string;
             lot?: string;
+            /** @description Also return what each tool has found, for drawing. */
+            sketch?: boolean;
+            /** @description The image shows a good part: return the settings that each tool without a model proposes for it, in place of marks. */
+            propose?: boolean;
+            /** @description The optics with which the form's image is measured. Absent: those of a gauge's last master, or none. */
+            optics?: components["schemas"]["Optics"];
         };
         TryImageResponse: {
             /** @description What a frame would get with unlimited time. Its heatmap has the PNG. */
@@ -8418,8 +8442,10 @@ export interface components {
              * @example 1.5s
              */
             budget: string;
-            /** @description Of the tried result. Empty for a file. */
+            /** @description Of the tried result. For a file, those of the request. */
             optics: components["schemas"]["Optics"] | null;
+            /** @description One for each region with a tool, if the request has sketch or propose. */
+            sketches: components["schemas"]["RegionSketch"][];
         };
         /** @description The latest image of a camera and view at which tools wait for a known part. */
         UnconfirmedImage: {
@@ -8959,6 +8985,7 @@ export type RedeliverResponse = components['schemas']['RedeliverResponse'];
 export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
 export type RegionResult = components['schemas']['RegionResult'];
+export type RegionSketch = components['schemas']['RegionSketch'];
 export type ReleaseDraftRequest = components['schemas']['ReleaseDraftRequest'];
 export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse'];
 export type ReleaseRule = components['schemas']['ReleaseRule'];
@@ -9039,6 +9066,7 @@ export type SettingsChange = components['schemas']['SettingsChange'];
 export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
 export type Simulated = components['schemas']['Simulated'];
+export type SketchMark = components['schemas']['SketchMark'];
 export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StartReplayRequest = components['schemas']['StartReplayRequest'];
@@ -10688,6 +10716,7 @@ export interface operations {
     listCalibrations: {
         parameters: {
             query?: {
+                /** @description Without a line and a station, the list has every camera that the caller may see. */
                 line?: string;
                 station?: string;
             };

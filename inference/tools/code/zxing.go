@@ -56,6 +56,7 @@ type zxing struct {
 	Text          func(uintptr) *byte            `c:"ZXing_Barcode_text"`
 	ContentType   func(uintptr) int32            `c:"ZXing_Barcode_contentType"`
 	SequenceSize  func(uintptr) int32            `c:"ZXing_Barcode_sequenceSize"`
+	Position      func(uintptr) position         `c:"ZXing_Barcode_position"`
 }
 
 // formats gives each format its ZXing_BarcodeFormat.
@@ -143,7 +144,13 @@ func (l *library) optionsFor(format Format) uintptr {
 }
 
 // decode returns all symbols that the library finds in an image as it is.
-func (l *library) decode(im *image.Gray, options uintptr) ([]Symbol, error) {
+func (l *library) decode(im *image.Gray, options uintptr) (codes []Symbol, err error) {
+	err = l.visitResults(im, options, func(result uintptr) { codes = append(codes, l.symbol(result)) })
+	return codes, err
+}
+
+// visitResults reads an image as it is. Each result is valid only during its visit.
+func (l *library) visitResults(im *image.Gray, options uintptr, visit func(result uintptr)) error {
 	if len(im.Pix) < im.Stride*im.Rect.Dy() { // the library wants the padding of the last row too
 		im = compact(im)
 	}
@@ -153,20 +160,19 @@ func (l *library) decode(im *image.Gray, options uintptr) ([]Symbol, error) {
 	w, h := im.Rect.Dx(), im.Rect.Dy()
 	view := l.NewView(&im.Pix[0], int32(im.Stride*h), int32(w), int32(h), imageFormatLum, int32(im.Stride), 1)
 	if view == 0 {
-		return nil, fmt.Errorf("zxing-cpp refuses an image of %d x %d", w, h)
+		return fmt.Errorf("zxing-cpp refuses an image of %d x %d", w, h)
 	}
 	defer l.DeleteView(view)
 	results := l.Read(view, options)
 	if results == 0 {
-		return nil, errors.New("zxing-cpp failed on the image")
+		return errors.New("zxing-cpp failed on the image")
 	}
 	defer l.DeleteResults(results)
 
-	codes := make([]Symbol, l.Count(results))
-	for i := range codes {
-		codes[i] = l.symbol(l.At(results, int32(i)))
+	for i := range l.Count(results) {
+		visit(l.At(results, i))
 	}
-	return codes, nil
+	return nil
 }
 
 // symbol copies one of the library's results.

@@ -5,6 +5,7 @@ package count
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"math"
 	"slices"
 
@@ -57,9 +58,10 @@ type countKeys struct {
 const ClassUnknownObject = "unknown_object"
 
 const (
-	maxCount  = 10_000
-	maxArea   = 1e8
-	dustShare = 0.2 // of the smallest object's area
+	maxCount    = 10_000
+	maxArea     = 1e8
+	minDiameter = 8   // px
+	dustShare   = 0.2 // of the smallest object's area
 	// minSolidShare is how much of a round object must be material and not holes. A shining rim has less.
 	minSolidShare = 0.5
 	// maxElongation tells an oversized round object from a strip of lit background. It is the square of the length
@@ -95,7 +97,7 @@ func parse(tool recipe.Settings) inspection.Tool {
 	s.Require("object", "write dark or bright")
 	c := checker{
 		bright:    s.Choice("object", "dark", "bright") == "bright",
-		radius:    s.Number("diameter_px", 8, 10_000) / 2,
+		radius:    s.Number("diameter_px", minDiameter, 10_000) / 2,
 		threshold: uint8(s.Number("threshold", 1, 254)),
 		fillHoles: s.Flag("fill_holes"),
 	}
@@ -144,9 +146,10 @@ func (c checker) Risk() string {
 
 // blob is an object, or something else that stands out from the background.
 type blob struct {
-	area    int // in square px; it includes holes only if the recipe fills them
-	netArea int // without holes
-	place   inspection.Box
+	area    int             // in square px; it includes holes only if the recipe fills them
+	netArea int             // without holes
+	bounds  image.Rectangle // in the crop
+	place   inspection.Box  // in the frame
 	// The quartiles of its grey levels.
 	lower, median, upper uint8
 	// fault says why the blob is no object, as the end of a sentence. It is empty for an object.
@@ -154,6 +157,7 @@ type blob struct {
 }
 
 const (
+	hollow    = "is hollow: if the objects are rings, set fill_holes"
 	notRound  = "holds no round object"
 	otherGrey = "does not have the grey levels of an object"
 )
@@ -176,23 +180,32 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 	if noise.Fills(frame) {
 		return census{onlyNoise: true}, nil
 	}
-	s := c.segment(grey, crop.Region())
 	var found census
+	c.visitBlobs(grey, crop.Region(), func(b blob, _ []int) {
+		b.place = pose.BoxToFrame(inspection.BoxOf(b.bounds.Add(crop.Region().Rect().Min)))
+		if b.fault == "" {
+			found.objects = append(found.objects, b)
+		} else {
+			found.unknown = append(found.unknown, b)
+		}
+	})
+	return found, nil
+}
+
+// visitBlobs measures each blob that is no dust. The pixels are valid only during the visit.
+func (c checker) visitBlobs(grey *image.Gray, region inspection.Region, visit func(b blob, pixels []int)) {
+	s := c.segment(grey, region)
 	add := func(pixels []int, material mask, fault string) {
 		if float64(len(pixels)) < dustShare*c.minArea {
 			return
 		}
 		b := s.measure(pixels, material)
-		bounds := material.bounds(pixels)
-		b.place = pose.BoxToFrame(inspection.BoxOf(bounds.Add(crop.Region().Rect().Min)))
+		b.bounds = material.bounds(pixels)
 		if c.fillHoles {
 			b.area = len(pixels)
 		}
-		if b.fault = cmp.Or(fault, c.faultOf(b, len(pixels), max(bounds.Dx(), bounds.Dy()))); b.fault == "" {
-			found.objects = append(found.objects, b)
-		} else {
-			found.unknown = append(found.unknown, b)
-		}
+		b.fault = cmp.Or(fault, c.faultOf(b, len(pixels), max(b.bounds.Dx(), b.bounds.Dy())))
+		visit(b, pixels)
 	}
 	candidates, rest := c.separate(s.material.clone())
 	for _, pixels := range candidates {
@@ -206,7 +219,6 @@ func (c checker) Run(crop inspection.Crop) (any, error) {
 			add(pixels, s.foreground, otherGrey)
 		}
 	}
-	return found, nil
 }
 
 // separate returns the pixels of each candidate for an object, and of each blob that holds no round object. It
@@ -226,7 +238,7 @@ func (c checker) separate(m mask) (candidates, rest [][]int) {
 func (c checker) faultOf(b blob, outlined, length int) string {
 	switch {
 	case float64(b.area) < minSolidShare*float64(outlined):
-		return "is hollow: if the objects are rings, set fill_holes"
+		return hollow
 	case c.radius > 0 && float64(b.area) > c.maxArea && length*length > maxElongation*outlined:
 		return notRound
 	case !c.grey.contains(b.median):

@@ -44,20 +44,30 @@ const (
 	minArcDeg = 130
 )
 
+// area returns where the feature is searched for.
+func (f feature) area(region inspection.Region) inspection.Area {
+	if f.box == (inspection.Box{}) {
+		return inspection.Area{Polygon: region.Polygon}
+	}
+	return inspection.BoxArea(f.box)
+}
+
+// polarity returns the value of caliper.polarity for the feature.
+func (f feature) polarity() float64 {
+	if f.bright {
+		return 1
+	}
+	return -1
+}
+
 // find returns every edge that runs along the whole feature. It scans the area coarsely, and then densely along each
 // shape that this gave.
 func (f feature) find(c *caliper, region inspection.Region) ([]edge, error) {
-	area := inspection.Area{Polygon: region.Polygon}
-	if f.box != (inspection.Box{}) {
-		area = inspection.BoxArea(f.box)
-		if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
-			return nil, errors.New("the box of from or to reaches beyond the region: move it inside")
-		}
+	area := f.area(region)
+	if !(inspection.Region{Polygon: area.Polygon}).Rect().In(region.Rect()) {
+		return nil, errors.New("the box of from or to reaches beyond the region: move it inside")
 	}
-	c.polarity = -1
-	if f.bright {
-		c.polarity = 1
-	}
+	c.polarity = f.polarity()
 	from, to := project(area, f.direction*1i)
 	if f.isContour { // one scan a px, so that none of a thread's crests falls between two scans
 		return f.contours(c, f.readAll(c, area, max(int(to-from), coarseScans)))

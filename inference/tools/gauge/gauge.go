@@ -46,19 +46,26 @@ type measurement struct {
 	pxPerMM float64 // of the calibration; 0: none was used
 	edges   []inspection.Edge
 	warning string
+
+	traced []edge // for Sketch
+	worst  point  // the point of the deviation, in the template
 }
 
 func (*checker) Load(inspection.NetworkRuntime) error { return nil }
 
-// Run finds the features, and measures between them.
-func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
+func (c *checker) newCaliper(crop inspection.Crop) caliper {
 	frame, pose := crop.Frame()
-	tool := caliper{
+	return caliper{
 		frame:       frame,
 		turn:        cmplx.Rect(1, degree*pose.Angle),
 		shift:       complex(pose.X, pose.Y),
 		minContrast: c.minContrast,
 	}
+}
+
+// Run finds the features, and measures between them.
+func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
+	tool := c.newCaliper(crop)
 	m := measurement{optics: c.opticsOf(crop)}
 	m.masters = c.masterSetOf(crop, m.optics)
 	if c.unit == "mm" || c.measure == angle {
@@ -66,7 +73,7 @@ func (c *checker) Run(crop inspection.Crop) (_ any, err error) {
 			return nil, err
 		}
 	}
-	if m.refusal = checkLens(tool.lens, m.optics, frame.Size); m.refusal != nil {
+	if m.refusal = checkLens(tool.lens, m.optics, tool.frame.Size); m.refusal != nil {
 		return m, nil
 	}
 	if tool.lens != nil {
@@ -162,18 +169,18 @@ func (c *checker) read(a, b *edge, tool *caliper, m *measurement) {
 // checkForm finds the worst deviation and the gaps. It takes all edges, and not only those that are measured, so that
 // the key `edge` never hides a burr.
 func (m *measurement) checkForm(edges []edge, tool *caliper) {
-	var worst point
+	m.traced = edges
 	var gaps []point
 	for _, e := range edges {
 		gaps = append(gaps, e.gaps...)
 		for i, p := range e.points {
 			if off := math.Abs(e.depth(p)); off >= m.deviation {
 				m.deviation = off
-				worst = e.found[i]
+				m.worst = e.found[i]
 			}
 		}
 	}
-	m.deviationPlace = tool.place(worst)
+	m.deviationPlace = tool.place(m.worst)
 	if m.hasGap = len(gaps) > 0; m.hasGap {
 		m.gapPlace = tool.place(gaps...)
 	}

@@ -67,6 +67,8 @@ func (p pattern) matches(text string) bool {
 
 // lattice is what the recogniser makes of a line.
 type lattice struct {
+	glyphs   []glyph            // of the best reading
+	width    float64            // of the line, in the px of a glyph
 	steps    []map[rune]float64 // from left to right, the probability of each folded character
 	best     string             // the likeliest character of each step
 	alphabet alphabet           // of the model; read-only

@@ -161,6 +161,8 @@ func (r *recogniser) read(line *image.Gray, expected string) (l lattice, _ error
 	}
 	l.best = strings.TrimSpace(string(best))
 	l.alphabet = r.alphabet
+	l.glyphs = glyphs
+	l.width = float64(filled)
 	l.strayInk = findStrayInk(scaled, glyphs, expected)
 	return l, nil
 }

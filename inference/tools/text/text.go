@@ -96,10 +96,13 @@ func parse(tool recipe.Settings) inspection.Tool {
 	return inspection.Tool{Checker: c}
 }
 
+// dateKeys have a meaning only in a line with {date}.
+var dateKeys = []string{"date_format", "offset_months", "offset_days", "midnight_minutes"}
+
 func (t *template) parseDate(s recipe.Settings) {
 	const remedy = "write it with YYYY, YY, Y, MM, MMM, DD, DDD or WW, as in DD.MM.YYYY"
 	if !strings.Contains(t.line, "{date}") {
-		for _, key := range []string{"date_format", "offset_months", "offset_days", "midnight_minutes"} {
+		for _, key := range dateKeys {
 			if s.Has(key) {
 				s.Fail(key, "add {date} to expect, or remove it", "no date is expected")
 			}

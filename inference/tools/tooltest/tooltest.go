@@ -7,6 +7,7 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
@@ -30,6 +31,8 @@ type Frame struct {
 	Pixels  inspection.Pixels
 	Pose    inspection.Pose // only for a tool that reads Crop.Frame
 	PxPerMM float64
+	IsFile  bool      // its print may have any lot and serial
+	Time    time.Time // as inspection.Frame.LocalTime
 
 	Optics      inspection.Optics
 	Calibration *inspection.Calibration // whichever revision is asked for
@@ -85,41 +88,35 @@ func (f Frame) Judge(t testing.TB, outline, tool string) Ruling {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.OnlyStated = f.IsFile
 	r.PxPerMM = map[string]float64{"*": f.PxPerMM}
-	output, err := r.Tools["t"].Checker.Run(crop{f, r.Regions[0]})
+	output, err := r.Tools["t"].Checker.Run(f.crop(r.Regions[0]))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return Ruling{r.Judge(inspection.Observation{
 		Completed: true,
+		Marking:   inspection.Marking{Time: f.Time},
 		Facts:     &inspection.ImageFacts{Width: f.Pixels.Width, Height: f.Pixels.Height, Mean: 100, Contrast: 100},
 		Regions:   map[string]inspection.Observation{"r": {Completed: true, Output: output}},
 	})}
 }
 
-type crop struct {
-	frame  Frame
-	region inspection.Region
-}
-
-func (c crop) Region() inspection.Region { return c.region }
-
-func (c crop) Frame() (inspection.Pixels, inspection.Pose) { return c.frame.Pixels, c.frame.Pose }
-
-func (crop) Uses(image.Rectangle) {}
-
-func (c crop) Optics() inspection.Optics { return c.frame.Optics }
-
-func (c crop) Calibration(o inspection.Optics) (*inspection.Calibration, error) {
-	if o.Calibration == 0 {
-		return nil, nil
+// crop returns a region of the frame. Its grey values are right only for a grey frame that has no pose.
+func (f Frame) crop(region inspection.Region) *inspection.SavedCrop {
+	area := region.Rect()
+	first := area.Min.Y*f.Pixels.Width + area.Min.X
+	return &inspection.SavedCrop{
+		Of:        region,
+		Luma:      &image.Gray{Pix: f.Pixels.Bytes[first:], Stride: f.Pixels.Width, Rect: area.Sub(area.Min)},
+		Pixels:    f.Pixels,
+		Pose:      f.Pose,
+		TakenWith: f.Optics,
+		Calibrations: func(o inspection.Optics) (*inspection.Calibration, error) {
+			if o.Calibration == 0 {
+				return nil, nil
+			}
+			return f.Calibration, nil
+		},
 	}
-	return c.frame.Calibration, nil
-}
-
-func (c crop) Grey() (*image.Gray, error) {
-	p := c.frame.Pixels
-	area := c.region.Rect()
-	first := area.Min.Y*p.Width + area.Min.X
-	return &image.Gray{Pix: p.Bytes[first:], Stride: p.Width, Rect: area.Sub(area.Min)}, nil
 }

@@ -152,16 +152,15 @@ func (s handlers) ListCalibrations(
 	r *assayv1.ListCalibrationsRequest,
 ) (*assayv1.ListCalibrationsResponse, error) {
 	resp := &assayv1.ListCalibrationsResponse{}
-	if !access.Caller(ctx).CanAccessLine(r.GetLine()) {
-		return resp, nil
-	}
+	everywhere := r.GetLine() == "" && r.GetStation() == ""
 	for _, active := range s.plant.AllActive(inspection.RevisionCalibration) {
 		for _, revision := range slices.Backward(s.history(active.Name)) {
 			b, err := s.read(revision)
 			if err != nil {
 				return nil, err
 			}
-			if b.Camera.Line == r.GetLine() && b.Camera.Station == r.GetStation() {
+			isAsked := everywhere || b.Camera.Line == r.GetLine() && b.Camera.Station == r.GetStation()
+			if isAsked && access.Caller(ctx).CanAccessLine(b.Camera.Line) {
 				resp.Calibrations = append(resp.Calibrations, b.message(revision))
 			}
 		}

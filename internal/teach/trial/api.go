@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/plant/draft"
@@ -95,7 +96,7 @@ func (s handlers) try(
 	case m.GetRecipe() == "":
 		edited, err = editedDraft(files, m.GetEdited())
 	}
-	if err = errors.Join(err, validateFrameNames(frame)); err != nil {
+	if err = errors.Join(err, validateFrameNames(frame), setOptics(&frame, m.GetOptics())); err != nil {
 		return nil, err
 	}
 	switch {
@@ -110,18 +111,52 @@ func (s handlers) try(
 		return nil, err
 	}
 	return api.AbortOnDrain(r.Context(), s.Drain, func(ctx context.Context) (*assayv1.TryImageResponse, error) {
-		j, judgedBy, err := s.trials.Try(ctx, edited, &frame, result)
-		if err != nil {
-			return nil, err
-		}
-		shown := api.FromRecipe(inspection.RecipeStatus{Recipe: judgedBy})
-		return &assayv1.TryImageResponse{
-			Judgement: proto.FromJudgement(j),
-			Regions:   shown.GetRegions(),
-			Budget:    shown.GetBudget(),
-			Optics:    proto.FromOptics(frame.Optics()),
-		}, nil
+		return s.judge(ctx, m, edited, &frame)
 	})
+}
+
+func (s handlers) judge(
+	ctx context.Context,
+	m *assayv1.TryImageRequest,
+	edited draft.Request,
+	frame *inspection.Frame,
+) (*assayv1.TryImageResponse, error) {
+	var seen *inspection.Trial
+	if m.GetSketch() || m.GetPropose() {
+		seen = &inspection.Trial{}
+	}
+	j, judgedBy, err := s.trials.Try(ctx, edited, frame, inspection.ResultID(m.GetResult()), seen)
+	if err != nil {
+		return nil, err
+	}
+	shown := api.FromRecipe(inspection.RecipeStatus{Recipe: judgedBy})
+	resp := &assayv1.TryImageResponse{
+		Judgement: proto.FromJudgement(j),
+		Regions:   shown.GetRegions(),
+		Budget:    shown.GetBudget(),
+		Optics:    proto.FromOptics(frame.Optics()),
+	}
+	if seen != nil {
+		resp.Sketches, err = s.trials.sketches(ctx, judgedBy, frame, seen, m.GetPropose())
+	}
+	return resp, err
+}
+
+// setOptics lets a file count as an image of a camera.
+func setOptics(f *inspection.Frame, o *assayv1.Optics) error {
+	if o.GetCamera() == "" {
+		return nil
+	}
+	names := strings.Split(o.GetCamera(), "/")
+	if len(names) != 3 {
+		return fmt.Errorf("%w: optics.camera is %.80q: write LINE/STATION/CAMERA", inspection.ErrInvalid, o.GetCamera())
+	}
+	f.Key.Line = names[0]
+	f.Key.Station = names[1]
+	f.Key.Camera = names[2]
+	f.Sensor = o.GetSensor()
+	f.Calibration = int(o.GetCalibration())
+	return nil
 }
 
 func validateFrameNames(f inspection.Frame) error {

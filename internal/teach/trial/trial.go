@@ -115,12 +115,13 @@ func (s *Service) Check(ctx context.Context, edited draft.Request) (recipe.Error
 // Try judges one image as the line would with unlimited time, while the line does not need the engine. The recipe is
 // the active revision of f.Recipe, or without that name the one of edited. The image is that of a result, or without an
 // id f.Image; the fields that f has take the place of the recorded ones, and it gets the others. A file counts as
-// taken now. An image that is at fault gets UNDETERMINED.
+// taken now. An image that is at fault gets UNDETERMINED. seen receives what the tools have seen, and may be nil.
 func (s *Service) Try(
 	ctx context.Context,
 	edited draft.Request,
 	f *inspection.Frame,
 	result inspection.ResultID,
+	seen *inspection.Trial,
 ) (j inspection.Judgement, _ *inspection.Recipe, _ error) {
 	leave, err := s.enter(ctx)
 	if err != nil {
@@ -155,6 +156,11 @@ func (s *Service) Try(
 	f.Recipe = resolved.Recipe.Name
 	f.Simulated = true // it says nothing about the line's lighting
 	job := inspection.Job{Frame: *f, Recipe: resolved.Recipe, Model: resolved.Model, Class: inspection.ClassBulk}
+	job.Trial = seen
+	if result == "" { // a file has no lot or serial to compare its print with, as in a test set
+		job.Recipe = new(*resolved.Recipe)
+		job.Recipe.OnlyStated = true
+	}
 	if err = f.Image.Validate(); err == nil {
 		j, err = s.deps.Engine.Inspect(ctx, job)
 	}
@@ -172,7 +178,7 @@ func (s *Service) Rejudge(
 	id inspection.ResultID,
 ) (inspection.Judgement, *inspection.Recipe, inspection.Optics, error) {
 	f := inspection.Frame{Recipe: name}
-	j, r, err := s.Try(ctx, draft.Request{}, &f, id)
+	j, r, err := s.Try(ctx, draft.Request{}, &f, id, nil)
 	return j, r, f.Optics(), err
 }
 

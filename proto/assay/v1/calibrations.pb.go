@@ -591,9 +591,10 @@ func (x *RemoveCalibrationRequest) GetName() string {
 }
 
 type ListCalibrationsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Line          string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
-	Station       string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Without a line and a station, the list has every camera that the caller may see.
+	Line          string `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station       string `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -272,10 +272,16 @@ type TryImageRequest struct {
 	// The id of a result whose image is judged. Give it or the form's image.
 	Result string `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
 	// As in a frame. With result, an empty one is that of the recorded frame.
-	View          string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
-	Reference     string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
-	Serial        string `protobuf:"bytes,6,opt,name=serial,proto3" json:"serial,omitempty"`
-	Lot           string `protobuf:"bytes,7,opt,name=lot,proto3" json:"lot,omitempty"`
+	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
+	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
+	Serial    string `protobuf:"bytes,6,opt,name=serial,proto3" json:"serial,omitempty"`
+	Lot       string `protobuf:"bytes,7,opt,name=lot,proto3" json:"lot,omitempty"`
+	// Also return what each tool has found, for drawing.
+	Sketch bool `protobuf:"varint,8,opt,name=sketch,proto3" json:"sketch,omitempty"`
+	// The image shows a good part: return the settings that each tool without a model proposes for it, in place of marks.
+	Propose bool `protobuf:"varint,9,opt,name=propose,proto3" json:"propose,omitempty"`
+	// The optics with which the form's image is measured. Absent: those of a gauge's last master, or none.
+	Optics        *Optics `protobuf:"bytes,10,opt,name=optics,proto3" json:"optics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -359,6 +365,27 @@ func (x *TryImageRequest) GetLot() string {
 	return ""
 }
 
+func (x *TryImageRequest) GetSketch() bool {
+	if x != nil {
+		return x.Sketch
+	}
+	return false
+}
+
+func (x *TryImageRequest) GetPropose() bool {
+	if x != nil {
+		return x.Propose
+	}
+	return false
+}
+
+func (x *TryImageRequest) GetOptics() *Optics {
+	if x != nil {
+		return x.Optics
+	}
+	return nil
+}
+
 type TryImageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What a frame would get with unlimited time. Its heatmap has the PNG.
@@ -367,8 +394,10 @@ type TryImageResponse struct {
 	Regions []*Region `protobuf:"bytes,2,rep,name=regions,proto3" json:"regions,omitempty"`
 	// The recipe's budget.
 	Budget *durationpb.Duration `protobuf:"bytes,3,opt,name=budget,proto3" json:"budget,omitempty"`
-	// Of the tried result. Empty for a file.
-	Optics        *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	// Of the tried result. For a file, those of the request.
+	Optics *Optics `protobuf:"bytes,4,opt,name=optics,proto3" json:"optics,omitempty"`
+	// One for each region with a tool, if the request has sketch or propose.
+	Sketches      []*RegionSketch `protobuf:"bytes,5,rep,name=sketches,proto3" json:"sketches,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -431,6 +460,150 @@ func (x *TryImageResponse) GetOptics() *Optics {
 	return nil
 }
 
+func (x *TryImageResponse) GetSketches() []*RegionSketch {
+	if x != nil {
+		return x.Sketches
+	}
+	return nil
+}
+
+// What a tool has found in one region of a tried image.
+type RegionSketch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the region.
+	Name  string        `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Marks []*SketchMark `protobuf:"bytes,2,rep,name=marks,proto3" json:"marks,omitempty"`
+	// Why the region was not judged, or with propose why no settings suit it. It ends with the remedy.
+	Refusal string `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// A JSON merge patch (RFC 7396) for the keys below the tool's kind, such as {"min": 14, "threshold": null}.
+	Proposal      string `protobuf:"bytes,4,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionSketch) Reset() {
+	*x = RegionSketch{}
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionSketch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionSketch) ProtoMessage() {}
+
+func (x *RegionSketch) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionSketch.ProtoReflect.Descriptor instead.
+func (*RegionSketch) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RegionSketch) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RegionSketch) GetMarks() []*SketchMark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
+func (x *RegionSketch) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
+func (x *RegionSketch) GetProposal() string {
+	if x != nil {
+		return x.Proposal
+	}
+	return ""
+}
+
+// One element of a drawing. Ignore a role that you do not know.
+type SketchMark struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// edge_points and stray_points are separate points. value is the point at which the value that label names was found.
+	// object, text and rejected are outlines, whose label is a number, the text, or a code for the reason. seen_colour
+	// and taught_colour have only a label, as #rrggbb.
+	Role string `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// In px of the image.
+	Points        []*Point `protobuf:"bytes,2,rep,name=points,proto3" json:"points,omitempty"`
+	Label         string   `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SketchMark) Reset() {
+	*x = SketchMark{}
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SketchMark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SketchMark) ProtoMessage() {}
+
+func (x *SketchMark) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SketchMark.ProtoReflect.Descriptor instead.
+func (*SketchMark) Descriptor() ([]byte, []int) {
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *SketchMark) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *SketchMark) GetPoints() []*Point {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
+func (x *SketchMark) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
 type TeachToolRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Edited *EditedRecipe          `protobuf:"bytes,1,opt,name=edited,proto3" json:"edited,omitempty"`
@@ -464,7 +637,7 @@ type TeachToolRequest struct {
 
 func (x *TeachToolRequest) Reset() {
 	*x = TeachToolRequest{}
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +649,7 @@ func (x *TeachToolRequest) String() string {
 func (*TeachToolRequest) ProtoMessage() {}
 
 func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[6]
+	mi := &file_assay_v1_trials_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +662,7 @@ func (x *TeachToolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolRequest.ProtoReflect.Descriptor instead.
 func (*TeachToolRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TeachToolRequest) GetEdited() *EditedRecipe {
@@ -599,7 +772,7 @@ type TeachToolResponse struct {
 
 func (x *TeachToolResponse) Reset() {
 	*x = TeachToolResponse{}
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -611,7 +784,7 @@ func (x *TeachToolResponse) String() string {
 func (*TeachToolResponse) ProtoMessage() {}
 
 func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_trials_proto_msgTypes[7]
+	mi := &file_assay_v1_trials_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -624,7 +797,7 @@ func (x *TeachToolResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachToolResponse.ProtoReflect.Descriptor instead.
 func (*TeachToolResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_trials_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_trials_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TeachToolResponse) GetModel() *ModelRef {
@@ -674,7 +847,7 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x06column\x18\x02 \x01(\x05R\x06column\x12\x14\n" +
 	"\x05field\x18\x03 \x01(\tR\x05field\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
-	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xcd\x01\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xa9\x02\n" +
 	"\x0fTryImageRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
 	"\x06edited\x18\x02 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x16\n" +
@@ -682,12 +855,27 @@ const file_assay_v1_trials_proto_rawDesc = "" +
 	"\x04view\x18\x04 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x05 \x01(\tR\treference\x12\x16\n" +
 	"\x06serial\x18\x06 \x01(\tR\x06serial\x12\x10\n" +
-	"\x03lot\x18\a \x01(\tR\x03lot\"\xce\x01\n" +
+	"\x03lot\x18\a \x01(\tR\x03lot\x12\x16\n" +
+	"\x06sketch\x18\b \x01(\bR\x06sketch\x12\x18\n" +
+	"\apropose\x18\t \x01(\bR\apropose\x12(\n" +
+	"\x06optics\x18\n" +
+	" \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\x82\x02\n" +
 	"\x10TryImageResponse\x121\n" +
 	"\tjudgement\x18\x01 \x01(\v2\x13.assay.v1.JudgementR\tjudgement\x12*\n" +
 	"\aregions\x18\x02 \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x06budget\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12(\n" +
-	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\"\x97\x03\n" +
+	"\x06optics\x18\x04 \x01(\v2\x10.assay.v1.OpticsR\x06optics\x122\n" +
+	"\bsketches\x18\x05 \x03(\v2\x16.assay.v1.RegionSketchR\bsketches\"\x84\x01\n" +
+	"\fRegionSketch\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
+	"\x05marks\x18\x02 \x03(\v2\x14.assay.v1.SketchMarkR\x05marks\x12\x18\n" +
+	"\arefusal\x18\x03 \x01(\tR\arefusal\x12\x1a\n" +
+	"\bproposal\x18\x04 \x01(\tR\bproposal\"_\n" +
+	"\n" +
+	"SketchMark\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12'\n" +
+	"\x06points\x18\x02 \x03(\v2\x0f.assay.v1.PointR\x06points\x12\x14\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\"\x97\x03\n" +
 	"\x10TeachToolRequest\x12.\n" +
 	"\x06edited\x18\x01 \x01(\v2\x16.assay.v1.EditedRecipeR\x06edited\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -722,7 +910,7 @@ func file_assay_v1_trials_proto_rawDescGZIP() []byte {
 	return file_assay_v1_trials_proto_rawDescData
 }
 
-var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_assay_v1_trials_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_assay_v1_trials_proto_goTypes = []any{
 	(*EditedRecipe)(nil),        // 0: assay.v1.EditedRecipe
 	(*CheckRecipeRequest)(nil),  // 1: assay.v1.CheckRecipeRequest
@@ -730,38 +918,45 @@ var file_assay_v1_trials_proto_goTypes = []any{
 	(*RecipeProblem)(nil),       // 3: assay.v1.RecipeProblem
 	(*TryImageRequest)(nil),     // 4: assay.v1.TryImageRequest
 	(*TryImageResponse)(nil),    // 5: assay.v1.TryImageResponse
-	(*TeachToolRequest)(nil),    // 6: assay.v1.TeachToolRequest
-	(*TeachToolResponse)(nil),   // 7: assay.v1.TeachToolResponse
-	(*TemplateFile)(nil),        // 8: assay.v1.TemplateFile
-	(*Judgement)(nil),           // 9: assay.v1.Judgement
-	(*Region)(nil),              // 10: assay.v1.Region
-	(*durationpb.Duration)(nil), // 11: google.protobuf.Duration
-	(*Optics)(nil),              // 12: assay.v1.Optics
-	(*SampleLabel)(nil),         // 13: assay.v1.SampleLabel
-	(*ModelRef)(nil),            // 14: assay.v1.ModelRef
-	(*ScreenedImage)(nil),       // 15: assay.v1.ScreenedImage
-	(*TeachingReport)(nil),      // 16: assay.v1.TeachingReport
+	(*RegionSketch)(nil),        // 6: assay.v1.RegionSketch
+	(*SketchMark)(nil),          // 7: assay.v1.SketchMark
+	(*TeachToolRequest)(nil),    // 8: assay.v1.TeachToolRequest
+	(*TeachToolResponse)(nil),   // 9: assay.v1.TeachToolResponse
+	(*TemplateFile)(nil),        // 10: assay.v1.TemplateFile
+	(*Optics)(nil),              // 11: assay.v1.Optics
+	(*Judgement)(nil),           // 12: assay.v1.Judgement
+	(*Region)(nil),              // 13: assay.v1.Region
+	(*durationpb.Duration)(nil), // 14: google.protobuf.Duration
+	(*Point)(nil),               // 15: assay.v1.Point
+	(*SampleLabel)(nil),         // 16: assay.v1.SampleLabel
+	(*ModelRef)(nil),            // 17: assay.v1.ModelRef
+	(*ScreenedImage)(nil),       // 18: assay.v1.ScreenedImage
+	(*TeachingReport)(nil),      // 19: assay.v1.TeachingReport
 }
 var file_assay_v1_trials_proto_depIdxs = []int32{
-	8,  // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
+	10, // 0: assay.v1.EditedRecipe.templates:type_name -> assay.v1.TemplateFile
 	0,  // 1: assay.v1.CheckRecipeRequest.edited:type_name -> assay.v1.EditedRecipe
 	3,  // 2: assay.v1.CheckRecipeResponse.problems:type_name -> assay.v1.RecipeProblem
 	0,  // 3: assay.v1.TryImageRequest.edited:type_name -> assay.v1.EditedRecipe
-	9,  // 4: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
-	10, // 5: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
-	11, // 6: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
-	12, // 7: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
-	0,  // 8: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
-	13, // 9: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
-	11, // 10: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
-	14, // 11: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
-	15, // 12: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
-	16, // 13: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	11, // 4: assay.v1.TryImageRequest.optics:type_name -> assay.v1.Optics
+	12, // 5: assay.v1.TryImageResponse.judgement:type_name -> assay.v1.Judgement
+	13, // 6: assay.v1.TryImageResponse.regions:type_name -> assay.v1.Region
+	14, // 7: assay.v1.TryImageResponse.budget:type_name -> google.protobuf.Duration
+	11, // 8: assay.v1.TryImageResponse.optics:type_name -> assay.v1.Optics
+	6,  // 9: assay.v1.TryImageResponse.sketches:type_name -> assay.v1.RegionSketch
+	7,  // 10: assay.v1.RegionSketch.marks:type_name -> assay.v1.SketchMark
+	15, // 11: assay.v1.SketchMark.points:type_name -> assay.v1.Point
+	0,  // 12: assay.v1.TeachToolRequest.edited:type_name -> assay.v1.EditedRecipe
+	16, // 13: assay.v1.TeachToolRequest.labels:type_name -> assay.v1.SampleLabel
+	14, // 14: assay.v1.TeachToolRequest.cycle_time:type_name -> google.protobuf.Duration
+	17, // 15: assay.v1.TeachToolResponse.model:type_name -> assay.v1.ModelRef
+	18, // 16: assay.v1.TeachToolResponse.crops:type_name -> assay.v1.ScreenedImage
+	19, // 17: assay.v1.TeachToolResponse.report:type_name -> assay.v1.TeachingReport
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_trials_proto_init() }
@@ -779,7 +974,7 @@ func file_assay_v1_trials_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_trials_proto_rawDesc), len(file_assay_v1_trials_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,55 @@
+package brightness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var _ inspection.Assistant = checker{}
+
+// The proposed limits allow for this share of the mean grey value, but at least for so many grey values.
+const proposedShare, minProposedMargin = 0.08, 4
+
+// Sketch shows the region's mean grey value, beside the middle of the limits if there are two.
+func (c checker) Sketch(_ *inspection.SavedCrop, output any) []inspection.Mark {
+	swatch := func(role inspection.MarkRole, grey uint8) inspection.Mark {
+		return inspection.Mark{Role: role, Label: fmt.Sprintf("#%02x%02[1]x%02[1]x", grey)}
+	}
+	t, _ := output.(total)
+	if t.pixels == 0 {
+		return nil
+	}
+	marks := []inspection.Mark{swatch(inspection.MarkSeenColour, uint8(t.sum/t.pixels))}
+	if c.min != nil && c.max != nil {
+		marks = append(marks, swatch(inspection.MarkTaughtColour, uint8((*c.min+*c.max)/2)))
+	}
+	return marks
+}
+
+// Propose puts both limits around the good part's mean. It leaves out a limit at the end of the grey scale, because
+// stating that limit would let a wholly black or white frame pass.
+func (checker) Propose(_ context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	var unlimited checker
+	output, err := unlimited.Run(good)
+	if err != nil {
+		return nil, err
+	}
+	result := unlimited.Judge(inspection.Observation{Output: output})
+	if result.Undetermined != "" {
+		return nil, errors.New(result.Undetermined)
+	}
+	mean := *result.Values[0].Number
+	margin := max(proposedShare*mean, minProposedMargin)
+	p := inspection.Proposal{"min": nil, "max": nil}
+	if low := math.Floor(mean - margin); low > 0 {
+		p["min"] = low
+	}
+	if high := math.Ceil(mean + margin); high < math.MaxUint8 {
+		p["max"] = high
+	}
+	return p, nil
+}

@@ -1,0 +1,133 @@
+package code
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var _ inspection.Assistant = (*Spec)(nil)
+
+// Sketch outlines each code that was read, with its text. It reads the region again, because Run asks for no position.
+func (s *Spec) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+	found, _ := output.([]Symbol)
+	l, err := load()
+	if err != nil || len(found) == 0 {
+		return nil
+	}
+	variants := []*image.Gray{crop.Luma}
+	if s.Dotted {
+		variants = slices.AppendSeq(variants, dottedVariants(crop.Luma, s.ModulePx))
+	}
+	outlines := map[string]inspection.Polygon{}
+	for _, im := range slices.DeleteFunc(variants, isTooSmall) {
+		scale := float64(crop.Luma.Rect.Dx()) / float64(im.Rect.Dx())
+		_ = l.visitResults(im, l.options[s.Format], func(result uintptr) { // a failure only loses the outline
+			outlines[l.symbol(result).Text()] = l.Position(result).polygon(scale)
+		})
+	}
+	for _, symbol := range found {
+		outline := outlines[symbol.Text()]
+		if outline == nil {
+			outline = aroundBars(crop.Luma)
+		}
+		label := inspection.CleanName(symbol.Text())
+		marks = append(marks,
+			inspection.Mark{Role: inspection.MarkText, Points: outline.Map(crop.ToFrame), Label: label})
+	}
+	return marks
+}
+
+// position is a ZXing_Position: the four corners of a symbol in px, clockwise from its top left.
+type position struct{ X0, Y0, X1, Y1, X2, Y2, X3, Y3 int32 }
+
+func (p position) polygon(scale float64) inspection.Polygon {
+	at := func(x, y int32) inspection.Point {
+		return inspection.Point{X: scale * float64(x), Y: scale * float64(y)}
+	}
+	return inspection.Polygon{at(p.X0, p.Y0), at(p.X1, p.Y1), at(p.X2, p.Y2), at(p.X3, p.Y3)}
+}
+
+// aroundBars outlines the blocks with parallel edges. It places a barcode that was read only in a turned copy.
+func aroundBars(im *image.Gray) inspection.Polygon {
+	var corners []inspection.Point
+	for _, b := range blocksOf(im) {
+		if b.strength > 0 {
+			corners = append(corners, inspection.BoxOf(b.area).Polygon()...)
+		}
+	}
+	if len(corners) == 0 {
+		return inspection.BoxOf(im.Rect).Polygon()
+	}
+	return inspection.ConvexHull(corners)
+}
+
+// Propose finds the symbology, and the pitch of a dotted code. Of the text it keeps only the length, because the text
+// may hold a serial or a date.
+func (s *Spec) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	for _, format := range []Format{s.Format, DataMatrix, QR, Code128} {
+		spec := Spec{Format: format}
+		found, err := Read(good.Luma, &spec)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			return spec.proposal(found)
+		}
+	}
+	for _, format := range []Format{DataMatrix, QR} {
+		if spec, found := searchPitch(ctx, good.Luma, format); len(found) > 0 {
+			return spec.proposal(found)
+		}
+	}
+	return nil, errors.New("no code can be read: draw the region around the code and its quiet zone")
+}
+
+// searchPitch returns the middle one of the neighbouring pitches at which a dotted code is read, and that code.
+func searchPitch(ctx context.Context, im *image.Gray, format Format) (Spec, []Symbol) {
+	const (
+		step = 1.15
+		// A region is taken to be so many modules wide. The upper limit bounds the time of the search.
+		minModules, maxModules = 12, 250
+	)
+	var specs []Spec
+	var readings [][]Symbol
+	side := float64(min(im.Rect.Dx(), im.Rect.Dy()))
+	finest := max(side/maxModules, minModulePx)
+	for pitch := min(side/minModules, maxModulePx); pitch >= finest && ctx.Err() == nil; pitch /= step {
+		spec := Spec{Format: format, Dotted: true, ModulePx: math.Round(10*pitch) / 10}
+		if found, _ := Read(im, &spec); len(found) > 0 {
+			specs = append(specs, spec)
+			readings = append(readings, found)
+		} else if len(specs) > 0 {
+			break
+		}
+	}
+	if len(specs) == 0 {
+		return Spec{}, nil
+	}
+	return specs[len(specs)/2], readings[len(specs)/2]
+}
+
+func (s *Spec) proposal(found []Symbol) (inspection.Proposal, error) {
+	const maxRepeat = 1000 // of RE2
+	if r := s.reading(found); r.Fault != "" {
+		return nil, fmt.Errorf("%s: draw the region around one valid code", r.Detail)
+	}
+	p := inspection.Proposal{"format": s.Format, "dotted": nil, "module_px": nil}
+	if n := utf8.RuneCountInString(found[0].Text()); n <= maxRepeat {
+		p["pattern"] = fmt.Sprintf(".{%d}", n)
+	}
+	if s.Dotted {
+		p["dotted"] = true
+		p["module_px"] = s.ModulePx
+	}
+	return p, nil
+}

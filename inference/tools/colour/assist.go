@@ -1,0 +1,41 @@
+package colour
+
+import (
+	"context"
+	"errors"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var _ inspection.Assistant = checker{}
+
+// proposedDeltaE is a difference that a person sees at a glance. It allows for about 10 % more or less light.
+const proposedDeltaE = 3
+
+// Sketch shows the region's mean colour beside the taught colour.
+func (c checker) Sketch(_ *inspection.SavedCrop, output any) []inspection.Mark {
+	m, ran := output.(measurement)
+	if !ran || m.refusal != "" {
+		return nil
+	}
+	return []inspection.Mark{
+		{Role: inspection.MarkSeenColour, Label: m.mean.colour().Clamped().Hex()},
+		{Role: inspection.MarkTaughtColour, Label: c.taught.colour().Clamped().Hex()},
+	}
+}
+
+// Propose takes the good part's colour, with the checker's tone curve and white patch.
+func (c checker) Propose(_ context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	output, err := c.Run(good)
+	if err != nil {
+		return nil, err
+	}
+	m, _ := output.(measurement)
+	if m.refusal != "" {
+		return nil, errors.New(m.refusal)
+	}
+	for i, component := range m.mean {
+		m.mean[i] = *inspection.Rounded(component, 2)
+	}
+	return inspection.Proposal{"lab": m.mean, "max_delta_e": proposedDeltaE}, nil
+}

@@ -1,0 +1,284 @@
+package count
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"image"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var _ inspection.Assistant = checker{}
+
+var faultCodes = map[string]string{notRound: "not_round", otherGrey: "other_grey", hollow: "hollow"}
+
+// Sketch outlines each object with its number, and each rejected blob with the reason.
+func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+	const maxMarks = 2000 // more would only slow the page down
+	if found, _ := output.(census); found.onlyNoise {
+		return nil
+	}
+	number := 0
+	c.visitBlobs(crop.Luma, crop.Of, func(b blob, pixels []int) {
+		mark := inspection.Mark{Role: inspection.MarkRejected, Label: faultCodes[b.fault]}
+		if b.fault == "" {
+			number++
+		}
+		switch {
+		case len(marks) == maxMarks:
+			return
+		case b.fault != "":
+		case float64(b.area) < c.minArea:
+			mark.Label = "too_small"
+		case float64(b.area) > c.maxArea:
+			mark.Label = "too_large"
+		default:
+			mark = inspection.Mark{Role: inspection.MarkObject, Label: strconv.Itoa(number)}
+		}
+		mark.Points = hullOf(pixels, b.bounds, crop.Luma.Rect.Dx()).Map(crop.ToFrame)
+		marks = append(marks, mark)
+	})
+	return marks
+}
+
+// hullOf returns the convex hull of pixels in an image of a width.
+func hullOf(pixels []int, bounds image.Rectangle, width int) inspection.Polygon {
+	rows := make([]image.Rectangle, bounds.Dy())
+	for _, at := range pixels {
+		row := &rows[at/width-bounds.Min.Y]
+		*row = row.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(at%width, at/width)))
+	}
+	var corners []inspection.Point
+	for _, row := range slices.DeleteFunc(rows, image.Rectangle.Empty) {
+		corners = append(corners, inspection.BoxOf(row).Polygon()...)
+	}
+	return inspection.ConvexHull(corners)
+}
+
+const (
+	// areaMargin is the share by which an object may be smaller or larger than any of the good part's objects.
+	areaMargin = 0.15
+	// lightMargin is the share by which the light may change. noiseMargin is in grey levels, for very dark objects.
+	lightMargin, noiseMargin = 0.25, 5
+	// minProposedArea is the area in square px below which a blob is taken for texture.
+	minProposedArea = 30
+	// minRoundness is the share of the circle around its box's longer side that a round object fills. Two objects that
+	// touch fill at most 0.69, and an upright square fills 1.27.
+	minRoundness, maxRoundness = 0.72, 1.12
+	// maxSearchedArea is the largest region, in square px, for which fixed thresholds are tried too.
+	maxSearchedArea = 2 << 20
+)
+
+// Propose takes the shade at the region's border for the background. It prefers the automatic threshold, which follows
+// the light. On an uneven background it takes the fixed threshold that finds the most objects.
+func (checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	all, border := histogramsOf(good.SavedCrop)
+	threshold, darkMean, brightMean := all.otsu()
+	if brightMean-darkMean < minContrast {
+		return nil, errors.New("nothing stands out from the background: draw the region closer around the objects")
+	}
+	background := border.quantile(0.5)
+	s := search{crop: good.SavedCrop, bright: background <= threshold, background: float64(background)}
+	best, most := s.at(ctx, 0)
+	if most == 0 && len(good.Luma.Pix) <= maxSearchedArea {
+		for _, share := range []float64{0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2} {
+			if c, n := s.at(ctx, uint8(darkMean+share*(brightMean-darkMean))); n > most {
+				best = c
+				most = n
+			}
+		}
+	}
+	if most == 0 {
+		return nil, errors.New("the objects are neither round, nor separate and of one size: " +
+			"draw the region around objects of one kind on an even background")
+	}
+	return best.proposal(most), ctx.Err()
+}
+
+func (c checker) proposal(count int) inspection.Proposal {
+	p := inspection.Proposal{
+		"object":      "dark",
+		"min":         count,
+		"max":         count,
+		"min_area_px": c.minArea,
+		"max_area_px": c.maxArea,
+		"grey":        []float64{c.grey.low, c.grey.high},
+		"diameter_px": nil,
+		"threshold":   nil,
+		"fill_holes":  nil,
+	}
+	if c.bright {
+		p["object"] = "bright"
+	}
+	if c.radius > 0 {
+		p["diameter_px"] = 2 * c.radius
+	}
+	if c.threshold > 0 {
+		p["threshold"] = c.threshold
+	}
+	if c.fillHoles {
+		p["fill_holes"] = true
+	}
+	return p
+}
+
+// histogramsOf returns the grey levels of a region, and those along its border.
+func histogramsOf(crop *inspection.SavedCrop) (all, border *histogram) {
+	all = new(histogram)
+	border = new(histogram)
+	area := crop.Of.Rect()
+	for span := range (inspection.Area{Polygon: crop.Of.Polygon}).Spans(area) {
+		from := span.Min.Sub(area.Min)
+		for i, v := range crop.Luma.Pix[crop.Luma.PixOffset(from.X, from.Y):][:span.Dx()] {
+			all[v]++
+			if i == 0 || i == span.Dx()-1 || from.Y == 0 || from.Y == area.Dy()-1 {
+				border[v]++
+			}
+		}
+	}
+	return all, border
+}
+
+// search looks for the settings that explain every blob of a good part.
+type search struct {
+	crop       *inspection.SavedCrop
+	bright     bool
+	background float64 // grey level
+}
+
+// at returns the first settings with a threshold that suit the good part, and their count. That is 0 if none do.
+func (s search) at(ctx context.Context, threshold uint8) (checker, int) {
+	c := checker{bright: s.bright, threshold: threshold, grey: anyGrey, maxArea: maxArea}
+	solid := c.segment(s.crop.Luma, s.crop.Of).foreground
+	plain, area := solid.typicalBlob()
+	if area < minProposedArea {
+		return c, 0
+	}
+	solid.fillEnclosedHoles()
+	filled, filledArea := solid.typicalBlob()
+	// Filling finds the radius of a ring or a shiny object, but also closes the gaps in a heap. Where objects differ in
+	// size, the smallest one counts. The last radius stands for any shape.
+	for _, radius := range slices.Compact([]float64{filled, plain, 0.85 * filled, 0.7 * filled, 0}) {
+		c.radius = math.Floor(radius)
+		if radius > 0 && radius < minDiameter/2 || ctx.Err() != nil {
+			continue
+		}
+		c.fillHoles = radius == filled && area < (minSolidShare+areaMargin)*filledArea
+		c.minArea = cmp.Or(math.Pi*radius*radius, area) / 2
+		if fitted, n := s.fit(c); n > 0 {
+			return fitted, n
+		}
+	}
+	return c, 0
+}
+
+// fit narrows the grey levels and the areas to the objects that c finds. Because both change what is found, it repeats
+// until the good part passes.
+func (s search) fit(c checker) (checker, int) {
+	const rounds = 4
+	for round := range rounds {
+		objects := s.objects(c)
+		if len(objects) == 0 {
+			break
+		}
+		smallest := float64(slices.MinFunc(objects, byArea).area)
+		largest := float64(slices.MaxFunc(objects, byArea).area)
+		if round > 0 && c.minArea <= (1-areaMargin/2)*smallest && (1+areaMargin/2)*largest <= c.maxArea {
+			return c, len(objects)
+		}
+		if round == 0 {
+			c.grey = s.levelsOf(objects)
+		}
+		c.minArea = math.Floor((1 - areaMargin) * smallest)
+		c.maxArea = math.Ceil((1 + areaMargin) * largest)
+		if c.radius == 0 && c.maxArea >= 2*c.minArea || c.grey.low >= c.grey.high {
+			break
+		}
+	}
+	return c, 0
+}
+
+// objects returns what c counts, or nothing if a blob is unexplained or does not have the shape that c assumes.
+func (s search) objects(c checker) (all []blob) {
+	inner := s.crop.Luma.Rect.Inset(1)
+	suits := true
+	var longestWhole, longestCut float64
+	c.visitBlobs(s.crop.Luma, s.crop.Of, func(b blob, pixels []int) {
+		all = append(all, b)
+		suits = suits && b.fault == ""
+		length := float64(max(b.bounds.Dx(), b.bounds.Dy()))
+		if !b.bounds.In(inner) {
+			longestCut = max(longestCut, length)
+			return
+		}
+		longestWhole = max(longestWhole, length)
+		roundness := float64(len(pixels)) / (math.Pi / 4 * length * length)
+		suits = suits && (c.radius == 0 || minRoundness <= roundness && roundness <= maxRoundness)
+	})
+	// The border may cut an object, but a longer blob there is a piece of the background.
+	if !suits || longestCut > (1+areaMargin)*longestWhole {
+		return nil
+	}
+	return all
+}
+
+// levelsOf returns the grey levels of objects with a margin for the light, which never reaches the background.
+func (s search) levelsOf(objects []blob) levels {
+	own := levels{low: math.MaxUint8}
+	for _, b := range objects {
+		own.low = min(own.low, float64(b.lower))
+		own.high = max(own.high, float64(b.upper))
+	}
+	low := max((1-lightMargin)*own.low-noiseMargin, 0)
+	high := min((1+lightMargin)*own.high+noiseMargin, math.MaxUint8)
+	if s.bright {
+		low = max(low, s.background+minContrast/2)
+	} else {
+		high = min(high, s.background-minContrast/2)
+	}
+	return levels{math.Floor(low), math.Ceil(high)}
+}
+
+// typicalBlob returns the inscribed radius and the area of the median blob, by radius and weighted by area.
+func (m mask) typicalBlob() (radius, area float64) {
+	type size struct{ radius, area float64 }
+	var sizes []size
+	var total float64
+	depth := m.chamferDistances()
+	for pixels := range m.components(true) {
+		deepest := slices.MaxFunc(pixels, func(a, b int) int { return cmp.Compare(depth[a], depth[b]) })
+		sizes = append(sizes, size{float64(depth[deepest]), float64(len(pixels))})
+		total += float64(len(pixels))
+	}
+	slices.SortFunc(sizes, func(a, b size) int { return cmp.Compare(a.radius, b.radius) })
+	for _, s := range sizes {
+		if total -= 2 * s.area; total <= 0 {
+			return s.radius, s.area
+		}
+	}
+	return 0, 0
+}
+
+// chamferDistances returns each pixel's distance from the background or the border, in px (Borgefors 1986).
+func (m mask) chamferDistances() []float32 {
+	d := make([]float32, len(m.set))
+	from := func(at, sign int) float32 {
+		row := at + sign*m.width
+		return min(d[at+sign]+1, d[row]+1, d[row-1]+math.Sqrt2, d[row+1]+math.Sqrt2)
+	}
+	for at := m.width; at < len(d)-m.width; at++ {
+		if x := at % m.width; m.set[at] && x > 0 && x < m.width-1 {
+			d[at] = from(at, -1)
+		}
+	}
+	for at := len(d) - 1; at >= 0; at-- {
+		if d[at] > 0 {
+			d[at] = min(d[at], from(at, 1))
+		}
+	}
+	return d
+}

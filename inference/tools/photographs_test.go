@@ -1,0 +1,127 @@
+//go:build acceptance
+
+package tools_test
+
+import (
+	"fmt"
+	"image"
+	"image/draw"
+	_ "image/jpeg"
+	_ "image/png"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inference/tools/tooltest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// TestProposalsOnPhotographs is a part of `make eval SUITE=tools`. Each whole photograph is a template. With the
+// settings that are proposed for it, it must pass, and a copy in which a piece is painted over must not.
+func TestProposalsOnPhotographs(t *testing.T) {
+	for _, c := range []struct {
+		files, first string
+		least        int     // of the files get a proposal
+		count        float64 // 0: the tool does not count
+	}{
+		{"gauging/count/sweets.png", firstCount, 1, 14},
+		{"gauging/count/touching.jpg", firstCount, 1, 24},
+		{"gauging/count/coins.png", firstCount, 1, 24},
+		{"gauging/rings/[1-3]-01.png", firstCount, 3, 1},
+		{"gauging/washers/*.png", firstDiameter, 24, 0},
+		{"gauging/rings/*-01.png", firstDiameter, 9, 0},
+		{"codes/datamatrix/*.png", firstCode, 13, 0},
+		{"codes/qr/*.png", firstCode, 24, 0},
+		{"codes/laser/*.*", firstCode, 8, 0},
+		{"text/[bp]*/*", firstText(t), 62, 0},
+	} {
+		t.Run(c.files, func(t *testing.T) {
+			files, _ := filepath.Glob(filepath.Join(os.Getenv("INSPECTION_DATA"), c.files))
+			proposed := 0
+			for _, file := range files {
+				f := photograph(t, file)
+				whole := fmt.Sprintf("box: [0, 0, %d, %d]", f.Pixels.Width, f.Pixels.Height)
+				tool, err := f.Propose(t, whole, c.first)
+				t.Log(filepath.Base(file), tool, err)
+				if err != nil {
+					continue
+				}
+				proposed++
+				good := f.Judge(t, whole, tool)
+				good.Want(t, inspection.Pass, "")
+				if c.count > 0 {
+					good.WantNear(t, "count", c.count, 0)
+				}
+				paintOver(f.Pixels, f.Sketch(t, whole, tool))
+				if f.Judge(t, whole, tool).Verdict == inspection.Pass {
+					t.Errorf("%s passes although a piece is painted over", file)
+				}
+			}
+			t.Logf("%d of %d have a proposal (bar %d)", proposed, len(files), c.least)
+			if proposed < c.least {
+				t.Error("MISSED")
+			}
+		})
+	}
+}
+
+// paintOver hides one object, a piece of an edge, or all that was read.
+func paintOver(p inspection.Pixels, marks map[inspection.MarkRole][]inspection.Mark) {
+	var points []inspection.Point
+	objects := marks[inspection.MarkObject]
+	objects = objects[max(len(objects)-1, 0):]
+	for _, m := range slices.Concat(objects, marks[inspection.MarkText]) {
+		points = append(points, m.Points...)
+	}
+	margin := 2
+	if edge := marks[inspection.MarkEdgePoints]; edge != nil {
+		points = edge[0].Points[:1]
+		margin = p.Height / 30
+	}
+	im := &image.Gray{Pix: p.Bytes, Stride: p.Width, Rect: image.Rect(0, 0, p.Width, p.Height)}
+	area := inspection.Region{Polygon: points}.Rect().Inset(-margin)
+	draw.Draw(im, area, image.NewUniform(im.At(p.Width-2, p.Height-2)), image.Point{}, draw.Src)
+}
+
+func photograph(t *testing.T, path string) tooltest.Frame {
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	decoded, _, err := image.Decode(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	grey := image.NewGray(decoded.Bounds())
+	draw.Draw(grey, grey.Rect, decoded, image.Point{}, draw.Src)
+	size := inspection.Size{Width: grey.Rect.Dx(), Height: grey.Rect.Dy()}
+	return tooltest.Frame{
+		Pixels: inspection.Pixels{Size: size, Channels: 1, Bytes: grey.Pix},
+		Time:   time.Date(2020, time.January, 15, 12, 0, 0, 0, time.UTC),
+		IsFile: true,
+	}
+}
+
+// firstText loads the text model, and returns a tool that uses it.
+func firstText(t *testing.T) string {
+	const yaml = "{name: a, budget: 1s, image: {size: any}, regions: [{name: r, tool: t, %s}], tools: {t: {%s}}}"
+	tool := fmt.Sprintf(`text: {expect: "{lot}", model_dir: %q}`, os.Getenv("ASSAY_TEST_TEXT_MODEL"))
+	r, err := recipe.Parse("a.yaml", fmt.Appendf(nil, yaml, outline, tool), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	networks, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler))
+	if err == nil {
+		err = r.Tools["t"].Checker.Load(networks)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tool
+}

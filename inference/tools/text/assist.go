@@ -1,0 +1,177 @@
+package text
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+var _ inspection.Assistant = checker{}
+
+// Sketch puts a box around each character that was read.
+func (c checker) Sketch(crop *inspection.SavedCrop, output any) (marks []inspection.Mark) {
+	seen, _ := output.(lattice)
+	for i, g := range seen.glyphs {
+		if g.character == ' ' || g.character == 0 { // findStrayInk has cleared the rare signs
+			continue
+		}
+		half := inputHeight / 3.0
+		if i > 0 {
+			half = min(half, (g.x-seen.glyphs[i-1].x)/2)
+		}
+		if i+1 < len(seen.glyphs) {
+			half = min(half, math.Abs(seen.glyphs[i+1].x-g.x)/2)
+		}
+		box := inspection.Box{X1: (g.x - half) / seen.width, Y1: 0.1, X2: (g.x + half) / seen.width, Y2: 0.9}
+		outline := c.toRegion(box, crop.Of.Rect()).Polygon().Map(crop.Pose.ToFrame)
+		marks = append(marks, inspection.Mark{Role: inspection.MarkText, Points: outline, Label: string(g.character)})
+	}
+	return marks
+}
+
+// Propose reads the line along the region's longer side, and replaces whatever changes from part to part by a field.
+func (c checker) Propose(ctx context.Context, good inspection.GoodPart) (inspection.Proposal, error) {
+	turns := []int{0, 2}
+	if size := good.Luma.Rect.Size(); size.Y > size.X {
+		turns = []int{1, 3, 0}
+	}
+	var firstRefusal error
+	for _, c.quarterTurns = range turns {
+		c.template = template{}
+		output, err := c.Run(good)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		seen, _ := output.(lattice)
+		if foldAll(seen.best) == "" {
+			continue
+		}
+		c.template = generalise(seen.best, good.Time)
+		if output, err = c.Run(good); err != nil { // the check of the ink depends on the expected line
+			return nil, err
+		}
+		marking := inspection.Marking{Time: good.Time, AnyIfUnknown: true}
+		result := c.Judge(inspection.Observation{Output: output, Marking: marking})
+		if len(result.Defects) == 0 && result.Undetermined == "" {
+			return c.proposal(), nil
+		}
+		firstRefusal = cmp.Or(firstRefusal,
+			fmt.Errorf("%q was read, but not clearly: draw the region closely around one line", seen.best))
+	}
+	return nil, cmp.Or(firstRefusal, errors.New("no text can be read: draw the region closely around one line"))
+}
+
+func (c checker) proposal() inspection.Proposal {
+	p := inspection.Proposal{"expect": c.line, "direction_deg": 90 * c.quarterTurns, "pass_at": c.passAt}
+	if c.dateFormat == "" {
+		for _, key := range dateKeys {
+			p[key] = nil
+		}
+		return p
+	}
+	p["date_format"] = c.dateFormat
+	p["offset_months"] = c.offsetMonths
+	p["offset_days"] = c.offsetDays
+	return p
+}
+
+const monthNames = `JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC`
+
+var (
+	// variable matches a time of day, whatever follows the caption of a lot or serial, a word with a digit, and a month.
+	variable = regexp.MustCompile(`(?i)\b(\d\d:\d\d)\b|\b(LOT|BATCH|SERIAL|S/?N)((?:\W*N[OR]\b)?[ .:#]+|\d)[A-Z\d-]+|` +
+		`[A-Z\d]*\pN[A-Z\pN]*|\b(?:` + monthNames + `)\b`)
+	onlyDigits = regexp.MustCompile(`^\d{1,99}$`)
+
+	// dateOrders are the orders of a date's parts, with the complete dates first.
+	dateOrders = [][]string{
+		{"YYYY MM DD", "DD MM YYYY", "MM DD YYYY", "DD MMM YYYY", "MMM DD YYYY", "YYYY MMM DD"},
+		{"DD MM YY", "YY MM DD", "MM DD YY", "DD MMM YY", "MMM DD YY"},
+		{"MM YYYY", "YYYY MM", "MMM YYYY", "MM YY", "MMM YY"},
+	}
+	datePatterns = strings.NewReplacer("YYYY", `(20\d\d)`, "YY", `(\d\d)`, "MMM", "("+monthNames+")", "MM", `(\d\d)`,
+		"DD", `(\d\d)`)
+	dateLayouts = strings.NewReplacer("YYYY", "2006", "YY", "06", "MMM", "Jan", "MM", "01", "DD", "02")
+)
+
+// generalise returns a template for a line that was printed on a day. No digit of the line stays as fixed text.
+func generalise(line string, printed time.Time) template {
+	t := findDate(strings.NewReplacer("{", "", "}", "").Replace(line), printed.UTC().Truncate(24*time.Hour))
+	hasLot := false
+	t.line = variable.ReplaceAllStringFunc(t.line, func(word string) string {
+		match := variable.FindStringSubmatch(word)
+		caption := match[2] + strings.TrimRight(match[3], "0123456789")
+		switch {
+		case match[1] != "":
+			return "{time}"
+		case onlyDigits.MatchString(word):
+			return fmt.Sprintf("{digits:%d}", len(word))
+		case strings.HasPrefix(strings.ToUpper(caption), "S"), caption == "" && hasLot:
+			return caption + "{serial}"
+		}
+		hasLot = true
+		return caption + "{lot}"
+	})
+	return t
+}
+
+// findDate replaces one date of a line by {date}. Where the order of its parts is in doubt, as in 03/04/27, it takes
+// the reading that is nearest to the day of printing, and prefers the future.
+func findDate(line string, printed time.Time) template {
+	const maxDays, pastWeight = 5000, 2
+	best := template{line: line}
+	for _, orders := range dateOrders {
+		nearest := math.Inf(1)
+		for _, order := range orders {
+			t, day := matchDate(line, order)
+			days := day.Sub(printed).Hours() / 24
+			distance := max(days, -pastWeight*days)
+			if t.dateFormat == "" || math.Abs(days) > maxDays || distance >= nearest {
+				continue
+			}
+			nearest = distance
+			best = t
+			if strings.Contains(order, "DD") && day.Day() != printed.Day() {
+				best.offsetDays = int(days)
+			} else {
+				best.offsetMonths = 12*(day.Year()-printed.Year()) + int(day.Month()-printed.Month())
+			}
+		}
+		if best.dateFormat != "" {
+			break
+		}
+	}
+	return best
+}
+
+// matchDate finds the first valid date with an order of parts. Without such a date, the template is zero.
+func matchDate(line, order string) (template, time.Time) {
+	separator := `[-./年月] ?| `
+	if strings.Contains(order, "MMM") || len(order) == len("YYYY MM DD") { // a shorter row of digits may be a lot
+		separator += "|"
+	}
+	parts := strings.ReplaceAll(datePatterns.Replace(order), " ", "("+separator+")")
+	for _, at := range regexp.MustCompile(`(?i)(?:^|\D)`+parts+`(?:$|[^\d:])`).FindAllStringSubmatchIndex(line, -1) {
+		var format strings.Builder
+		var values []string
+		for i, name := range strings.Fields(order) {
+			group := at[2+4*i:]
+			values = append(values, line[group[0]:group[1]])
+			format.WriteString(name)
+			if len(group) > 2 {
+				format.WriteString(line[group[2]:group[3]])
+			}
+		}
+		if day, err := time.Parse(dateLayouts.Replace(order), strings.Join(values, " ")); err == nil {
+			return template{line: line[:at[2]] + "{date}" + line[at[len(at)-1]:], dateFormat: format.String()}, day
+		}
+	}
+	return template{}, time.Time{}
+}

@@ -1,0 +1,70 @@
+package trial
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"runtime"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// sketches returns what each tool has found in a tried frame, or with propose the settings that suit the frame. It
+// works at the low priority of an inference thread, but on a thread of its own, so that no frame queues behind it.
+func (s *Service) sketches(
+	ctx context.Context,
+	r *inspection.Recipe,
+	f *inspection.Frame,
+	seen *inspection.Trial,
+	propose bool,
+) (all []*assayv1.RegionSketch, _ error) {
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread()            // never unlocked, so that the thread ends with its low priority
+		_ = imaging.LowerThreadPriority() // the engine has already warned if this is not allowed
+		done <- inspection.CatchPanic(func() error {
+			for _, g := range seen.Regions {
+				sketch := &assayv1.RegionSketch{Name: g.Crop.Of.Name, Refusal: g.Refusal}
+				tool, assists := r.Tools[g.Crop.Of.Tool].Checker.(inspection.Assistant)
+				switch {
+				case !assists || g.Output == nil || ctx.Err() != nil:
+				case propose:
+					good := inspection.GoodPart{SavedCrop: g.Crop, PxPerMM: r.Scale(f.View), Time: f.LocalTime}
+					sketch.Proposal, sketch.Refusal = fromProposal(tool.Propose(ctx, good))
+				default:
+					sketch.Marks = proto.MapSlice(tool.Sketch(g.Crop, g.Output), fromMark)
+				}
+				all = append(all, sketch)
+			}
+			return ctx.Err()
+		})
+	}()
+	err = <-done
+	return all, err
+}
+
+func fromProposal(p inspection.Proposal, err error) (settings, refusal string) {
+	if err != nil {
+		return "", err.Error()
+	}
+	text, err := json.Marshal(p)
+	if err != nil {
+		return "", err.Error()
+	}
+	return string(text), ""
+}
+
+func fromMark(m inspection.Mark) *assayv1.SketchMark {
+	rounded := func(p inspection.Point) *assayv1.Point {
+		return &assayv1.Point{X: math.Round(10*p.X) / 10, Y: math.Round(10*p.Y) / 10}
+	}
+	return &assayv1.SketchMark{Role: string(m.Role), Points: proto.MapSlice(m.Points, rounded), Label: m.Label}
+}
