@@ -1,7 +1,12 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as recipes from '../src/console/products/editor/recipe.ts'
-import { toolPresets } from '../src/console/products/editor/toolKinds.ts'
+import { applyProposal, isProposed } from '../src/console/products/editor/proposal.ts'
+import { resize } from '../src/console/products/editor/resize.ts'
+import { setUnit } from '../src/console/products/editor/Scale.tsx'
+import count from '../src/console/products/editor/tools/count.tsx'
+import gauge from '../src/console/products/editor/tools/gauge.tsx'
+import { taughtPresence } from '../src/console/products/editor/tools/model.tsx'
 import { parse, removeValue, setValue, valueAt } from '../src/console/products/editor/yamlEdit.ts'
 
 const taught = `# The recipe of a taught product.
@@ -79,7 +84,7 @@ test('any sequence of edits gives the intended values, and keeps the other comme
 
 test('the first tool leaves the whole image checked as before', () => {
   const drawn = recipes.addShape(taught, 'region', recipes.boxOutline([10, 10, 90, 90]), {})
-  const presence = toolPresets.find(({ name }) => name === 'presence')!
+  const presence = { ...taughtPresence, name: 'presence' }
   const text = recipes.addTool(recipes.toTools(drawn, size), ['regions', 0], presence, [
     'lid-presence',
   ])
@@ -122,4 +127,51 @@ test('a text of any shape can be shown', () => {
     }),
   )
   expect(recipes.parseRecipe('a: &x [1]\nb: *x')).toBeUndefined()
+})
+
+const measured = `name: kit
+image: {size: [640, 480]}
+regions:
+  - {name: all, tool: sweets, box: [0, 0, 640, 480]}
+  - {name: gap, tool: gap, box: [100, 100, 300, 200]}
+tools:
+  sweets: {count: {object: dark, min: 1, diameter_px: 40, threshold: 90}}
+  gap: {gauge: {measure: distance, from: {box: [110, 110, 150, 190]}, unit: px, nominal: 100, tolerance: 2, max_deviation: 3}}
+`
+const counter = ['tools', 'sweets', 'count']
+const caliper = ['tools', 'gap', 'gauge']
+
+test('moving one limit leaves the other where it was', () => {
+  const area = { name: 'smallest_area', unit: '', text: '' }
+  const counted = count.setLimit(measured, counter.slice(0, 2), area, 'min', 400)
+  expect(valueAt(parse(counted), counter)).toMatchObject({ min_area_px: 400, max_area_px: 1608 })
+  const distance = { ...area, name: 'distance', min: 98, max: 102 }
+  const gauged = gauge.setLimit(measured, caliper.slice(0, 2), distance, 'max', 104)
+  expect(valueAt(parse(gauged), caliper)).toMatchObject({ nominal: 101, tolerance: 3 })
+})
+
+test('a setting is marked as proposed until it is edited, also in another unit', () => {
+  const patch = { nominal: 115, from: { object: 'bright' } }
+  const proposed = applyProposal(measured, caliper, patch, gauge.proposed)
+  const typed = setValue(proposed, [...caliper, 'tolerance'], 5)
+  const recipe = recipes.parseRecipe(setUnit(typed, caliper, 'mm', 10))!
+  expect(valueAt(recipe, caliper)).toMatchObject({
+    nominal: 11.5,
+    tolerance: 0.5,
+    from: { box: [110, 110, 150, 190], object: 'bright' },
+  })
+  const marked = gauge.proposed.filter((key) => isProposed(recipe, [...caliper, key]))
+  expect(marked).toEqual(['nominal', 'max_deviation'])
+  expect(applyProposal(measured, counter, { threshold: null }, [])).not.toContain('threshold')
+})
+
+test('a template of another size takes the image size and the boxes along', () => {
+  const half = { width: 320, height: 240 }
+  expect(parse(resize(measured, 'part', ['part'], size, half))).toMatchObject({
+    image: { size: [320, 240] },
+    regions: [{ box: [0, 0, 320, 240] }, { box: [50, 50, 150, 100] }],
+    tools: { gap: { gauge: { from: { box: [55, 55, 75, 95] } } } },
+  })
+  const twoViews = resize(`${measured}views: [top, side]\n`, 'side', ['top', 'side'], size, half)
+  expect(parse(twoViews)).toHaveProperty('image.size', { '*': [640, 480], side: [320, 240] })
 })

@@ -2,6 +2,7 @@ import { useState, type FormEvent } from 'react'
 import { previewURL } from '../../api/images.ts'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
+import { valueName } from '../../i18n/index.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { ConfirmToolsResponse, Station, UnconfirmedImage } from '../../wire.gen.ts'
 import { nameOf } from '../stations/api.ts'
@@ -52,7 +53,7 @@ function Confirmation(props: {
   onConfirmed(response: ConfirmToolsResponse): void
 }) {
   const { result, recipe, camera, view, regions } = props.image
-  const { isEngineer, operator } = useApp()
+  const { t, isEngineer, operator } = useApp()
   const { knownPart: text, latestImage } = useTexts(texts)
   const [typed, setTyped] = useState<Record<string, string>>({})
   const { busy, error, run } = useRequest()
@@ -88,7 +89,9 @@ function Confirmation(props: {
                 <Field
                   key={name}
                   label={text.trueValue(
-                    knownValue === imageWidth ? text.imageWidth : `${name} ${knownValue}`,
+                    knownValue === imageWidth
+                      ? text.imageWidth
+                      : `${name} ${valueName(knownValue, t).toLowerCase()}`,
                     unit,
                   )}
                 >

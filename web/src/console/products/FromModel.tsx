@@ -29,9 +29,9 @@ const budgetFor = (judged: Judged[]) =>
 
 /** Good and bad samples in turn, as many as a golden set takes. */
 function goldenSamples(judged: Judged[]): File[] {
-  const usable = judged.filter(
-    ({ file, verdict }) => verdict !== 'UNDETERMINED' && file.size <= maxGoldenBytes,
-  )
+  const usable = judged
+    .flatMap(({ image, verdict }) => ('file' in image ? [{ ...image, verdict }] : []))
+    .filter(({ file, verdict }) => verdict !== 'UNDETERMINED' && file.size <= maxGoldenBytes)
   const good = usable.filter(({ verdict }) => verdict === 'PASS')
   const bad = usable.filter(({ verdict }) => verdict !== 'PASS')
   const inTurn = usable.flatMap((_, i) => [bad[i], good[i]]).filter(Boolean)

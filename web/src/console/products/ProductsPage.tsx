@@ -11,7 +11,7 @@ import { Unproven } from '../ui/Unproven.tsx'
 import { useResource, type Resource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { ExportProduct, ImportProduct } from './Archive.tsx'
-import { Editor, editorTabs } from './editor/Editor.tsx'
+import { Editor } from './editor/Editor.tsx'
 import { editKey, useHistories } from './editor/edits.ts'
 import { FromModel } from './FromModel.tsx'
 import { texts } from './i18n/index.ts'
@@ -22,6 +22,7 @@ const NewProduct = lazy(async () => ({
   default: (await import('../teach/NewProduct.tsx')).NewProduct,
 }))
 
+const editorTabs = ['regions'] as const
 const tabs = [...editorTabs, 'thresholds', 'learning'] as const
 
 /** The node reads many decisions for the list of taught models. Milliseconds. */
@@ -237,7 +238,7 @@ type OpenedProps = Pick<Props, 'name' | 'recipe' | 'user'> & {
 }
 
 /** Gets the active revision or a draft, for the editor. */
-function OpenedRecipe({ name, recipe, draftID, user, readOnly, tab }: OpenedProps) {
+function OpenedRecipe({ name, recipe, draftID, user, readOnly }: OpenedProps) {
   const current = useResource(
     recipe && apiURL('/v1/recipes/{name}/revisions/{revision}', { path: { name, revision: 0 } }),
   )
@@ -265,7 +266,7 @@ function OpenedRecipe({ name, recipe, draftID, user, readOnly, tab }: OpenedProp
       {waiting && <WaitingDraft name={name} draft={waiting} />}
       {stable && (
         <Editor
-          {...{ name, active, readOnly, tab }}
+          {...{ name, active, readOnly }}
           editKey={editKey(user, name, draftID)}
           saved={stable}
         />

@@ -20,7 +20,7 @@ export const en = {
     removeOf: (camera: string) => `Remove the calibration of ${camera}`,
     voids: 'The products that use this calibration stop passing until a known part confirms them.',
     adds: (name: string) =>
-      `This adds the calibration ${name}, and changes no product that is already measured here. To use it, enter its name under “Budget and limits” on the product’s page.`,
+      `This adds the calibration ${name}, and changes no product that is already measured here. To use it, enter its name under “Advanced” on the product’s page.`,
     name: 'Name',
     nameHint: 'Give each height of product its own calibration.',
     steps: [
@@ -39,7 +39,7 @@ export const en = {
     rimOutliers: (count: number) =>
       `The points at the rim that are circled in red (${count}) do not fit, so the calibrated area leaves them out.`,
     fits: (points: string, error: string, worst: string) =>
-      `${points} found. Error on those left out of the fit: ${error} px, at worst ${worst} px.`,
+      `${points} found. Calibration error: ${error} px, at worst ${worst} px.`,
     fieldOfView: (width: string, height: string) =>
       `The camera sees about ${width} × ${height} mm. If not, the pitch is wrong. Gauges measure only within the outline.`,
   },

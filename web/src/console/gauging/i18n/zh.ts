@@ -19,7 +19,7 @@ export const zh: typeof en = {
     removeOf: (camera) => `移除 ${camera} 的标定`,
     voids: '使用此标定的产品在用已知样件确认之前不会判为合格。',
     adds: (name) =>
-      `将新增标定 ${name}，已在此测量的产品不受影响。如需使用，请在产品的“时限和限值”页填写其名称。`,
+      `将新增标定 ${name}，已在此测量的产品不受影响。如需使用，请在产品的“高级”中填写其名称。`,
     name: '名称',
     nameHint: '不同高度的产品请分别标定。',
     steps: [
@@ -36,8 +36,7 @@ export const zh: typeof en = {
     innerOutliers: (count) =>
       `标定板在红圈标出的 ${count} 处偏差过大。请清洁这些位置，将其贴在平板上，然后重新拍摄。`,
     rimOutliers: (count) => `边缘有 ${count} 个点（红圈）偏差过大，已排除在标定区域之外。`,
-    fits: (points, error, worst) =>
-      `找到 ${points}。未参与拟合的点的误差：${error} 像素，最大 ${worst} 像素。`,
+    fits: (points, error, worst) => `找到 ${points}。标定误差：${error} 像素，最大 ${worst} 像素。`,
     fieldOfView: (width, height) =>
       `相机视野约为 ${width} × ${height} 毫米；如不符，则点间距有误。仅在轮廓线内测量。`,
   },

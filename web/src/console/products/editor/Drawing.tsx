@@ -1,9 +1,10 @@
-// The template with the recipe's shapes, which are drawn and changed by mouse, touch and keyboard.
-import { useMemo, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
+// An image with what was found on it, and the recipe's shapes, which are changed by mouse, touch and keyboard.
+import { useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
 import { paneToImage, type Point, type Size } from '../../../viewer/geometry.ts'
-import { useTexts } from '../../ui/useTexts.ts'
+import { identity, toFrame, type Pose } from '../../../viewer/pose.ts'
+import type { TryImageResponse } from '../../../wire.gen.ts'
+import { Sketch, useLayers } from '../try/Sketch.tsx'
 import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
-import { texts } from './i18n/index.ts'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
 
 /** A pointer that moves less has tapped. CSS pixels. */
@@ -22,7 +23,14 @@ export interface ShownShape extends Shape {
 }
 
 interface Props {
-  bitmap: ImageBitmap
+  label: string
+  /** Absent while it loads. It may be smaller than the image's size. */
+  bitmap?: ImageBitmap
+  size: Size
+  response?: TryImageResponse
+  isStale: boolean
+  /** Places the shapes on a located part. They cannot be changed there. */
+  pose?: Pose
   shapes: ShownShape[]
   selected?: ShownShape
   onSelect(id?: string): void
@@ -57,7 +65,12 @@ function area(shape: Shape): number {
 }
 
 export function Drawing({
+  label,
   bitmap,
+  size,
+  response,
+  isStale,
+  pose = identity,
   shapes,
   selected,
   onSelect,
@@ -65,10 +78,9 @@ export function Drawing({
   onChanged,
   onRemove,
 }: Props) {
-  const text = useTexts(texts)
-  const viewport = useImageViewport(bitmap)
+  const viewport = useImageViewport(size)
   const { transform, paneSize } = viewport
-  const layers = useMemo(() => [{ picture: bitmap }], [bitmap])
+  const layers = useLayers(bitmap, response?.judgement)
   const [dragged, setDragged] = useState<Outline>()
   const drag = useRef<(to: Point) => Outline>(null)
   const pressed = useRef<Point & { id?: string }>(null)
@@ -77,7 +89,7 @@ export function Drawing({
   const imagePoint = (event: PointerEvent) => {
     const pane = viewport.paneRef.current!.getBoundingClientRect()
     const at = { x: event.clientX - pane.left, y: event.clientY - pane.top }
-    return paneToImage(transform, at, bitmap, paneSize)
+    return paneToImage(transform, at, size, paneSize)
   }
   const hasMoved = ({ clientX, clientY }: PointerEvent) =>
     !pressed.current ||
@@ -114,7 +126,7 @@ export function Drawing({
     else if (event.key === 'Enter' && onDrawn) {
       const inView = (share: number) => {
         const at = { x: paneSize.width * share, y: paneSize.height * share }
-        return Object.values(paneToImage(transform, at, bitmap, paneSize))
+        return Object.values(paneToImage(transform, at, size, paneSize))
       }
       draw([...inView(0.4), ...inView(0.6)])
     } else if (editable && ['Delete', 'Backspace'].includes(event.key)) onRemove?.()
@@ -122,23 +134,20 @@ export function Drawing({
       const step = event.shiftKey ? largeStep : 1
       const by = { x: arrow.x * step, y: arrow.y * step }
       const { x, y } = selected.corners[2] ?? by
-      const corner = { x: Math.min(x + by.x, bitmap.width), y: Math.min(y + by.y, bitmap.height) }
+      const corner = { x: Math.min(x + by.x, size.width), y: Math.min(y + by.y, size.height) }
       const resizes = (event.ctrlKey || event.metaKey) && selected.isBox
-      onChanged(
-        resizes ? withCorner(selected, 2, corner) : moved(selected, by, bitmap),
-        selected.id,
-      )
+      onChanged(resizes ? withCorner(selected, 2, corner) : moved(selected, by, size), selected.id)
     } else return
     event.preventDefault()
   }
 
   // Dragging a shape that fills the image pans.
-  const canMove = (shape: Shape) => area(shape) < bitmap.width * bitmap.height
+  const canMove = (shape: Shape) => area(shape) < size.width * size.height
   // The smallest is on top, so that a shape within another can be reached.
   const stacked = shapes.filter((s) => s.corners.length > 2).toSorted((a, b) => area(b) - area(a))
   return (
     <Stage
-      label={text.reference}
+      label={label}
       viewport={viewport}
       layers={layers}
       onBoxDrawn={onDrawn && (({ x1, y1, x2, y2 }) => draw([x1, y1, x2, y2]))}
@@ -154,11 +163,14 @@ export function Drawing({
       {stacked.map((shape) => {
         const isSelected = shape.id === selected?.id
         const outline = (isSelected && dragged) || shape
-        const points = toPoints(viewport, outline.corners)
+        const points = toPoints(
+          viewport,
+          outline.corners.map((corner) => toFrame(pose, corner)),
+        )
         const [left, top] = boundsOf(outline)
-        const label = toPane(viewport, { x: left, y: top })
+        const at = toPane(viewport, toFrame(pose, { x: left, y: top }))
         const move = (to: Point, from: Point) =>
-          moved(shape, { x: to.x - from.x, y: to.y - from.y }, bitmap)
+          moved(shape, { x: to.x - from.x, y: to.y - from.y }, size)
         return (
           <g
             key={shape.id}
@@ -168,14 +180,17 @@ export function Drawing({
           >
             <polygon className="halo" points={points} />
             <polygon className="body" points={points} />
-            {(isSelected || shape.kind === 'region') && (
-              <text x={label.x + 2} y={label.y < 20 ? label.y + 15 : label.y - 6}>
+            {(isSelected || shape.kind === 'region') && canMove(shape) && (
+              <text x={at.x + 2} y={at.y < 20 ? at.y + 15 : at.y - 6}>
                 {shape.label}
               </text>
             )}
           </g>
         )
       })}
+      <g opacity={isStale || dragged || onDrawn ? 0.35 : 1}>
+        {response && <Sketch response={response} viewport={viewport} />}
+      </g>
       {editable &&
         handlesOf(selected, transform.zoom).map(({ outline, index, isNew }) => {
           const key = `${index} ${isNew}`

@@ -1,36 +1,31 @@
-// The three tabs that edit a product's recipe. They share one text, one check by the node and one test image.
+// Edits a product's recipe. After each edit the node checks the text, and judges the template and the test images.
 import { applyPatch, createPatch } from 'diff'
 import { Undo2 } from 'lucide-react'
-import { lazy, Suspense, useMemo, useState } from 'react'
+import { useMemo, type ReactNode } from 'react'
 import { apiURL, longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
-import { navigate, path } from '../../../app/route.ts'
 import { parseVerdict } from '../../../state/item.ts'
-import { VerdictBadge } from '../../../ui/badges.tsx'
 import type { GetRecipeResponse, RecipeProblem } from '../../../wire.gen.ts'
-import { FormDialog } from '../../ui/FormDialog.tsx'
-import { Card, ErrorText, Field, Note, Status } from '../../ui/layout.tsx'
+import { ErrorText, Note } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import { toEdited, toForm, type Unsaved } from '../try/api.ts'
-import { dropOn, TrialView, useTrial } from '../try/TryPanel.tsx'
-import { useAnswer } from '../try/useAnswer.ts'
+import { IconButton } from '../try/IconButton.tsx'
+import { useResponse, useTrial } from '../try/TryPanel.tsx'
+import { Reason, regionResults } from '../try/TryResult.tsx'
+import { useAnswer, type Answer } from '../try/useAnswer.ts'
+import type { CheckKind } from './CheckCards.tsx'
 import { describeProblem, EditingContext, useEditing, type Editing } from './context.ts'
-import { forget, presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
+import { presentEdit, record, undo, useHistories, type Edit } from './edits.ts'
 import { texts } from './i18n/index.ts'
-import { LimitsTab } from './LimitsTab.tsx'
-import { cropsOf, factsOf, keyOf, listAt, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
-import { RegionsTab } from './RegionsTab.tsx'
+import { cropsOf, factsOf, modelOf, parseRecipe, textAt, toolsOf } from './recipe.ts'
+import { SaveButton } from './SaveButton.tsx'
 import './style.css'
-
-const YamlEditor = lazy(async () => ({
-  default: (await import('../../ui/YamlEditor.tsx')).YamlEditor,
-}))
+import { useTemplate } from './useTemplate.ts'
+import { Workbench } from './Workbench.tsx'
 
 /** The node is asked when the recipe has not changed for so long. Milliseconds. */
 const typingPause = 300
-
-export const editorTabs = ['regions', 'limits', 'yaml'] as const
 
 interface Props {
   name: string
@@ -41,14 +36,25 @@ interface Props {
   /** Absent if the product has no active revision. */
   active?: { revision: number } & Pick<GetRecipeResponse, 'yaml' | 'templates'>
   readOnly: boolean
-  tab: string
+  /** Stand at the top of the panel. */
+  notes?: ReactNode
+  /** Is added at once, if the recipe has no check. */
+  firstCheck?: CheckKind
 }
 
 const sameRecipe = (a: Unsaved, b: Unsaved) =>
   a.yaml === b.yaml &&
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
-export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
+export function Editor({
+  name,
+  editKey,
+  saved,
+  active,
+  readOnly,
+  notes,
+  firstCheck,
+}: Props) {
   const text = useTexts(texts)
   const history = useHistories()[editKey]
   const opened = useMemo(() => ({ ...saved, taught: cropsOf(saved) }), [saved])
@@ -62,13 +68,14 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
   )
   const models = useResource(apiURL('/v1/models'), 15_000).value?.models ?? []
 
+  const isEmpty = !!recipe && toolsOf(recipe).length === 0
   const ask = (signal: AbortSignal) =>
     longCall('POST /v1/recipes/check', {
       body: toForm({ edited: toEdited(unsaved) }, edit.templates),
       signal,
     })
   const check = useAnswer(
-    useMemo(() => (readOnly ? undefined : ask), [unsaved, readOnly]),
+    useMemo(() => (readOnly || isEmpty ? undefined : ask), [unsaved, readOnly]),
     typingPause,
   )
   const missing = check.value?.missingModels ?? []
@@ -76,23 +83,25 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
   if (recipe && textAt(recipe, ['name']) !== name) {
     problems.push({ line: 0, column: 0, field: 'name', problem: text.keepName(name), remedy: '' })
   }
-  const isBlocked = problems.length + missing.length > 0
+  const isBlocked = isEmpty || problems.length + missing.length > 0
 
-  const views = listAt(recipe ?? {}, ['views']).map(String)
-  const stored = edit.templates.map(keyOf)
-  const keys = [
-    ...new Set(stored.every((key) => views.includes(key)) ? [...views, ...stored] : stored),
-  ]
-  const [chosenKey, setChosenKey] = useState('')
-  const shownKey = keys.includes(chosenKey) ? chosenKey : (keys[0] ?? 'part')
-  const [statedKey, setStatedKey] = useState<string>()
-  const facts = statedKey ?? (views.length > 0 || keys.length > 0 ? shownKey : '')
+  const template = useTemplate(recipe ?? {}, edit.templates)
   const trial = useTrial(
-    readOnly || isBlocked ? undefined : unsaved,
-    factsOf(recipe ?? {}, facts),
+    readOnly || isBlocked || template.pending ? undefined : unsaved,
+    {
+      ...factsOf(recipe ?? {}, template.keys.length > 0 ? template.key : ''),
+      optics: template.optics,
+    },
     typingPause,
   )
-  const judgement = trial.pending ? undefined : trial.response?.judgement
+  const onTemplate = useResponse(trial.judge, template.image, typingPause)
+  const shown = trial.image ? trial : onTemplate
+  const { response } = shown
+  const opticsOfShown = () => {
+    if (trial.image) return ('result' in trial.image && response?.optics) || undefined
+    const { takenWith, optics } = template
+    return takenWith?.calibration === (optics?.calibration ?? 0) ? takenWith : undefined
+  }
 
   const change: Editing['change'] = (to, source) => {
     const now = presentEdit(editKey) ?? opened
@@ -107,78 +116,48 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
     models.some((m) => m.ref.name === model && m.task === 'anomaly')
   const editing: Editing = {
     ...{ name, edit: unsaved, recipe: recipe ?? {}, readOnly, problems, missing, models, change },
-    tried: judgement?.regions ?? [],
-    optics: trial.response?.optics,
+    template,
+    response,
+    isYaml: !!recipe,
+    isStale: shown.pending,
+    tried: response ? regionResults(response.judgement) : [],
+    optics: opticsOfShown(),
     outdated: Object.keys(crops).filter(
       (model) => isTaught(model) && edit.taught[model] && edit.taught[model] !== crops[model],
     ),
     changeText: (to, source) => change(({ yaml }) => ({ yaml: to(yaml) }), source),
   }
 
-  const testImage = (
-    <Card title={text.testImage}>
-      {readOnly ? (
-        <p className="muted">{text.onlyEngineers}</p>
-      ) : (
-        <>
-          {isBlocked && trial.image && <p className="muted">{text.cannotTry}</p>}
-          <TrialView recipe={name} trial={trial} />
-          {keys.length > 1 && trial.image && 'file' in trial.image && (
-            <Field label={text.imageShows}>
-              <select value={facts} onChange={({ target }) => setStatedKey(target.value)}>
-                {keys.map((key) => (
-                  <option key={key}>{key}</option>
-                ))}
-              </select>
-            </Field>
-          )}
-        </>
-      )}
-    </Card>
-  )
   const isDirty = edit !== opened
+  const foot = (
+    <div className="panel-foot">
+      <Obstacles request={check.error || check.pending ? check : shown} />
+      <IconButton
+        title={text.undo}
+        Icon={Undo2}
+        disabled={!history?.past.length}
+        onClick={() => undo(editKey)}
+      />
+      <button className="tool-button" disabled={!isDirty} onClick={() => record(editKey)}>
+        {text.discard}
+      </button>
+      <span className="grow" />
+      <SaveButton editKey={editKey} canSave={isDirty && !isBlocked && !check.pending} />
+    </div>
+  )
   return (
     <EditingContext value={editing}>
-      {active && active.revision !== edit.base && !readOnly && <Overtaken active={active} />}
-      {!recipe && tab !== 'yaml' && <Note tone="warning">{text.noYaml}</Note>}
-      {recipe && tab === 'regions' && (
-        <RegionsTab
-          {...{ keys, shownKey, judgement }}
-          onKey={setChosenKey}
-          onDrop={(event) => dropOn(trial, event)}
-        >
-          {testImage}
-        </RegionsTab>
-      )}
-      {(tab === 'yaml' || (recipe && tab === 'limits')) && (
-        <div className="columns">
-          <div className="main">
-            {tab === 'limits' ? (
-              <LimitsTab judgement={judgement} />
-            ) : (
-              <Suspense>
-                <YamlEditor
-                  label={text.yaml}
-                  value={edit.yaml}
-                  onChange={readOnly ? undefined : (yaml) => editing.changeText(() => yaml, 'text')}
-                  problems={problems.map((p) => ({ ...p, message: describeProblem(p) }))}
-                />
-              </Suspense>
-            )}
-          </div>
-          <div className="side">{testImage}</div>
-        </div>
-      )}
-      {!readOnly && (
-        <SaveBar
-          {...{ editKey, isDirty }}
-          canUndo={!!history?.past.length}
-          canSave={isDirty && !isBlocked && !check.pending}
-          checkError={check.error}
-          inYaml={tab === 'yaml'}
-          verdict={judgement?.verdict}
-        />
-      )}
+      <Workbench
+        {...{ trial, firstCheck }}
+        templateVerdict={onTemplate.pending ? undefined : onTemplate.response?.judgement.verdict}
+        notes={
+          <>
+            {active && active.revision !== edit.base && !readOnly && <Overtaken active={active} />}
+            {notes}
+          </>
+        }
+        foot={!readOnly && foot}
+      />
     </EditingContext>
   )
 }
@@ -208,96 +187,42 @@ function Overtaken({ active }: { active: NonNullable<Props['active']> }) {
   )
 }
 
-interface SaveProps {
-  editKey: string
-  isDirty: boolean
-  canUndo: boolean
-  canSave: boolean
-  checkError?: string
-  inYaml: boolean
-  /** Of the test image, which may be out of view. */
-  verdict?: string
-}
-
-function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, inYaml, verdict }: SaveProps) {
-  const { operator } = useApp()
+/** Says why the recipe cannot be tried or saved, or why the image as a whole was not judged. */
+function Obstacles({ request }: { request: Omit<Answer<unknown>, 'value'> }) {
+  const { t } = useApp()
   const text = useTexts(texts)
-  const { name, edit, recipe, problems, missing, outdated } = useEditing()
-  const [saving, setSaving] = useState(false)
+  const { recipe, problems, missing, outdated, response } = useEditing()
   const toolsWith = (models: string[]) =>
     toolsOf(recipe)
       .filter((tool) => models.includes(modelOf(recipe, tool)))
       .map((tool) => tool || text.wholeImage)
       .join(', ')
-  const save = async (reason: string) => {
-    const { models, ...change } = toEdited(edit)
-    const request = { recipes: [{ ...change, base: edit.base }], models, by: operator, reason }
-    const { draft } = await longCall('POST /v1/drafts', { body: toForm(request, edit.templates) })
-    forget(editKey)
-    navigate(path`versions/${name}`, { draft: draft.id })
-  }
-  const [first] = problems
   /** Names the region or tool as the forms do, and no line or key. */
   const inFormTerms = (problem: RecipeProblem) => {
     const [, region, tool] = /^(?:regions\[(\d+)\]|tools\.([^.]+))/.exec(problem.field) ?? []
-    const of = (key: string) => (region ? textAt(recipe, ['regions', Number(region), key]) : '')
-    if (region && !of('tool') && !of('kind')) return text.needsTool(of('name'))
-    return [of('name') || tool, describeProblem(problem, false)].filter(Boolean).join(': ')
+    const name = region ? textAt(recipe, ['regions', Number(region), 'name']) : tool
+    return [name, describeProblem(problem, !name)].filter(Boolean).join(': ')
   }
+  const [first] = problems
+  const isRefused =
+    response &&
+    parseVerdict(response.judgement.verdict) === 'UNDETERMINED' &&
+    !response.sketches.some(({ refusal }) => refusal)
   return (
-    <div className="save-bar">
-      <div role="status">
-        {first && !inYaml && <p className="warning">{inFormTerms(first)}</p>}
-        {first && inYaml && (
-          <p className="error" lang="en">
-            {first.line > 0 && `${text.line(first.line)}: `}
-            {describeProblem(first)}
-          </p>
-        )}
-        {!first && missing.length > 0 && (
-          <p className="warning">{text.toTeach(toolsWith(missing))}</p>
-        )}
-        {!first && !missing.length && outdated.length > 0 && (
-          <p className="warning">{text.toTeachAgain(toolsWith(outdated))}</p>
-        )}
-        <ErrorText error={checkError} />
-      </div>
-      <div className="grow">
-        {isDirty ? (
-          <Status tone="warning">{text.unsaved}</Status>
-        ) : (
-          <span className="muted">{text.unchanged}</span>
-        )}
-        {verdict && (
-          <span className="button-row">
-            {text.testVerdict}
-            <VerdictBadge verdict={parseVerdict(verdict)} />
-          </span>
-        )}
-      </div>
-      <button className="tool-button" disabled={!canUndo} onClick={() => undo(editKey)}>
-        <Undo2 size={17} />
-        {text.undo}
-      </button>
-      <button className="button-secondary" disabled={!isDirty} onClick={() => record(editKey)}>
-        {text.discard}
-      </button>
-      <button className="button-primary" disabled={!canSave} onClick={() => setSaving(true)}>
-        {text.save}
-      </button>
-      {saving && (
-        <FormDialog
-          title={text.save}
-          submit={text.saveAndReview}
-          withReason
-          onSubmit={save}
-          onClose={() => setSaving(false)}
-        >
-          <p>{text.saveHint}</p>
-          {outdated.length > 0 && (
-            <Note tone="warning">{text.toTeachAgain(toolsWith(outdated))}</Note>
-          )}
-        </FormDialog>
+    <div role="status">
+      {first && <p lang="en">{inFormTerms(first)}</p>}
+      {missing.length > 0 && <p>{text.toTeach(toolsWith(missing))}</p>}
+      {outdated.length > 0 && <p>{text.toTeachAgain(toolsWith(outdated))}</p>}
+      {isRefused && (
+        <p>
+          {text.imageRefused} <Reason>{response.judgement.detail}</Reason>
+        </p>
+      )}
+      <ErrorText error={request.error} />
+      {request.error && (
+        <button className="button-secondary" onClick={request.retry}>
+          {t.tryAgain}
+        </button>
       )}
     </div>
   )

@@ -1,49 +1,35 @@
-import { apiURL } from '../../../api/routes.ts'
 import { useRequest } from '../../../ui/hooks.ts'
+import type { Size } from '../../../viewer/geometry.ts'
 import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from '../try/api.ts'
 import { ImageChooser } from '../try/ImageChooser.tsx'
-import { fetchImage } from '../try/Stage.tsx'
 import { useEditing } from './context.ts'
+import { readTemplate } from './firstEdit.ts'
 import { texts } from './i18n/index.ts'
 import { addReference, keyOf } from './recipe.ts'
+import { resize } from './resize.ts'
 
-/** By the first two bytes: the name of a file may be wrong. */
-const extensions: Record<number, string | undefined> = { 0x8950: 'png', 0xffd8: 'jpg' }
-
-/** Sets the recipe's template with this key. */
-export function ReferenceChooser(props: { templateKey: string; onDone?(): void }) {
-  const { templateKey, onDone } = props
+/** Sets the template that is shown. onResized is called if the former template had another size. */
+export function ReferenceChooser({ onResized }: { onResized?(to: Size): void }) {
   const text = useTexts(texts)
-  const { name, change } = useEditing()
+  const { name, template, change } = useEditing()
   const { error, run } = useRequest()
   const take = async (image: TestImage) => {
-    const blob =
-      'file' in image
-        ? image.file
-        : await fetchImage(apiURL('/v1/results/{id}/png', { path: { id: image.result } }))
-    const [first, second] = new Uint8Array(await blob.slice(0, 2).arrayBuffer())
-    const extension = extensions[(first << 8) | second]
-    const size = extension && (await createImageBitmap(blob).catch(() => undefined))
-    if (!size) throw new Error(text.unreadable)
-    // A copy: the file on the disk may change or go before the draft is saved.
-    const file = new File([await blob.arrayBuffer()], `${templateKey}.${extension}`)
-    change(({ yaml, templates }) => ({
-      yaml: addReference(yaml, size),
-      templates: [
-        ...templates.filter((old) => keyOf(old) !== templateKey),
-        { name: file.name, file },
-      ],
-    }))
-    onDone?.()
+    const [taken, size] = await readTemplate(template.key, image)
+    const before = template.bitmap ?? size
+    change((edit) => {
+      const templates = [...edit.templates.filter((old) => keyOf(old) !== template.key), taken]
+      const named = addReference(edit.yaml, size)
+      return { yaml: resize(named, template.key, template.keys, before, size), templates }
+    })
+    if (before.width !== size.width || before.height !== size.height) onResized?.(size)
   }
   return (
     <>
-      <p className="muted">{text.referenceHint}</p>
       <ImageChooser
         label={text.referenceFile}
-        prompt={text.dropReference}
+        prompt={text.referenceHint}
         recipe={name}
         onChosen={([image]) => run(() => take(image))}
       />

@@ -1,69 +1,37 @@
 // The forms of a shape and of the locator.
-import { Copy, Trash2 } from 'lucide-react'
-import { useApp } from '../../../app/context.ts'
+import { Copy } from 'lucide-react'
 import type { Size } from '../../../viewer/geometry.ts'
-import { Card, Field } from '../../ui/layout.tsx'
+import { Field } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { useEditing } from './context.ts'
 import { ChoiceSetting, Input, NumberSetting, TextSetting } from './controls.tsx'
 import { moved, type ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
-import { addTool, boundsOf, boxOutline, cropsOf, keysAt, listAt, modelOf } from './recipe.ts'
-import { setAlign, setPurpose, textAt, toTools } from './recipe.ts'
-import type { NewTool, Outline, Recipe } from './recipe.ts'
-import { toolPresets } from './toolKinds.ts'
+import { boundsOf, boxOutline, keysAt, listAt } from './recipe.ts'
+import { setAlign, setPurpose, textAt, type Recipe } from './recipe.ts'
+import type { Bench } from './useBench.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
 /** By which a copy is moved, as a share of the image's width. */
 const copyOffset = 0.03
 
-interface Props {
-  shape: ShownShape
-  /** Absent without a template. */
-  image?: Size
-  onChanged(outline: Outline, source?: string): void
-  onCopy(outline: Outline, settings: Recipe): void
-  onRemove(): void
-}
-
-export function ShapeSettings({ shape, image, onChanged, onCopy, onRemove }: Props) {
+export function ShapeSettings({ bench, shape }: { bench: Bench; shape: ShownShape }) {
   const text = useTexts(texts)
-  const { recipe, readOnly } = useEditing()
+  const { recipe, readOnly, template } = useEditing()
+  const onChanged = bench.reshapeRegion
   const { id, kind, path, isBox } = shape
   const bounds = boundsOf(shape)
   const views = listAt(recipe, ['views']).map(String)
   const copy = (size: Size) => {
     const by = copyOffset * size.width
-    onCopy(moved(shape, { x: by, y: by }, size), valueAt(recipe, path) as Recipe)
+    bench.add(kind, moved(shape, { x: by, y: by }, size), valueAt(recipe, path) as Recipe)
   }
-  const actions = !readOnly && (
-    <>
-      {image && (
-        <button
-          className="tool-button"
-          title={text.copy}
-          aria-label={text.copy}
-          onClick={() => copy(image)}
-        >
-          <Copy size={17} />
-        </button>
-      )}
-      <button
-        className="tool-button"
-        title={text.remove}
-        aria-label={text.remove}
-        onClick={onRemove}
-      >
-        <Trash2 size={17} />
-      </button>
-    </>
-  )
   return (
-    <Card title={kind === 'region' ? text.mode.region : shape.label} actions={actions}>
+    <>
       {kind === 'region' && (
         <div className="pair">
           <TextSetting label={text.regionName} path={[...path, 'name']} required />
-          <Purpose region={path} image={image} />
+          <Purpose region={path} />
           {views.length > 0 && (
             <ChoiceSetting
               label={text.view}
@@ -103,36 +71,42 @@ export function ShapeSettings({ shape, image, onChanged, onCopy, onRemove }: Pro
         </label>
       )}
       {!isBox && !readOnly && <p className="muted">{text.polygonHint}</p>}
-    </Card>
+      {!readOnly && template.bitmap && (
+        <>
+          <p className="muted">{text.moveHint}</p>
+          <div className="button-row">
+            <button className="button-secondary" onClick={() => copy(template.bitmap!)}>
+              <Copy size={16} />
+              {text.copy}
+            </button>
+            {bench.boxes.map((box) => (
+              <button
+                key={box.id}
+                className="button-secondary"
+                aria-pressed={box === bench.box}
+                onClick={() => bench.select(box.id)}
+              >
+                {box.label}
+              </button>
+            ))}
+          </div>
+        </>
+      )}
+    </>
   )
 }
 
 /** Chooses a region's tool or kind. */
-function Purpose({ region, image }: { region: Path; image?: Size }) {
-  const { t } = useApp()
+function Purpose({ region }: { region: Path }) {
   const text = useTexts(texts)
-  const { recipe, models, change, changeText } = useEditing()
+  const { recipe, changeText } = useEditing()
   const tools = keysAt(recipe, ['tools'])
   const key = textAt(recipe, [...region, 'tool']) ? 'tool' : 'kind'
   const value = textAt(recipe, [...region, key])
 
-  const create = (preset: NewTool) =>
-    change((edit) => {
-      const names = models.map(({ ref }) => ref.name)
-      const yaml = addTool(toTools(edit.yaml, image!), region, preset, names)
-      // Without a mask, the model of the whole image sees as a tool what it saw before.
-      const model = modelOf(recipe, '')
-      const fits =
-        model &&
-        !valueAt(recipe, ['reference', 'mask']) &&
-        edit.taught[model] === cropsOf(edit)[model]
-      const carried = fits ? { [model]: cropsOf({ ...edit, yaml })[model] } : {}
-      return { yaml, taught: { ...edit.taught, ...carried } }
-    })
   const choose = (option: string) => {
     const [, group, name] = /^(\w+):(.*)$/s.exec(option)!
-    if (group === 'new') create(toolPresets.find((preset) => preset.name === name)!)
-    else changeText((yaml) => setPurpose(yaml, region, group as typeof key, name))
+    changeText((yaml) => setPurpose(yaml, region, group as typeof key, name))
   }
   return (
     <Field label={text.tool}>
@@ -147,13 +121,6 @@ function Purpose({ region, image }: { region: Path; image?: Size }) {
             ))}
           </optgroup>
         )}
-        <optgroup label={text.newTool} disabled={!image && recipe.model !== undefined}>
-          {toolPresets.map(({ name, title }) => (
-            <option key={name} value={`new:${name}`}>
-              {title(text, t)}
-            </option>
-          ))}
-        </optgroup>
         <optgroup label={text.withoutTool}>
           <option value="kind:exclude">{text.kinds.exclude}</option>
           <option value="kind:include">{text.kinds.include}</option>
@@ -171,7 +138,7 @@ export function LocatorSettings() {
   const at = (key: string) => ['reference', key]
   const align = textAt(recipe, at('align')) || 'none'
   return (
-    <Card title={text.locator}>
+    <>
       <ChoiceSetting
         label={text.align}
         path={at('align')}
@@ -216,6 +183,6 @@ export function LocatorSettings() {
           )}
         </div>
       )}
-    </Card>
+    </>
   )
 }

@@ -1,13 +1,23 @@
 import { createContext, useContext } from 'react'
-import type { Model, Optics, RecipeProblem, RegionResult } from '../../../wire.gen.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import type {
+  Model,
+  Optics,
+  RecipeProblem,
+  RegionResult,
+  TryImageResponse,
+} from '../../../wire.gen.ts'
 import type { Edit } from './edits.ts'
 import type { Recipe } from './recipe.ts'
+import type { ShownTemplate } from './useTemplate.ts'
 
 /** What the forms of the editor share. The text is the only truth: they read its parsed copy, and change the text. */
 export interface Editing {
   name: string
   edit: Edit
   recipe: Recipe
+  /** False while the text cannot be parsed. The recipe is then empty. */
+  isYaml: boolean
   readOnly: boolean
   problems: RecipeProblem[]
   /** The models of the recipe that have no version to judge with. */
@@ -16,10 +26,15 @@ export interface Editing {
   outdated: string[]
   /** All versions of the plant. */
   models: Model[]
-  /** What the tools give for the test image. Empty while it is being judged. */
+  template: ShownTemplate
+  /** For the image that is shown, which is the template or a test image. */
+  response?: TryImageResponse
+  /** The results of the response's regions. */
   tried: RegionResult[]
-  /** Of the test image. A file has no camera. */
-  optics?: Optics | null
+  /** The image is being judged, and the response is still that for an earlier recipe. */
+  isStale: boolean
+  /** Of the image that is shown, if it is known to come from a camera. */
+  optics?: Optics
   /** Changes with the same source, one after another, are undone together. */
   change(to: (edit: Edit) => Partial<Edit>, source?: string): void
   changeText(to: (yaml: string) => string, source?: string): void
@@ -29,10 +44,16 @@ export const EditingContext = createContext<Editing | null>(null)
 
 export const useEditing = () => useContext(EditingContext)!
 
-/** The number of a name that the test image gives in a region, if any. */
-export function useTried(region: string) {
-  const values = useEditing().tried.find(({ name }) => name === region)?.values
-  return (name: string) => values?.find((value) => value.name === name)?.number
+/** The results that belong to a region of the recipe's text. */
+export const resultsOf = (results: RegionResult[], region: string) =>
+  results.filter(({ name }) => name === region)
+
+const worstFirst = ['FAIL', 'UNDETERMINED', 'REVIEW', 'PASS']
+
+/** The result that decides a region's verdict. */
+export function worstOf(results: RegionResult[], region: string): RegionResult | undefined {
+  const rank = ({ verdict }: RegionResult) => worstFirst.indexOf(parseVerdict(verdict))
+  return resultsOf(results, region).toSorted((a, b) => rank(a) - rank(b))[0]
 }
 
 export const describeProblem = ({ field, problem, remedy }: RecipeProblem, withField = true) =>

@@ -1,7 +1,10 @@
 // Controls that each show and change one key of the recipe, with the node's objection to it.
 import { useLayoutEffect, useRef, useState, type InputHTMLAttributes, type ReactNode } from 'react'
 import { Field } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
 import { describeProblem, useEditing } from './context.ts'
+import { texts } from './i18n/index.ts'
+import { isProposed } from './proposal.ts'
 import { fieldOf, textAt } from './recipe.ts'
 import { removeValue, setValue, valueAt, type Path } from './yamlEdit.ts'
 
@@ -11,9 +14,11 @@ interface Props {
   hint?: string
   /** See removeValue. */
   keep?: number
+  /** Edits the text before the key is set. */
+  before?(yaml: string): string
 }
 
-function useSetting({ path, keep }: Props) {
+function useSetting({ path, keep, before = (yaml) => yaml }: Props) {
   const { recipe, problems, changeText } = useEditing()
   const field = fieldOf(path)
   const problem = problems.find((candidate) => candidate.field === field)
@@ -24,17 +29,26 @@ function useSetting({ path, keep }: Props) {
     set: (value: unknown) =>
       changeText(
         (yaml) =>
-          value === undefined ? removeValue(yaml, path, keep) : setValue(yaml, path, value),
+          value === undefined
+            ? removeValue(before(yaml), path, keep)
+            : setValue(before(yaml), path, value),
         field,
       ),
   }
 }
 
-function Setting(props: { label: string; hint?: string; problem?: string; children: ReactNode }) {
+function Setting(props: Props & { problem?: string; children: ReactNode }) {
+  const text = useTexts(texts)
+  const proposed = isProposed(useEditing().recipe, props.path)
   return (
     <div className="setting">
       <Field label={props.label} hint={props.problem ? undefined : props.hint}>
         {props.children}
+        {proposed && (
+          <small className="proposed" title={text.proposedHint}>
+            {text.proposed}
+          </small>
+        )}
       </Field>
       {props.problem && (
         <p className="error" lang="en">
@@ -74,6 +88,8 @@ export function Input(props: InputProps & { value: string; onText(text: string):
 interface NumberProps extends Props {
   /** What applies if it is empty. */
   placeholder?: string
+  /** The number that applies without the key. It is shown like a stated one. */
+  fallback?: number
   step?: number
   /** Empty, it keeps its last value. */
   required?: boolean
@@ -82,7 +98,14 @@ interface NumberProps extends Props {
 }
 
 /** Empty, it removes its key. */
-export function NumberSetting({ placeholder, step = 1, required, unit, ...props }: NumberProps) {
+export function NumberSetting({
+  placeholder,
+  fallback,
+  step = 1,
+  required,
+  unit,
+  ...props
+}: NumberProps) {
   const { text, problem, set } = useSetting(props)
   return (
     <Setting {...props} problem={problem}>
@@ -91,7 +114,7 @@ export function NumberSetting({ placeholder, step = 1, required, unit, ...props 
         step={step}
         placeholder={placeholder}
         aria-invalid={!!problem}
-        value={unit && text ? String(unit.read(text)) : text}
+        value={unit && text ? String(unit.read(text)) : text || String(fallback ?? '')}
         onText={(typed) => {
           if (typed) set(unit?.write(Number(typed)) ?? Number(typed))
           else if (!required) set(undefined)
@@ -171,5 +194,17 @@ export function NameSetting({ label, name, taken, onRenamed }: NameProps) {
     <Field label={label}>
       <Input value={name} onText={(typed) => typed && !taken.includes(typed) && onRenamed(typed)} />
     </Field>
+  )
+}
+
+/** The settings that few people need, folded away. */
+export function More({ children }: { children: ReactNode }) {
+  const text = useTexts(texts)
+  const { readOnly } = useEditing()
+  return (
+    <details className="more-settings">
+      <summary>{text.more}</summary>
+      <fieldset disabled={readOnly}>{children}</fieldset>
+    </details>
   )
 }

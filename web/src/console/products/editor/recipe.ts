@@ -14,7 +14,7 @@ import {
 
 export type Recipe = Record<string, unknown>
 
-const isMapping = (value: unknown): value is Recipe => value?.constructor === Object
+export const isMapping = (value: unknown): value is Recipe => value?.constructor === Object
 
 export function parseRecipe(yaml: string): Recipe | undefined {
   const data = parse(yaml)

@@ -1,33 +1,49 @@
 // The kinds of tool that have a form. Each is a file in tools/, whose default export is a ToolKind.
 import type { ComponentType } from 'react'
-import type { Texts } from '../../../i18n/index.ts'
+import type { RegionResult, ToolValue } from '../../../wire.gen.ts'
 import type { texts } from './i18n/index.ts'
-import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe } from './recipe.ts'
+import type { Side } from './LimitBar.tsx'
+import { boxOutline, fieldOf, isNumbers, type NewTool, type Recipe, type Shape } from './recipe.ts'
 import { valueAt, type Path } from './yamlEdit.ts'
 
 export interface ToolFormProps {
   tool: string
-  /** The name of the selected region. */
-  region: string
+  /** Absent for the model of a recipe without tools. */
+  region?: Shape
   /** Of the tool's settings in the recipe. */
   path: Path
-  /** Of the template that is shown. */
-  shownKey: string
+  /** Of the image that is shown. */
+  result?: RegionResult
+  /** Makes an edit after which no setting fits any more, and takes all settings from the template again. */
+  repurpose(to: (yaml: string) => string): void
+  /** Makes an edit, and takes the settings from the template again unless a person has edited them. */
+  follow(to: (yaml: string) => string): void
 }
 
 export interface ToolKind {
   /** The key by which a tool selects the kind. */
   name: string
+  /** Shows every limit, and fits the panel without scrolling. */
   Form: ComponentType<ToolFormProps>
+  /** The settings that few people need. */
+  Advanced?: ComponentType<ToolFormProps>
+  /** The keys that are marked after a proposal. Absent if the kind proposes nothing. */
+  proposed?: string[]
+  /** The values to show, if the result lacks a limit that the tool's settings have. */
+  values?(result: RegionResult, tool: Recipe): ToolValue[]
+  /** Moves one limit of a value, and no other limit. path is that of the tool. */
+  setLimit?(yaml: string, path: Path, value: ToolValue, side: Side, to: number): string
   /** The keys below the kind that may hold a box. Each is drawn with the region. */
   boxes?(text: typeof texts.en): { path: Path; label: string }[]
-  /** What "New tool" offers. */
-  presets: (NewTool & { title(text: typeof texts.en, t: Texts): string })[]
+  /** What the card of that name adds. Of several with one name, the first that suits the template is taken. */
+  presets: NewTool[]
 }
 
 export const toolKinds = Object.values(
   import.meta.glob<ToolKind>('./tools/*.tsx', { eager: true, import: 'default' }),
 )
+
+export const kindOf = (tool?: Recipe) => toolKinds.find(({ name }) => tool?.[name] !== undefined)
 
 export const toolPresets = toolKinds.flatMap((kind) => kind.presets)
 

@@ -1,15 +1,19 @@
 // Many test images with their verdicts. The node judges one at a time, behind the line's frames, and records nothing.
-import { memo, useEffect, useMemo, useRef, useState } from 'react'
+import { Pause, Play, X } from 'lucide-react'
+import { memo, useEffect, useMemo, useRef, useState, type ReactNode } from 'react'
 import { RefusedError } from '../../../api/http.ts'
+import { previewURL } from '../../../api/images.ts'
+import { useApp } from '../../../app/context.ts'
 import { parseVerdict, type Verdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { ErrorText } from '../../ui/layout.tsx'
-import { Steps } from '../../ui/Steps.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import { pathOf } from './files.ts'
 import { texts } from './i18n/index.ts'
+import { IconButton } from './IconButton.tsx'
+import { ImageChooser } from './ImageChooser.tsx'
 import { computeTime } from './TryResult.tsx'
 import { useAnswer } from './useAnswer.ts'
 
@@ -18,31 +22,38 @@ const verdicts = ['PASS', 'FAIL', 'REVIEW', 'UNDETERMINED'] as const
 const thumbnailWidth = 128
 
 export interface Judged {
-  file: File
+  image: TestImage
   verdict: Verdict
   /** Milliseconds. */
   took: number
 }
 
-type Judge = (image: TestImage, signal: AbortSignal) => Promise<TryImageResponse>
+export type Judge = (
+  image: TestImage,
+  signal: AbortSignal,
+  sketch?: boolean,
+) => Promise<TryImageResponse>
 
-/** Judges files in their order, and begins again when they or the function change. delay is as in useAnswer. */
-export function useFilmstrip(files: File[], judge?: Judge, delay = 0) {
-  const run = useMemo(() => ({ judged: [] as Judged[] }), [files, judge])
+export const nameOf = (image: TestImage) =>
+  'file' in image ? pathOf(image.file) : (image.name ?? '')
+
+/** Judges images in their order, and all of them again when the function changes. delay is as in useAnswer. */
+export function useFilmstrip(images: TestImage[], judge?: Judge, delay = 0) {
+  const results = useMemo(() => new WeakMap<TestImage, Judged>(), [judge])
   const [, setCount] = useState(0)
-  const [stoppedFiles, setStoppedFiles] = useState<File[]>()
-  const stopped = stoppedFiles === files
+  const [stoppedImages, setStoppedImages] = useState<TestImage[]>()
+  const stopped = stoppedImages === images
   const work = async (signal: AbortSignal) => {
-    for (const file of files.slice(run.judged.length)) {
-      const judgement = await judge!({ file }, signal).then(
+    for (const image of images.filter((it) => !results.has(it))) {
+      const judgement = await judge!(image, signal).then(
         (response) => response.judgement,
         (error: unknown) => {
           if (!(error instanceof RefusedError)) throw error // else a click on the image shows why
         },
       )
       signal.throwIfAborted()
-      run.judged.push({
-        file,
+      results.set(image, {
+        image,
         verdict: parseVerdict(judgement?.verdict ?? ''),
         took: judgement ? computeTime(judgement) : 0,
       })
@@ -50,83 +61,149 @@ export function useFilmstrip(files: File[], judge?: Judge, delay = 0) {
     }
   }
   const { pending, error, retry } = useAnswer(
-    useMemo(() => (judge && files.length > 1 && !stopped ? work : undefined), [run, stopped]),
+    useMemo(
+      () => (judge && images.length > 0 && !stopped ? work : undefined),
+      [results, images, stopped],
+    ),
     delay,
   )
   return {
-    files,
-    judged: run.judged,
+    images,
+    /** Of the first images, in the same order. */
+    judged: images.flatMap((image) => results.get(image) ?? []),
     pending,
     error,
-    stop: () => setStoppedFiles(files),
-    resume: judge && (() => (stopped ? setStoppedFiles(undefined) : retry())),
+    stop: () => setStoppedImages(images),
+    resume: judge && (() => (stopped ? setStoppedImages(undefined) : retry())),
   }
 }
 
 interface Props {
-  strip: ReturnType<typeof useFilmstrip>
-  shown?: File
-  onShow(file: File): void
+  /** See useTrial. */
+  samples: {
+    strip: ReturnType<typeof useFilmstrip>
+    image?: TestImage
+    leftOut: number
+    setImage(image: TestImage): void
+    choose(images: TestImage[]): void
+    clear(): void
+  }
+  /** The product whose recorded parts are offered. */
+  recipe?: string
+  /** Stands before the test images. */
+  children?: ReactNode
 }
 
-export function Filmstrip({ strip, shown, onShow }: Props) {
+/** With fewer images, all verdicts are seen at a glance. */
+const minImagesToFilter = 5
+
+export function Filmstrip({ samples, recipe, children }: Props) {
   const text = useTexts(texts)
-  const { files, judged } = strip
-  const [only, setOnly] = useState<Verdict>()
+  const { strip } = samples
+  const { images, judged } = strip
+  const [filter, setFilter] = useState<{ images: TestImage[]; verdict: string }>()
+  const only = filter?.images === images ? filter.verdict : '' // a filter must not hide added images
+  const { t } = useApp()
   const countOf = (verdict: Verdict) => judged.filter((it) => it.verdict === verdict).length
-  const progress = text.judged(judged.length, files.length)
+  const isLong = images.length >= minImagesToFilter
+  const counts = verdicts
+    .filter((verdict) => verdict === only || countOf(verdict) > 0)
+    .map((verdict) => [verdict, `${t.verdicts[verdict]} ${countOf(verdict)}`])
   return (
     <section className="filmstrip" aria-label={text.filmstrip}>
-      {strip.pending ? (
-        <Steps
-          steps={[progress]}
-          at={0}
-          share={judged.length / files.length}
-          onCancel={strip.stop}
-        />
+      {children}
+      {images.length === 0 ? (
+        <p className="muted grow">{text.drop}</p>
       ) : (
-        <div className="button-row">
-          <b className="grow">{progress}</b>
-          {judged.length < files.length && strip.resume && (
-            <button className="button-secondary" onClick={strip.resume}>
-              {text.resume}
-            </button>
+        <ul>
+          {images.map(
+            (image, i) =>
+              (!only || judged[i]?.verdict === only) && (
+                <li key={i}>
+                  <Sample
+                    image={image}
+                    name={nameOf(image)}
+                    verdict={judged[i]?.verdict}
+                    current={image === samples.image}
+                    onShow={() => samples.setImage(image)}
+                  />
+                </li>
+              ),
           )}
-        </div>
+        </ul>
       )}
-      <ErrorText error={strip.error} />
-      <div className="counts">
-        {verdicts
-          .filter((verdict) => verdict === only || countOf(verdict) > 0)
-          .map((verdict) => (
-            <button
-              key={verdict}
-              className="tool-button"
-              aria-pressed={verdict === only}
-              onClick={() => setOnly(verdict === only ? undefined : verdict)}
-            >
-              <VerdictBadge verdict={verdict} /> <b>{countOf(verdict)}</b>
-            </button>
-          ))}
+      {isLong && (
+        <label className="counts">
+          {counts.map(([, title]) => title).join(' · ')}
+          <select
+            aria-label={text.only}
+            value={only}
+            onChange={({ target }) => setFilter({ images, verdict: target.value })}
+          >
+            {[['', text.judged(judged.length, images.length)], ...counts].map(([value, title]) => (
+              <option key={value} value={value}>
+                {title}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {isLong && strip.pending && (
+        <IconButton title={text.pause} Icon={Pause} onClick={strip.stop} />
+      )}
+      {!strip.pending && judged.length < images.length && strip.resume && (
+        <IconButton title={text.resume} Icon={Play} onClick={strip.resume} />
+      )}
+      <ImageChooser
+        compact
+        folders
+        label={text.testImage}
+        prompt={text.addImages}
+        recipe={recipe}
+        onChosen={samples.choose}
+      />
+      {images.length > 0 && <IconButton title={text.clear} Icon={X} onClick={samples.clear} />}
+      <div className="strip-notes">
+        {samples.leftOut > 0 && <p>{text.leftOut(samples.leftOut)}</p>}
+        <ErrorText error={strip.error} />
       </div>
-      <ul>
-        {judged.map(
-          ({ file, verdict }, i) =>
-            (!only || verdict === only) && (
-              <li key={i}>
-                <button
-                  title={pathOf(file)}
-                  aria-current={file === shown}
-                  onClick={() => onShow(file)}
-                >
-                  <FileThumbnail file={file} />
-                  <VerdictBadge verdict={verdict}>{file.name}</VerdictBadge>
-                </button>
-              </li>
-            ),
-        )}
-      </ul>
     </section>
+  )
+}
+
+interface SampleProps {
+  image: TestImage
+  name: string
+  /** Absent until the image is judged. */
+  verdict?: Verdict
+  current: boolean
+  onShow(): void
+}
+
+export function Sample({ image, name, verdict, current, onShow }: SampleProps) {
+  const { t } = useApp()
+  const button = useRef<HTMLButtonElement>(null)
+  useEffect(() => {
+    if (current) button.current!.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+  }, [current])
+  const title = verdict ? `${name}: ${t.verdicts[verdict]}` : name
+  const caption = name.split('/').at(-1)
+  return (
+    <button
+      ref={button}
+      className="strip-sample"
+      title={title}
+      aria-label={title}
+      aria-current={current}
+      onClick={onShow}
+    >
+      {'file' in image ? (
+        <FileThumbnail file={image.file} />
+      ) : (
+        <img src={previewURL(image.result, thumbnailWidth)} alt="" />
+      )}
+      {verdict ? <VerdictBadge verdict={verdict}>{caption}</VerdictBadge> : <span>{caption}</span>}
+    </button>
   )
 }
 

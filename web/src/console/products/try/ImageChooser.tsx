@@ -1,3 +1,4 @@
+import { Camera, FolderOpen, ImagePlus, type LucideIcon } from 'lucide-react'
 import { useRef, useState, type DragEvent } from 'react'
 import { hasFullImage, previewURL } from '../../../api/images.ts'
 import { apiURL, type ApiURL } from '../../../api/routes.ts'
@@ -12,6 +13,7 @@ import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import { droppedFiles, inOrder } from './files.ts'
+import { IconButton } from './IconButton.tsx'
 import './style.css'
 import { texts } from './i18n/index.ts'
 
@@ -29,11 +31,13 @@ interface Props {
   folders?: boolean
   /** Takes several images, of parts of this kind. */
   multiple?: 'good' | 'bad'
+  /** Shows only buttons. The prompt is the title of the first. */
+  compact?: boolean
   onChosen(images: TestImage[]): void
 }
 
 /** Takes dropped files, chosen files, setup frames or recorded parts. */
-export function ImageChooser({ label, prompt, ...props }: Props) {
+export function ImageChooser({ label, prompt, compact, ...props }: Props) {
   const text = useTexts(texts)
   const input = useRef<HTMLInputElement>(null)
   const folderInput = useRef<HTMLInputElement>(null)
@@ -45,9 +49,22 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
     event.preventDefault()
     void droppedFiles(event.dataTransfer).then(take)
   }
+  const button = (title: string, Icon: LucideIcon, onClick: () => void) =>
+    compact ? (
+      <IconButton {...{ title, Icon, onClick }} />
+    ) : (
+      <button type="button" className="button-secondary" onClick={onClick}>
+        {title}
+      </button>
+    )
+  const chooseFiles = props.multiple ? text.chooseFiles : text.chooseFile
   return (
-    <div className="drop-zone image-chooser" onDragOver={(e) => e.preventDefault()} onDrop={onDrop}>
-      <span className="grow">{prompt}</span>
+    <div
+      className={compact ? 'image-chooser' : 'drop-zone image-chooser'}
+      onDragOver={(e) => e.preventDefault()}
+      onDrop={onDrop}
+    >
+      {!compact && <span className="grow">{prompt}</span>}
       <input
         ref={input}
         hidden
@@ -62,7 +79,8 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
       />
       <div className="button-row">
         <button type="button" className="button-secondary" onClick={() => input.current!.click()}>
-          {props.multiple ? text.chooseFiles : text.chooseFile}
+          {compact && <ImagePlus size={17} />}
+          {compact ? prompt : chooseFiles}
         </button>
         {props.folders && (
           <>
@@ -70,27 +88,17 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
               ref={folderInput}
               hidden
               type="file"
-              aria-label={text.folder}
+              aria-label={text.folderInput}
               {...{ webkitdirectory: '' }}
               onChange={({ target }) => {
                 take(inOrder([...target.files!]))
                 target.value = ''
               }}
             />
-            <button
-              type="button"
-              className="button-secondary"
-              onClick={() => folderInput.current!.click()}
-            >
-              {text.folder}
-            </button>
+            {button(text.folder, FolderOpen, () => folderInput.current!.click())}
           </>
         )}
-        {props.recipe && (
-          <button type="button" className="button-secondary" onClick={() => setPicking(true)}>
-            {text.fromCamera}
-          </button>
-        )}
+        {props.recipe && button(text.fromCamera, Camera, () => setPicking(true))}
       </div>
       {picking && <FramePicker {...props} onClose={() => setPicking(false)} />}
     </div>

@@ -10,6 +10,7 @@ import type { Box } from '../../../wire.gen.ts'
 import { useTexts } from '../../ui/useTexts.ts'
 import './style.css'
 import { texts } from './i18n/index.ts'
+import { IconButton } from './IconButton.tsx'
 import { useAnswer } from './useAnswer.ts'
 
 const zoomStep = 1.5
@@ -44,7 +45,7 @@ export function useImageViewport({ width, height }: Size): Viewport {
   const [chosen, setChosen] = useState<Transform>()
   const imageSize = { width, height }
   const whole = fitImage(imageSize, paneSize)
-  const fitted = { ...whole, zoom: whole.zoom * 0.96 } // so that an outline at the rim can be seen
+  const fitted = { ...whole, zoom: whole.zoom * 0.99 } // so that an outline at the rim can be seen
   const update = (change: (old: Transform) => Partial<Transform>) =>
     setChosen((old = fitted) => constrain({ ...old, ...change(old) }, imageSize, paneSize))
 
@@ -169,15 +170,7 @@ export function Stage({ label, viewport, layers, children, onBoxDrawn, onKeyDown
       </div>
       <div className="zoom-buttons">
         {buttons.map(({ title, Icon, run }) => (
-          <button
-            key={title}
-            className="tool-button"
-            title={title}
-            aria-label={title}
-            onClick={run}
-          >
-            <Icon size={18} />
-          </button>
+          <IconButton key={title} title={title} Icon={Icon} onClick={run} />
         ))}
       </div>
     </div>

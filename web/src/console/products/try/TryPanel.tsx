@@ -1,48 +1,63 @@
-import { useEffect, useMemo, useState, type DragEvent } from 'react'
+import { useEffect, useMemo, useRef, useState, type DragEvent } from 'react'
 import { useApp } from '../../../app/context.ts'
 import type { TryImageResponse } from '../../../wire.gen.ts'
-import { ErrorText, Note } from '../../ui/layout.tsx'
+import { ErrorText } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { tryImage, type FrameFacts, type Subject, type TestImage } from './api.ts'
-import { droppedFiles, pathOf } from './files.ts'
-import { Filmstrip, useFilmstrip } from './Filmstrip.tsx'
+import { droppedFiles } from './files.ts'
+import { Filmstrip, useFilmstrip, type Judge } from './Filmstrip.tsx'
 import { texts } from './i18n/index.ts'
-import { ImageChooser } from './ImageChooser.tsx'
 import { TryResult } from './TryResult.tsx'
 import { useAnswer } from './useAnswer.ts'
 
 const isImage = ({ name, type }: File) => /(^image\/|\.)(jpe?g|png)$/i.test(type || name)
 
+/** The result of one image, with its drawings. */
+export function useResponse(judge?: Judge, image?: TestImage, delay = 0) {
+  const ask = async (signal: AbortSignal) => ({
+    image,
+    response: await judge!(image!, signal, true),
+  })
+  const lastJudge = useRef(judge)
+  // Only an edit waits for the typing to end. Another image is judged at once.
+  const wait = judge === lastJudge.current ? 0 : delay
+  useEffect(() => void (lastJudge.current = judge))
+  const { value, ...answer } = useAnswer(
+    useMemo(() => judge && image && ask, [judge, image]),
+    wait,
+  )
+  return { ...answer, response: value?.image === image ? value?.response : undefined }
+}
+
 /** Test images, and their results. They are tried again whenever the subject is another object. */
 export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0) {
   const [image, setImage] = useState<TestImage>()
-  const [chosen, setChosen] = useState({ files: [] as File[], leftOut: 0 })
-  const judge = useMemo(
+  const [images, setImages] = useState<TestImage[]>([])
+  const [leftOut, setLeftOut] = useState(0)
+  const judge = useMemo<Judge | undefined>(
     () =>
-      subject && ((one: TestImage, signal: AbortSignal) => tryImage(subject, one, signal, facts)),
-    [subject, facts?.view, facts?.reference],
+      subject && ((one, signal, sketch) => tryImage(subject, one, signal, { ...facts, sketch })),
+    [subject, JSON.stringify(facts)],
   )
-  const ask = useMemo(
-    () =>
-      judge &&
-      image &&
-      (async (signal: AbortSignal) => ({ image, response: await judge(image, signal) })),
-    [judge, image],
-  )
-  const { value, ...answer } = useAnswer(ask, delay)
   return {
-    ...answer,
+    ...useResponse(judge, image, delay),
+    judge,
     image,
     setImage,
-    strip: useFilmstrip(chosen.files, judge, delay),
-    leftOut: chosen.leftOut,
-    choose(images: TestImage[]) {
-      const all = images.flatMap((it) => ('file' in it ? it.file : []))
-      const files = all.length > 1 ? all.filter(isImage) : all
-      setChosen({ files, leftOut: all.length - files.length })
-      setImage(all.length > 1 ? files[0] && { file: files[0] } : images[0])
+    strip: useFilmstrip(images, judge, delay),
+    leftOut,
+    /** Adds images to the filmstrip, and shows the first of them. */
+    choose(all: TestImage[]) {
+      const added = all.filter((it) => all.length === 1 || !('file' in it) || isImage(it.file))
+      setImages((old) => [...old, ...added])
+      setLeftOut(all.length - added.length)
+      setImage(added[0])
     },
-    response: value?.image === image ? value?.response : undefined,
+    clear() {
+      setImages([])
+      setLeftOut(0)
+      setImage(undefined)
+    },
   }
 }
 
@@ -62,7 +77,6 @@ export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) 
   const { t } = useApp()
   const text = useTexts(texts)
   const { image, response, pending, error } = trial
-  const name = image && ('file' in image ? pathOf(image.file) : image.name)
   return (
     // The whole panel takes a file: beside the drop zone, the browser would open it in place of the page.
     <div
@@ -70,14 +84,6 @@ export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) 
       onDragOver={(event) => event.preventDefault()}
       onDrop={(event) => dropOn(trial, event)}
     >
-      {trial.strip.files.length > 1 && (
-        <Filmstrip
-          strip={trial.strip}
-          shown={image && 'file' in image ? image.file : undefined}
-          onShow={(file) => trial.setImage({ file })}
-        />
-      )}
-      {trial.leftOut > 0 && <Note tone="warning">{text.leftOut(trial.leftOut)}</Note>}
       {image && <TryResult image={image} response={response} stale={pending} />}
       {pending && !response && <p role="status">{text.judging}</p>}
       <ErrorText error={error} />
@@ -86,13 +92,7 @@ export function TrialView({ recipe, trial }: { recipe?: string; trial: Trial }) 
           {t.tryAgain}
         </button>
       )}
-      <ImageChooser
-        label={text.testImage}
-        prompt={name ? text.dropAnother(name) : text.drop}
-        recipe={recipe}
-        folders
-        onChosen={trial.choose}
-      />
+      <Filmstrip samples={trial} recipe={recipe} />
     </div>
   )
 }

@@ -1,108 +1,25 @@
-import { useMemo } from 'react'
+import type { ReactNode } from 'react'
 import { previewURL } from '../../../api/images.ts'
 import { useApp } from '../../../app/context.ts'
-import { formatValues } from '../../../details/values.ts'
+import { isMainValue } from '../../../details/values.ts'
 import { builtInLabel } from '../../../i18n/index.ts'
-import { hasScore, parseVerdict } from '../../../state/item.ts'
-import { kindOf } from '../../../state/kind.ts'
+import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
-import { applyColormap } from '../../../viewer/colormap.ts'
-import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
-import { identity, toFrame } from '../../../viewer/pose.ts'
-import type { Defect, Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
+import { ValueBar } from '../../../ui/ValueBar.tsx'
+import { toFrame } from '../../../viewer/pose.ts'
+import type { Judgement, RegionResult, TryImageResponse } from '../../../wire.gen.ts'
 import { Note } from '../../ui/layout.tsx'
-import { Table } from '../../ui/Table.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import type { TestImage } from './api.ts'
 import { texts } from './i18n/index.ts'
-import { cornersOf, Stage, toPoints, useBitmap, useImageViewport, type Layer } from './Stage.tsx'
-import { useAnswer } from './useAnswer.ts'
+import { poseOf, Sketch, useLayers } from './Sketch.tsx'
+import { Stage, toPoints, useBitmap, useImageViewport } from './Stage.tsx'
 
 /** The widest view that the node makes. Pixels. */
 const maxViewWidth = 4096
 
-interface Props {
-  image: TestImage
-  /** Absent while there is no answer for this image. */
-  response?: TryImageResponse
-  /** The response is for the recipe before its last edit. */
-  stale?: boolean
-}
-
-/** A test image with what was found on it, its verdict, and a row for each tool's region. */
-export function TryResult({ image, response, stale }: Props) {
-  return (
-    <div className="try-result" aria-busy={stale}>
-      <MarkedImage image={image} response={response} />
-      {response && <Findings response={response} stale={stale} />}
-    </div>
-  )
-}
-
-async function colourHeatmap(png: string): Promise<OffscreenCanvas> {
-  const bytes = Uint8Array.from(atob(png), (character) => character.charCodeAt(0))
-  const grey = await createImageBitmap(new Blob([bytes]))
-  const context = new OffscreenCanvas(grey.width, grey.height).getContext('2d')!
-  context.drawImage(grey, 0, 0)
-  const pixels = context.getImageData(0, 0, grey.width, grey.height)
-  applyColormap(pixels.data)
-  context.putImageData(pixels, 0, 0)
-  return context.canvas
-}
-
-function poseOf({ imageStats: stats }: Judgement) {
-  return stats?.pose ?? (stats?.aligned ? { x: stats.shiftX, y: stats.shiftY, angle: 0 } : identity)
-}
-
-function MarkedImage({ image, response }: Props) {
-  const text = useTexts(texts)
-  const judgement = response?.judgement
-  const source = 'file' in image ? image.file : previewURL(image.result, maxViewWidth)
-  const { value: bitmap } = useBitmap(source)
-  const called = judgement?.defects.filter((defect) => defect.called) ?? []
-  // If no model has called anything, the map would only tint what is slightly unusual.
-  const byModel = called.some((defect) => defect.count || hasScore(defect, judgement!))
-  const heatmap = byModel ? judgement?.heatmap : undefined
-  const heat = useAnswer(
-    useMemo(() => (heatmap?.png ? () => colourHeatmap(heatmap.png) : undefined), [heatmap]),
-  )
-  const stats = judgement?.imageStats
-  const viewport = useImageViewport(stats?.width ? stats : (bitmap ?? { width: 1, height: 1 }))
-  const layers = useMemo(() => {
-    const all: Layer[] = bitmap ? [{ picture: bitmap }] : []
-    if (heat.value && !heat.pending) {
-      all.push({ picture: heat.value, area: heatmap?.area ?? undefined, opacity: 0.45 })
-    }
-    return all
-  }, [bitmap, heat.value, heat.pending])
-
-  const outlineOf = (name: string) => {
-    const corners = response!.regions.find((region) => region.name === name)?.polygon ?? []
-    const pose = poseOf(judgement!)
-    return corners.map((corner) => toFrame(pose, corner))
-  }
-  const outlines = [
-    ...(judgement?.regions ?? []).map(({ name, verdict }) => ({
-      corners: outlineOf(name),
-      className: `region verdict-${parseVerdict(verdict)}`,
-    })),
-    ...called.map(({ box, verdict }) => ({
-      corners: box ? cornersOf(box) : [],
-      className: `box verdict-${parseVerdict(verdict)}`,
-    })),
-  ]
-  return (
-    <Stage label={text.marked} viewport={viewport} layers={layers}>
-      {outlines.map(({ corners, className }, i) => (
-        <g key={i}>
-          <polygon className="halo" points={toPoints(viewport, corners)} />
-          <polygon className={className} points={toPoints(viewport, corners)} />
-        </g>
-      ))}
-      <FoundEdges regions={judgement?.regions ?? []} viewport={viewport} />
-    </Stage>
-  )
-}
+export const sourceOf = (image: TestImage) =>
+  'file' in image ? image.file : previewURL(image.result, maxViewWidth)
 
 const milliseconds = (duration?: string | null) => 1000 * parseFloat(duration ?? '0')
 
@@ -112,91 +29,123 @@ export function computeTime({ timings: t }: Judgement): number {
   return Math.ceil(stages.reduce((sum, stage) => sum + milliseconds(stage), 0))
 }
 
-type Row = Pick<RegionResult, 'name' | 'tool' | 'verdict' | 'score' | 'model' | 'values'>
+/** The result of each region. A model without tools has one for the whole image, whose name is empty. */
+export function regionResults(judgement: Judgement): RegionResult[] {
+  const { regions, model, verdict, defects } = judgement
+  const score = Math.max(0, ...defects.map((defect) => defect.score))
+  const whole = { name: '', tool: '', model, verdict, score, values: [], warning: '' }
+  return regions.length > 0 ? regions : [whole as Partial<RegionResult> as RegionResult]
+}
 
-function Findings({ response, stale }: { response: TryImageResponse; stale?: boolean }) {
-  const { t } = useApp()
+interface Props {
+  image: TestImage
+  /** Absent while there is no answer for this image. */
+  response?: TryImageResponse
+  /** The response is for the recipe before its last edit. */
+  stale?: boolean
+}
+
+/** A test image with what was found on it, its verdict, and the result of each region. */
+export function TryResult({ image, response, stale }: Props) {
   const text = useTexts(texts)
-  const { judgement } = response
-  const { defects, regions, imageStats } = judgement
-  const verdict = parseVerdict(judgement.verdict)
-  const took = computeTime(judgement)
-  const budget = milliseconds(response.budget)
-
-  const whole: Row = {
-    name: '',
-    tool: judgement.model?.name ?? '',
-    model: judgement.model,
-    values: [],
-    verdict: judgement.verdict,
-    score: Math.max(0, ...defects.map((defect) => defect.score)),
-  }
-  const rows: Row[] = regions.length > 0 || verdict === 'UNDETERMINED' ? regions : [whole]
-  const describe = (defect: Defect) =>
-    builtInLabel(kindOf(defect), t) + (defect.count ? `: ${defect.count.class}` : '')
-  const foundIn = (row: Row) => {
-    const own = defects.filter((d) => d.called && (!row.name || d.region === row.name))
-    return [...new Set([formatValues(row.values, t, '\n'), ...own.map(describe)])]
-      .filter(Boolean)
-      .join('\n')
+  const judgement = response?.judgement
+  const { value: bitmap } = useBitmap(sourceOf(image))
+  const stats = judgement?.imageStats
+  const viewport = useImageViewport(stats?.width ? stats : (bitmap ?? { width: 1, height: 1 }))
+  const layers = useLayers(bitmap, judgement)
+  const outlineOf = (name: string) => {
+    const corners = response!.regions.find((region) => region.name === name)?.polygon ?? []
+    return corners.map((corner) => toFrame(poseOf(judgement!), corner))
   }
   return (
-    <div className="findings">
-      <p className="summary" role="status">
-        <span data-testid="try-verdict" data-verdict={stale ? undefined : verdict}>
-          <VerdictBadge verdict={verdict} />
-        </span>
-        {took > 0 && (
-          <span className={took > budget ? 'error' : 'muted'}>{text.took(took, budget)}</span>
-        )}
-      </p>
-      {judgement.detail && (verdict === 'UNDETERMINED' || rows.length === 0) && (
-        <p lang="en">{judgement.detail}</p>
+    <div className="try-result" aria-busy={stale}>
+      <Stage label={text.marked} viewport={viewport} layers={layers}>
+        {judgement?.regions.map(({ name, verdict }) => (
+          <polygon
+            key={name}
+            className={`region verdict-${parseVerdict(verdict)}`}
+            points={toPoints(viewport, outlineOf(name))}
+          />
+        ))}
+        {response && <Sketch response={response} viewport={viewport} />}
+      </Stage>
+      {response && (
+        <div className="findings">
+          <Summary response={response} stale={stale} />
+          {regionResults(response.judgement).map((result) => (
+            <Findings key={result.name} response={response} result={result}>
+              {result.name && <b>{result.name}</b>}
+              {result.values.filter(isMainValue).map((value) => (
+                <ValueBar key={value.name} value={value} />
+              ))}
+            </Findings>
+          ))}
+        </div>
       )}
-      {regions.some(({ warning }) => warning === 'overexposed') && (
-        <Note tone="warning">{t.overexposed}</Note>
+    </div>
+  )
+}
+
+/** The verdict on the whole image, and how long it took. */
+export function Summary({ response, stale }: { response: TryImageResponse; stale?: boolean }) {
+  const text = useTexts(texts)
+  const verdict = parseVerdict(response.judgement.verdict)
+  const took = computeTime(response.judgement)
+  const budget = milliseconds(response.budget)
+  return (
+    <p className="try-summary" role="status">
+      <span data-testid="try-verdict" data-verdict={stale ? undefined : verdict}>
+        <VerdictBadge verdict={verdict} />
+      </span>
+      {took > budget && <span className="error">{text.tooSlow(took, budget)}</span>}
+      {took > 0 && took <= budget && <span className="muted">{text.took(took)}</span>}
+    </p>
+  )
+}
+
+/** One of the node's reasons, which are in English, as a sentence. */
+export const Reason = ({ children }: { children: string }) => (
+  <span lang="en">
+    {children.replace(/^./, (first) => first.toUpperCase()).replace(/\.?$/, '.')}
+  </span>
+)
+
+/** Why a region was not judged. Its tool may have a reason, also in an image that another region fails. */
+export const refusalOf = ({ sketches, judgement }: TryImageResponse, region: string) =>
+  sketches.find(({ name }) => name === region)?.refusal || judgement.detail
+
+/** A region's defects and warnings, or why it was not judged. The children show its values. */
+export function Findings(props: {
+  response: TryImageResponse
+  result: RegionResult
+  children: ReactNode
+}) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { name, verdict, warning } = props.result
+  const defects = props.response.judgement.defects.filter(
+    (defect) => defect.called && !defect.value && (!name || defect.region === name),
+  )
+  const labelled = new Map(
+    defects
+      .toReversed() // the worst defect of a class is its first
+      .map((d) => [builtInLabel(d.class, t) + (d.count ? `: ${d.count.class}` : ''), d.verdict]),
+  )
+  return (
+    <div className="findings" role="group" aria-label={text.resultOf(name || text.wholeImage)}>
+      {props.children}
+      {[...labelled].map(([label, called]) => (
+        <VerdictBadge key={label} verdict={parseVerdict(called)}>
+          {label}
+        </VerdictBadge>
+      ))}
+      {parseVerdict(verdict) === 'UNDETERMINED' && (
+        <Note tone="warning">
+          <b>{text.notJudged}</b> <Reason>{refusalOf(props.response, name)}</Reason>
+        </Note>
       )}
-      {regions.some(({ warning }) => warning === 'unsigned') && (
-        <Note tone="warning">{t.unsigned}</Note>
-      )}
-      {imageStats?.pose && (
-        <p className="muted">
-          {text.located(imageStats.pose.angle.toFixed(1), imageStats.pose.score.toFixed(2))}
-        </p>
-      )}
-      {rows.length > 0 && (
-        <Table
-          label={text.results}
-          rows={rows}
-          keyOf={(row) => row.name}
-          empty=""
-          columns={[
-            {
-              title: text.region,
-              cell: (row) => (
-                <>
-                  <b>{row.name || text.wholeImage}</b>
-                  {row.tool !== row.name && <div className="muted">{row.tool}</div>}
-                </>
-              ),
-            },
-            {
-              title: text.result,
-              cell: (row) => (
-                <>
-                  <VerdictBadge verdict={parseVerdict(row.verdict)} />
-                  <div className="found">{foundIn(row)}</div>
-                </>
-              ),
-            },
-            {
-              title: text.score,
-              kind: 'number',
-              cell: (row) => (row.model?.name ? row.score.toFixed(2) : '–'),
-            },
-          ]}
-        />
-      )}
+      {warning === 'overexposed' && <p className="muted">{t.overexposed}</p>}
+      {warning === 'unsigned' && <Note tone="warning">{t.unsigned}</Note>}
     </div>
   )
 }

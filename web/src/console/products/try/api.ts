@@ -1,6 +1,6 @@
 // The node's API for a recipe that is being edited. Names and meaning: proto/assay/v1/trials.proto.
 import { longCall, type Form } from '../../../api/routes.ts'
-import type { EditedRecipe, TryImageRequest, TryImageResponse } from '../../../wire.gen.ts'
+import type { EditedRecipe, Optics, TryImageRequest, TryImageResponse } from '../../../wire.gen.ts'
 
 /** A dropped file, or a recorded frame. A setup frame is a result too. */
 export type TestImage = { file: File } | { result: string; name?: string }
@@ -10,6 +10,10 @@ export interface Template {
   name: string
   sha256?: string
   file?: File
+  /** Tells two new files of one name apart, because JSON leaves a file's content out. */
+  stamp?: number
+  /** Of the camera that has just taken the file. */
+  optics?: Optics
 }
 
 export interface Unsaved {
@@ -45,15 +49,17 @@ export function toForm<T>(
 }
 
 /** What the frame of a file would state. A recorded frame has its own. */
-export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference'>
+export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'optics'>
 
 export function tryImage(
   subject: Subject,
   image: TestImage,
   signal?: AbortSignal,
-  facts?: FrameFacts,
+  { sketch, propose, ...facts }: FrameFacts & Pick<TryImageRequest, 'sketch' | 'propose'> = {},
 ): Promise<TryImageResponse> {
   const request = {
+    sketch,
+    propose,
     ...('file' in image && facts),
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
     result: 'result' in image ? image.result : '',

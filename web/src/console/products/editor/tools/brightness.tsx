@@ -1,28 +1,41 @@
-// The form of a tool that checks the mean grey value.
+// The form of a tool that checks the mean grey value, which is how presence is checked from one image.
 import { useTexts } from '../../../ui/useTexts.ts'
+import { useEditing } from '../context.ts'
 import { NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
+import { addTool } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
+import { setValue } from '../yamlEdit.ts'
+import { taughtPresence } from './model.tsx'
 
-function BrightnessSettings({ path }: ToolFormProps) {
+function BrightnessSettings({ path, region }: ToolFormProps) {
   const text = useTexts(texts)
+  const { models, readOnly, changeText } = useEditing()
   const at = (key: string) => ({ path: [...path, 'brightness', key], keep: path.length + 1 })
+  const names = models.map(({ ref }) => ref.name)
   return (
-    <div className="pair">
-      <NumberSetting label={text.minMean} {...at('min')} placeholder={text.noLimit} />
-      <NumberSetting label={text.maxMean} {...at('max')} placeholder={text.noLimit} />
-    </div>
+    <>
+      <div className="pair">
+        <NumberSetting label={text.count.darkest} {...at('min')} placeholder={text.noLimit} />
+        <NumberSetting label={text.count.brightest} {...at('max')} placeholder={text.noLimit} />
+      </div>
+      <p className="muted">{text.presenceHint}</p>
+      {!readOnly && (
+        <button
+          className="button-secondary"
+          onClick={() => changeText((yaml) => addTool(yaml, region!.path, taughtPresence, names))}
+        >
+          {text.teachPresence}
+        </button>
+      )}
+    </>
   )
 }
 
 export default {
   name: 'brightness',
   Form: BrightnessSettings,
-  presets: [
-    {
-      name: 'brightness',
-      title: (_, t) => t.brightness,
-      settings: () => ({ brightness: { min: 100, max: 150 } }),
-    },
-  ],
+  proposed: ['min', 'max'],
+  setLimit: (yaml, path, _, side, to) => setValue(yaml, [...path, 'brightness', side], to),
+  presets: [{ name: 'presence', settings: () => ({ brightness: { min: 100, max: 150 } }) }],
 } satisfies ToolKind

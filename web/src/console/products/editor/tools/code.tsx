@@ -43,6 +43,7 @@ function CodeSettings({ path }: ToolFormProps) {
           onChosen={setList('matches')}
         />
       </div>
+      <p className="muted">{text.patternHint}</p>
       <FlagSetting
         label={text.dotted}
         path={at('dotted')}
@@ -64,10 +65,10 @@ function CodeSettings({ path }: ToolFormProps) {
 export default {
   name: 'code',
   Form: CodeSettings,
+  proposed: ['pattern'],
   presets: [
     {
       name: 'code',
-      title: (text) => text.newTools.code,
       settings: () => ({ code: { format: 'datamatrix' } }),
     },
   ],

@@ -1,6 +1,6 @@
 // The form of a tool that compares a colour with that of a good part.
 import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing, useTried } from '../context.ts'
+import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
 import { listAt } from '../recipe.ts'
@@ -10,11 +10,11 @@ import { removeValue, setValue, valueAt } from '../yamlEdit.ts'
 const firstPatch = [20, 20, 80, 80]
 const usualExponent = 2.2
 
-function ColourSettings({ path, region }: ToolFormProps) {
+function ColourSettings({ path, result, follow }: ToolFormProps) {
   const text = useTexts(texts).colour
-  const { recipe, changeText } = useEditing()
+  const { recipe, isStale, changeText } = useEditing()
   const at = (key: string) => [...path, 'colour', key]
-  const seen = ['L', 'a', 'b'].map(useTried(region))
+  const seen = ['L', 'a', 'b'].map((name) => result?.values.find((it) => it.name === name)?.number)
   const gamma = valueAt(recipe, at('gamma'))
   const isExponent = typeof gamma === 'number'
   const curves: [string, string][] = [
@@ -24,31 +24,29 @@ function ColourSettings({ path, region }: ToolFormProps) {
   ]
   return (
     <>
+      <NumberSetting label={text.maxDifference} path={at('max_delta_e')} step={0.1} required />
       <ChoiceSetting
         label={text.curve}
         hint={text.curveHint}
         path={at('gamma')}
         options={gamma === undefined ? [['', text.chooseCurve], ...curves] : curves}
-        onChosen={(curve) =>
-          changeText((yaml) => setValue(yaml, at('gamma'), Number(curve) || curve))
-        }
+        onChosen={(curve) => follow((yaml) => setValue(yaml, at('gamma'), Number(curve) || curve))}
       />
       {isExponent && <NumberSetting label={text.exponent} path={at('gamma')} step={0.1} required />}
-      <p>{text.taught(listAt(recipe, at('lab')).join(', '))}</p>
+      <p className="muted">{text.taught(listAt(recipe, at('lab')).join(', '))}</p>
       <button
         className="button-secondary"
-        disabled={gamma === undefined || seen.includes(undefined)}
+        disabled={isStale || gamma === undefined || seen.includes(undefined)}
         onClick={() => changeText((yaml) => setValue(yaml, at('lab'), seen))}
       >
         {text.take}
       </button>
-      <NumberSetting label={text.maxDifference} path={at('max_delta_e')} step={0.1} required />
       <label className="check">
         <input
           type="checkbox"
           checked={listAt(recipe, at('white')).length > 0}
           onChange={({ target: { checked } }) =>
-            changeText((yaml) =>
+            follow((yaml) =>
               checked ? setValue(yaml, at('white'), firstPatch) : removeValue(yaml, at('white')),
             )
           }
@@ -63,11 +61,13 @@ export default {
   name: 'colour',
   Form: ColourSettings,
   boxes: (text) => [{ path: ['white'], label: text.whitePatch }],
+  proposed: ['max_delta_e', 'gamma'],
+  setLimit: (yaml, path, _value, _side, to) =>
+    setValue(yaml, [...path, 'colour', 'max_delta_e'], to),
   presets: [
     {
       name: 'colour',
-      title: (text) => text.newTools.colour,
-      settings: () => ({ colour: { lab: [50, 0, 0], max_delta_e: 5 } }),
+      settings: () => ({ colour: { lab: [50, 0, 0], max_delta_e: 3, gamma: 'srgb' } }),
     },
   ],
 } satisfies ToolKind

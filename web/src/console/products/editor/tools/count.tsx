@@ -1,81 +1,67 @@
 // The form of a tool that counts objects.
-import { useEffect, useMemo, useRef } from 'react'
-import { ErrorText, Note } from '../../../ui/layout.tsx'
+import { Note } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
-import { useAnswer } from '../../try/useAnswer.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting } from '../controls.tsx'
-import { measureGreyLevels, probesOf } from '../greyLevels.ts'
 import { texts } from '../i18n/index.ts'
-import { listAt, textAt } from '../recipe.ts'
+import { listAt, parseRecipe, textAt, type Recipe } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
-import { setValue } from '../yamlEdit.ts'
+import { setValue, type Path } from '../yamlEdit.ts'
 
-/** The template is measured when the settings have not changed for so long. Milliseconds. */
-const typingPause = 300
+/** The limits of the area that are in force, whether the recipe states them or not. Mirrors count.parse. */
+function areasOf(recipe: Recipe, tool: Path) {
+  const stated = (key: string) => Number(textAt(recipe, [...tool, 'count', key]))
+  const min = stated('min_area_px') || Math.round(0.8 * Math.PI * (stated('diameter_px') / 2) ** 2)
+  return { min_area_px: min, max_area_px: stated('max_area_px') || Math.floor(1.6 * min) }
+}
 
-/** Fills in missing grey levels from the template. Levels that were typed or saved change only by the button. */
-function GreyLevels({ tool, path }: Pick<ToolFormProps, 'tool' | 'path'>) {
-  const text = useTexts(texts).count
-  const { recipe, edit, readOnly, problems, changeText } = useEditing()
-  const at = [...path, 'count', 'grey']
-  const stated = listAt(recipe, at).join()
-  const isUnsafe = !stated && !textAt(recipe, [...path, 'count', 'threshold'])
-  const probes = probesOf(recipe, tool, edit.templates)
-  const probesText = probes.join() // the same after an edit of another tool
-  const measure = (signal: AbortSignal) => measureGreyLevels(probes, edit.templates, signal)
-  const answer = useAnswer(
-    useMemo(() => (readOnly ? undefined : measure), [probesText, edit.templates, readOnly]),
-    typingPause,
+/** States both limits of the area, because their defaults would follow an edit of another key. */
+const pinAreas = (tool: Path) => (yaml: string) =>
+  Object.entries(areasOf(parseRecipe(yaml)!, tool)).reduce(
+    (text, [key, area]) => (area ? setValue(text, [...tool, 'count', key], area) : text),
+    yaml,
   )
-  const measured = answer.pending ? undefined : answer.value
-  const lastTaken = useRef<string>(undefined)
-  const take = () => {
-    lastTaken.current = measured?.join()
-    changeText((yaml) => setValue(yaml, at, measured))
-  }
-  const differs = measured !== undefined && measured.join() !== stated
-  // Only a new measurement fills the key, so that Undo can remove it.
-  useEffect(() => {
-    if (differs && (isUnsafe || stated === lastTaken.current)) take()
-  }, [measured])
+
+function CountSettings({ path }: ToolFormProps) {
+  const { count: text, noLimit } = useTexts(texts)
+  const { recipe } = useEditing()
+  const at = (...keys: Path) => [...path, 'count', ...keys]
+  const areas = areasOf(recipe, path)
+  const area = (key: keyof typeof areas) => ({
+    path: at(key),
+    fallback: areas[key],
+    before: pinAreas(path),
+    required: true,
+  })
+  const hasGrey = listAt(recipe, at('grey')).length > 0
   return (
     <>
-      {stated && (
-        <>
-          <div className="pair">
-            <NumberSetting label={text.darkest} path={[...at, 0]} required />
-            <NumberSetting label={text.brightest} path={[...at, 1]} required />
-          </div>
-          <p className="muted">{text.greyHint}</p>
-        </>
-      )}
-      {isUnsafe && <Note tone="warning">{text.noGrey}</Note>}
-      {!readOnly && !answer.pending && !measured && <p className="muted">{text.templateFails}</p>}
-      {problems.length === 0 && <ErrorText error={answer.error} />}
-      <button className="button-secondary" disabled={!differs} onClick={take}>
-        {text.takeGrey}
-      </button>
+      <div className="pair">
+        <NumberSetting label={text.min} path={at('min')} placeholder={noLimit} />
+        <NumberSetting label={text.max} path={at('max')} placeholder={noLimit} />
+        <NumberSetting label={text.minArea} {...area('min_area_px')} />
+        <NumberSetting label={text.maxArea} {...area('max_area_px')} />
+        {hasGrey && <NumberSetting label={text.darkest} path={at('grey', 0)} required />}
+        {hasGrey && <NumberSetting label={text.brightest} path={at('grey', 1)} required />}
+      </div>
+      {!hasGrey && !textAt(recipe, at('threshold')) && <Note tone="warning">{text.noGrey}</Note>}
     </>
   )
 }
 
-function CountSettings({ tool, path }: ToolFormProps) {
-  const { count, object, objects, noLimit, automatic } = useTexts(texts)
+function Segmentation({ path }: ToolFormProps) {
+  const { count: text, object, objects, automatic } = useTexts(texts)
+  const { recipe } = useEditing()
   const at = (key: string) => [...path, 'count', key]
   return (
     <>
+      <p className="muted">{text.greyHint(Math.ceil(areasOf(recipe, path).min_area_px / 5))}</p>
       <div className="pair">
-        <NumberSetting label={count.min} path={at('min')} placeholder={noLimit} />
-        <NumberSetting label={count.max} path={at('max')} placeholder={noLimit} />
         <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
-        <NumberSetting label={count.diameter} path={at('diameter_px')} />
-        <NumberSetting label={count.minArea} path={at('min_area_px')} placeholder={automatic} />
-        <NumberSetting label={count.maxArea} path={at('max_area_px')} placeholder={automatic} />
-        <NumberSetting label={count.threshold} path={at('threshold')} placeholder={automatic} />
+        <NumberSetting label={text.diameter} path={at('diameter_px')} before={pinAreas(path)} />
+        <NumberSetting label={text.threshold} path={at('threshold')} placeholder={automatic} />
       </div>
-      <FlagSetting label={count.fillHoles} path={at('fill_holes')} />
-      <GreyLevels key={tool} tool={tool} path={path} />
+      <FlagSetting label={text.fillHoles} path={at('fill_holes')} />
     </>
   )
 }
@@ -83,10 +69,17 @@ function CountSettings({ tool, path }: ToolFormProps) {
 export default {
   name: 'count',
   Form: CountSettings,
+  Advanced: Segmentation,
+  proposed: ['min', 'max', 'min_area_px', 'max_area_px', 'grey'],
+  setLimit: (yaml, path, { name }, side, to) =>
+    setValue(
+      pinAreas(path)(yaml),
+      [...path, 'count', name === 'count' ? side : `${side}_area_px`],
+      to,
+    ),
   presets: [
     {
       name: 'count',
-      title: (text) => text.newTools.count,
       settings: () => ({ count: { object: 'dark', min: 1, max: 1, diameter_px: 40 } }),
     },
   ],

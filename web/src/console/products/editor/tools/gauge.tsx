@@ -1,60 +1,114 @@
 // The form of a tool that measures a dimension.
-import { Trash2 } from 'lucide-react'
-import { useState } from 'react'
-import { Field, Note } from '../../../ui/layout.tsx'
+import { useApp } from '../../../../app/context.ts'
+import { valueName } from '../../../../i18n/index.ts'
+import { Field } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
-import { useEditing, useTried } from '../context.ts'
+import { useEditing } from '../context.ts'
 import { ChoiceSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
-import { listAt, textAt } from '../recipe.ts'
+import { boundsOf, textAt } from '../recipe.ts'
+import { Scale, setUnit } from '../Scale.tsx'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { removeValue, setValue, valueAt, type Path } from '../yamlEdit.ts'
 
-/** Limits that are left as they are must be tight, in either unit. */
-const firstLimits = { tolerance: 0.1, max_deviation: 0.1 }
-
 const features = ['from', 'to']
+const widths = ['width', 'largest_width', 'smallest_width']
+/** The diameter of the inner edge. */
+const bore = 'bore'
+const measures = ['diameter', bore, ...widths, 'distance', 'angle', 'centre_x', 'centre_y']
 
-const widths = ['width', 'largest_width', 'smallest_width'] as const
+/** The settings from which a proposal starts. If nothing can be proposed, no part passes with them. */
+const firstSettings = (measure: string, bounds: number[]) => ({
+  ...(measure === bore ? { measure: 'diameter', edge: 'inner' } : { measure }),
+  ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
+  ...(measure === 'angle' && { side: 'clockwise' }),
+  unit: 'px',
+  nominal: 0,
+  tolerance: 0.1,
+  max_deviation: 0.1,
+})
 
-function GaugeSettings({ path, region }: ToolFormProps) {
-  const { gauge: text, object, objects } = useTexts(texts)
-  const { recipe, changeText } = useEditing()
-  const at = (key: string) => [...path, 'gauge', key]
+function GaugeSettings(props: ToolFormProps) {
+  const { path, region, repurpose, follow } = props
+  const { t } = useApp()
+  const { gauge: text, box } = useTexts(texts)
+  const { recipe } = useEditing()
+  const at = (...keys: string[]) => [...path, 'gauge', ...keys]
   const limit = (key: string) => ({ path: at(key), step: 0.001, required: true })
   const measure = textAt(recipe, at('measure'))
-  const degrees = measure === 'angle' ? ' °' : ''
-  const hasFeatures = valueAt(recipe, at('from')) !== undefined
-  const hasStraightEdge = features.some((key) => textAt(recipe, [...at(key), 'shape']) === 'edge')
-  // A tolerance of 2 px must not become one of 2 mm.
-  const setUnit = (unit: string) =>
-    changeText((yaml) =>
-      Object.entries({ unit, ...firstLimits }).reduce(
-        (edited, [key, value]) => setValue(edited, at(key), value),
-        removeValue(yaml, at('masters')),
+  const unit = textAt(recipe, at('unit'))
+  const ownUnit = measure === 'angle' ? '°' : unit
+  const isBore = measure === 'diameter' && textAt(recipe, at('edge')) === 'inner'
+  // The side is relative to the first straight edge, and two circles have none.
+  const setShape = (key: string) => (shape: string) =>
+    follow((yaml) =>
+      removeValue(
+        setValue(removeValue(yaml, at('side')), at(key, 'shape'), shape),
+        at(key, shape === 'edge' ? 'arc_deg' : 'direction_deg'),
       ),
     )
   return (
     <>
-      {hasFeatures && <Note tone="neutral">{text.featuresHint}</Note>}
+      <div className={measure === 'distance' ? 'triple' : 'beside'}>
+        <Field label={text.measure}>
+          <select
+            value={isBore ? bore : measure}
+            onChange={({ target: { value } }) =>
+              repurpose((yaml) => setValue(yaml, at(), firstSettings(value, boundsOf(region!))))
+            }
+          >
+            {measures.map((it) => (
+              <option key={it} value={it}>
+                {it === bore ? text.bore : valueName(it, t)}
+              </option>
+            ))}
+          </select>
+        </Field>
+        {measure === 'distance' &&
+          features.map((key, i) => (
+            <ChoiceSetting
+              key={key}
+              label={`${box(i + 1)}: ${text.shape}`}
+              path={at(key, 'shape')}
+              options={Object.entries(text.shapes)}
+              onChosen={setShape(key)}
+            />
+          ))}
+      </div>
+      {valueAt(recipe, at('from')) !== undefined && <p className="muted">{text.featuresHint}</p>}
+      <div className="triple">
+        <NumberSetting label={text.nominal(ownUnit)} {...limit('nominal')} />
+        <NumberSetting label={text.tolerance(ownUnit)} {...limit('tolerance')} />
+        <NumberSetting label={text.maxDeviation(unit)} {...limit('max_deviation')} />
+      </div>
+      {measure.endsWith('_width') && <p className="muted">{text.profileHint}</p>}
+      <Scale {...props} />
+    </>
+  )
+}
+
+function EdgeSettings({ path }: ToolFormProps) {
+  const { gauge: text, object, objects } = useTexts(texts)
+  const { recipe, template, changeText } = useEditing()
+  const at = (...keys: string[]) => [...path, 'gauge', ...keys]
+  const measure = textAt(recipe, at('measure'))
+  const hasFeatures = valueAt(recipe, at('from')) !== undefined
+  const hasStraightEdge = features.some((key) => textAt(recipe, at(key, 'shape')) === 'edge')
+  return (
+    <>
       <div className="pair">
-        <ChoiceSetting
-          label={text.unit}
-          path={at('unit')}
-          options={['mm', 'px'].map((unit) => [unit, unit])}
-          onChosen={setUnit}
-        />
-        <NumberSetting label={text.nominal + degrees} {...limit('nominal')} />
-        <NumberSetting label={text.tolerance + degrees} {...limit('tolerance')} />
-        <NumberSetting
-          label={text.maxDeviation}
-          hint={measure.endsWith('_width') ? text.profileHint : undefined}
-          {...limit('max_deviation')}
-        />
+        {template.scale > 0 && (
+          <ChoiceSetting
+            label={text.unit}
+            path={at('unit')}
+            options={['mm', 'px'].map((unit) => [unit, unit])}
+            onChosen={(unit) => changeText((yaml) => setUnit(yaml, at(), unit, template.scale))}
+          />
+        )}
         {!hasFeatures && (
           <ChoiceSetting label={object} path={at('object')} options={Object.entries(objects)} />
         )}
-        {widths.some((width) => width === measure) && (
+        {widths.includes(measure) && (
           <NumberSetting
             label={text.direction}
             hint={text.directionHint}
@@ -81,41 +135,18 @@ function GaugeSettings({ path, region }: ToolFormProps) {
           ]}
         />
       )}
-      {hasFeatures &&
-        features.map((key, i) => (
-          <Feature key={key} path={at(key)} number={i + 1} canBeRound={measure !== 'angle'} />
-        ))}
-      {measure !== 'angle' && (
-        <Masters path={at('masters')} region={region} unit={textAt(recipe, at('unit'))} />
-      )}
+      {hasFeatures && features.map((key, i) => <Feature key={key} path={at(key)} number={i + 1} />)}
     </>
   )
 }
 
-function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
+function Feature(props: { path: Path; number: number }) {
   const { gauge: text, object, objects, box } = useTexts(texts)
-  const { recipe, changeText } = useEditing()
+  const { recipe } = useEditing()
   const at = (key: string) => [...props.path, key]
   const named = (label: string) => `${box(props.number)}: ${label}`
-  const gauge = props.path.slice(0, -1)
-  // The side is relative to the first straight edge, and two circles have none.
-  const setShape = (shape: string) =>
-    changeText((yaml) =>
-      removeValue(
-        setValue(removeValue(yaml, [...gauge, 'side']), at('shape'), shape),
-        at(shape === 'edge' ? 'arc_deg' : 'direction_deg'),
-      ),
-    )
   return (
     <div className="pair">
-      {props.canBeRound && (
-        <ChoiceSetting
-          label={named(text.shape)}
-          path={at('shape')}
-          options={Object.entries(text.shapes)}
-          onChosen={setShape}
-        />
-      )}
       <ChoiceSetting label={named(object)} path={at('object')} options={Object.entries(objects)} />
       <ChoiceSetting
         label={named(text.edge)}
@@ -134,60 +165,6 @@ function Feature(props: { path: Path; number: number; canBeRound: boolean }) {
   )
 }
 
-function Masters({ path, region, unit }: { path: Path; region: string; unit: string }) {
-  const text = useTexts(texts).gauge
-  const { recipe, optics, changeText } = useEditing()
-  const reading = useTried(region)('reading')
-  const [size, setSize] = useState('')
-  const masters = listAt(recipe, path)
-  const of = (i: number, key: string) => textAt(recipe, [...path, i, key])
-  const isFile = !!optics && !optics.camera
-  const mixesOptics = isFile && masters.some((_, i) => of(i, 'camera'))
-  const isVoid = (i: number) => {
-    if (!optics?.camera) return false
-    if (!of(i, 'camera')) return optics.calibration > 0
-    return Object.entries(optics).some(([key, value]) => of(i, key) !== String(value || ''))
-  }
-  const add = () => {
-    const stated = Object.entries(optics ?? {}).filter(([, value]) => value)
-    const master = { size: Number(size), reading, ...Object.fromEntries(stated) }
-    changeText((yaml) => setValue(yaml, [...path, masters.length], master))
-    setSize('')
-  }
-  return (
-    <>
-      {masters.length === 0 && <Note tone="neutral">{text.masterHint}</Note>}
-      {masters.map((_, i) => (
-        <div key={i} className="heading">
-          <div className="grow">
-            {text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}
-            {isVoid(i) && <p className="muted">{text.otherOptics}</p>}
-          </div>
-          <button
-            className="tool-button"
-            title={text.removeMaster}
-            aria-label={text.removeMaster}
-            onClick={() => changeText((yaml) => removeValue(yaml, [...path, i]))}
-          >
-            <Trash2 size={17} />
-          </button>
-        </div>
-      ))}
-      {isFile && <p className="muted">{text.notFromFile}</p>}
-      <Field label={`${text.trueSize}, ${unit}`}>
-        <input type="number" step="any" value={size} onChange={(e) => setSize(e.target.value)} />
-      </Field>
-      <button
-        className="button-secondary"
-        disabled={!size || reading === undefined || mixesOptics}
-        onClick={add}
-      >
-        {text.addMaster}
-      </button>
-    </>
-  )
-}
-
 /** The two sides of a dark object, one in each half of the region. */
 function firstFeatures([left, top, right, bottom]: number[]) {
   const x = (share: number) => Math.round(left + share * (right - left))
@@ -203,20 +180,22 @@ export default {
   name: 'gauge',
   Form: GaugeSettings,
   boxes: (text) => features.map((key, i) => ({ path: [key, 'box'], label: text.box(i + 1) })),
-  presets: ([...widths, 'diameter', 'centre_x', 'centre_y', 'distance', 'angle'] as const).map(
-    (measure) => ({
-      name: measure,
-      title: (text) => text.newTools[measure],
-      settings: (_, bounds) => ({
-        gauge: {
-          measure,
-          ...(['distance', 'angle'].includes(measure) ? firstFeatures(bounds) : { object: 'dark' }),
-          ...(measure === 'angle' && { side: 'clockwise' }),
-          unit: 'px',
-          nominal: 0,
-          ...firstLimits,
-        },
-      }),
-    }),
-  ),
+  Advanced: EdgeSettings,
+  proposed: ['nominal', 'tolerance', 'max_deviation'],
+  setLimit(yaml, path, value, side, to) {
+    const at = (key: string) => [...path, 'gauge', key]
+    if (value.name === 'deviation') return setValue(yaml, at('max_deviation'), to)
+    const min = side === 'min' ? to : value.min!
+    const max = side === 'max' ? to : value.max!
+    const half = (sum: number) => Number((sum / 2).toFixed(8))
+    return setValue(
+      setValue(yaml, at('nominal'), half(max + min)),
+      at('tolerance'),
+      half(max - min),
+    )
+  },
+  presets: ['diameter', 'width'].map((measure) => ({
+    name: 'dimension',
+    settings: (_, bounds) => ({ gauge: firstSettings(measure, bounds) }),
+  })),
 } satisfies ToolKind

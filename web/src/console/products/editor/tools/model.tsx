@@ -1,19 +1,21 @@
 // The form of a tool that has a model, with the rules of its classes.
 import { Trash2 } from 'lucide-react'
 import { useState } from 'react'
+import { parseVerdict } from '../../../../state/item.ts'
 import { Field, Note } from '../../../ui/layout.tsx'
 import { useTexts } from '../../../ui/useTexts.ts'
 import { useEditing } from '../context.ts'
 import { ChoiceSetting, NameSetting, NumberSetting } from '../controls.tsx'
 import { texts } from '../i18n/index.ts'
-import { cropsOf, freeName, keysAt, modelOf } from '../recipe.ts'
+import { cropsOf, freeName, keysAt, modelOf, textAt, type NewTool } from '../recipe.ts'
 import { TeachDialog, withVersion } from '../TeachDialog.tsx'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 import { removeValue, renameKey, setValue, valueAt, type Path } from '../yamlEdit.ts'
 
-function ModelSettings({ tool, path, shownKey }: ToolFormProps) {
+function ModelSettings({ tool, path }: ToolFormProps) {
   const text = useTexts(texts)
-  const { edit, recipe, readOnly, models, missing, outdated, change, changeText } = useEditing()
+  const { edit, recipe, readOnly, models, missing, outdated, template, change, changeText } =
+    useEditing()
   const [teaching, setTeaching] = useState(false)
   const name = modelOf(recipe, tool)
   const versions = models.filter(({ ref }) => ref.name === name)
@@ -75,7 +77,7 @@ function ModelSettings({ tool, path, shownKey }: ToolFormProps) {
         </button>
       )}
       {teaching && (
-        <TeachDialog tool={tool} shownKey={shownKey} onClose={() => setTeaching(false)} />
+        <TeachDialog tool={tool} shownKey={template.key} onClose={() => setTeaching(false)} />
       )}
     </>
   )
@@ -178,23 +180,29 @@ function ClassRule({ path, labels }: { path: Path; labels: string[] }) {
 const review = { '*': { review_at: 0.5 } }
 const present = { item: { expect: 1, present_at: 0.5 }, '*': { ignore: true } }
 
+export const taughtPresence: NewTool = {
+  name: 'item',
+  settings: (model) => ({ model, classes: present }),
+}
+
 export default {
   name: 'model',
   Form: ModelSettings,
+  // The highest score can be compared with a threshold only if all classes share that threshold.
+  values({ score, verdict }, tool) {
+    const threshold = (key: string) => Number(textAt(tool, ['classes', '*', key]))
+    const max = threshold('review_at') || threshold('reject_at')
+    if (!max || keysAt(tool, ['classes']).length > 1 || parseVerdict(verdict) === 'UNDETERMINED')
+      return []
+    return [{ name: 'score', number: Number(score.toFixed(3)), max, unit: '', text: '' }]
+  },
   presets: [
     {
       name: 'surface',
-      title: (text) => text.newTools.surface,
       settings: (model) => ({ model, classes: review }),
     },
     {
-      name: 'presence',
-      title: (text) => text.newTools.presence,
-      settings: (model) => ({ model, classes: present }),
-    },
-    {
       name: 'model',
-      title: (text) => text.newTools.model,
       settings: () => ({ model: '', classes: review }),
     },
   ],

@@ -6,6 +6,8 @@ import { texts } from '../i18n/index.ts'
 import { keysAt, textAt } from '../recipe.ts'
 import type { ToolFormProps, ToolKind } from '../toolKinds.ts'
 
+/** The default of pass_at. */
+const passAt = 0.9
 const dateKeys = ['date_format', 'offset_months', 'offset_days', 'midnight_minutes']
 
 function PrintSettings({ path }: ToolFormProps) {
@@ -20,24 +22,36 @@ function PrintSettings({ path }: ToolFormProps) {
     <>
       <TextSetting label={text.expect} hint={text.expectHint} path={at('expect')} required />
       {hasDate && (
-        <TextSetting label={text.dateFormat} hint={text.dateHint} path={at('date_format')} />
+        <>
+          <div className="triple">
+            <TextSetting label={text.dateFormat} path={at('date_format')} />
+            <NumberSetting label={text.offsetMonths} path={at('offset_months')} placeholder="0" />
+            <NumberSetting label={text.offset} path={at('offset_days')} placeholder="0" />
+          </div>
+          <p className="muted">{text.dateHint}</p>
+        </>
       )}
       <div className="pair">
-        {hasDate && (
-          <NumberSetting label={text.offsetMonths} path={at('offset_months')} placeholder="0" />
-        )}
-        {hasDate && <NumberSetting label={text.offset} path={at('offset_days')} placeholder="0" />}
+        <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} fallback={passAt} />
         {hasDate && (
           <NumberSetting label={text.midnight} path={at('midnight_minutes')} placeholder="10" />
         )}
-        <ChoiceSetting
-          label={text.direction}
-          path={at('direction_deg')}
-          fallback="0"
-          options={text.directions.map((title, i) => [String(90 * i), title])}
-        />
-        <NumberSetting label={text.passAt} path={at('pass_at')} step={0.01} placeholder="0.9" />
       </div>
+    </>
+  )
+}
+
+function ReaderSettings({ path }: ToolFormProps) {
+  const text = useTexts(texts).print
+  const at = (key: string) => [...path, 'text', key]
+  return (
+    <>
+      <ChoiceSetting
+        label={text.direction}
+        path={at('direction_deg')}
+        fallback="0"
+        options={text.directions.map((title, i) => [String(90 * i), title])}
+      />
       <TextSetting label={text.modelDir} path={at('model_dir')} required />
       <p className="muted">{text.notVerified}</p>
     </>
@@ -47,10 +61,17 @@ function PrintSettings({ path }: ToolFormProps) {
 export default {
   name: 'text',
   Form: PrintSettings,
+  Advanced: ReaderSettings,
+  proposed: ['expect', 'date_format', 'offset_months', 'offset_days'],
+  values: ({ values }, tool) =>
+    values.map((value) =>
+      value.name === 'probability'
+        ? { ...value, min: Number(textAt(tool, ['text', 'pass_at'])) || passAt }
+        : value,
+    ),
   presets: [
     {
-      name: 'text',
-      title: (text) => text.newTools.text,
+      name: 'print',
       settings: () => ({ text: { expect: '{lot}', model_dir: '/opt/pp-ocr' } }),
     },
   ],

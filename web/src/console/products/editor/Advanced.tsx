@@ -1,18 +1,61 @@
-import type { Judgement } from '../../../wire.gen.ts'
-import { Card } from '../../ui/layout.tsx'
+// The settings of the whole recipe, and its text.
+import { lazy, Suspense, useState } from 'react'
+import { Card, Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { computeTime } from '../try/TryResult.tsx'
-import { useEditing } from './context.ts'
+import { describeProblem, useEditing } from './context.ts'
 import { ChoiceSetting, FlagSetting, NumberSetting, TextSetting } from './controls.tsx'
 import { texts } from './i18n/index.ts'
-import { keysAt, listAt, millisecondsOf } from './recipe.ts'
+import { keysAt, listAt, millisecondsOf, modelOf, toolsOf } from './recipe.ts'
 
 const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
 
-/** The budget and the limits. Beside each stands what the test image measures. */
-export function LimitsTab({ judgement }: { judgement?: Judgement }) {
+const YamlEditor = lazy(async () => ({
+  default: (await import('../../ui/YamlEditor.tsx')).YamlEditor,
+}))
+
+export function Advanced() {
   const text = useTexts(texts)
-  const { recipe, readOnly } = useEditing()
+  const { edit, isYaml, readOnly, problems, changeText } = useEditing()
+  const [showsText, setShowsText] = useState(false)
+  if (!isYaml && !showsText) setShowsText(true)
+  return (
+    <>
+      <div className="button-row">
+        <button
+          className="tool-button"
+          aria-pressed={!showsText}
+          onClick={() => setShowsText(false)}
+        >
+          {text.limits}
+        </button>
+        <button className="tool-button" aria-pressed={showsText} onClick={() => setShowsText(true)}>
+          {text.yaml}
+        </button>
+      </div>
+      {showsText ? (
+        <Suspense>
+          <YamlEditor
+            label={text.yaml}
+            value={edit.yaml}
+            onChange={readOnly ? undefined : (yaml) => changeText(() => yaml, 'text')}
+            problems={problems.map((p) => ({ ...p, message: describeProblem(p) }))}
+          />
+        </Suspense>
+      ) : (
+        <Limits />
+      )}
+      {!isYaml && <Note tone="warning">{text.noYaml}</Note>}
+    </>
+  )
+}
+
+/** The budget and the limits. Beside each stands what the shown image measures. */
+function Limits() {
+  const text = useTexts(texts)
+  const { recipe, readOnly, response } = useEditing()
+  const judgement = response?.judgement
+  const hasModel = toolsOf(recipe).some((tool) => modelOf(recipe, tool))
   const stats = judgement?.imageStats
   const measured = (value?: number) =>
     value === undefined ? undefined : text.measured(Math.round(value))
@@ -84,12 +127,14 @@ export function LimitsTab({ judgement }: { judgement?: Judgement }) {
               path={['calibration']}
             />
           )}
-          <ChoiceSetting
-            label={text.spotCheck}
-            path={['spot_check']}
-            fallback="none"
-            options={Object.entries(text.shares)}
-          />
+          {(hasModel || recipe.spot_check !== undefined) && (
+            <ChoiceSetting
+              label={text.spotCheck}
+              path={['spot_check']}
+              fallback="none"
+              options={Object.entries(text.shares)}
+            />
+          )}
           <ChoiceSetting
             label={text.keep}
             path={['keep', 'pass']}

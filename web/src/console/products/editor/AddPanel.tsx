@@ -1,0 +1,61 @@
+import { useApp } from '../../../app/context.ts'
+import { Note } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { Reason } from '../try/TryResult.tsx'
+import { CheckCards } from './CheckCards.tsx'
+import { useEditing } from './context.ts'
+import { texts } from './i18n/index.ts'
+import { modelOf, toolsOf } from './recipe.ts'
+import type { Bench } from './useBench.ts'
+
+/** Asks what a new check is for, and then where it looks. */
+export function AddPanel({ bench }: { bench: Bench }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { recipe, template } = useEditing()
+  const { adding, added, begin, addByHand } = bench.checks
+  if (!template.bitmap) return <p>{template.pending ? t.loading : text.needsTemplate}</p>
+  if (!bench.draw) {
+    return (
+      <>
+        <h2>{text.question}</h2>
+        <CheckCards onChosen={begin} />
+        {toolsOf(recipe).some((tool) => modelOf(recipe, tool)) && (
+          <button className="button-secondary" onClick={() => bench.setMode('region')}>
+            {text.draw.region}
+          </button>
+        )}
+      </>
+    )
+  }
+  const card = adding && text.cards[adding.kind]
+  return (
+    <>
+      <h2>{card?.title ?? text.draw.region}</h2>
+      <p className="instruction" role="status">
+        {added.pending ? text.proposing : (card?.where ?? text.drawHint.region)}
+      </p>
+      {added.pending ? (
+        <progress aria-label={text.proposing} />
+      ) : (
+        <p className="muted">{text.keyboardHint}</p>
+      )}
+      {added.error && (
+        <Note tone={adding?.isDrawn ? 'warning' : 'neutral'}>
+          <b>{adding?.isDrawn ? text.noProposal : text.notInWholeImage}</b>{' '}
+          <Reason>{added.error}</Reason>
+        </Note>
+      )}
+      <div className="button-row">
+        <button className="button-secondary" onClick={() => bench.open('add')}>
+          {t.cancel}
+        </button>
+        {added.error && (
+          <button className="button-secondary" onClick={addByHand}>
+            {text.byHand}
+          </button>
+        )}
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,148 @@
+// The list of checks, and the selected check's result and settings.
+import { Trash2, WandSparkles } from 'lucide-react'
+import { useEffect, useRef } from 'react'
+import { useApp } from '../../../app/context.ts'
+import { failingFirst, formatReading, isMainValue } from '../../../details/values.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import { VerdictBadge } from '../../../ui/badges.tsx'
+import { Note, Status } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { IconButton } from '../try/IconButton.tsx'
+import { Findings, Reason, refusalOf } from '../try/TryResult.tsx'
+import { useEditing, worstOf } from './context.ts'
+import { More, NameSetting } from './controls.tsx'
+import type { ShownShape } from './Drawing.tsx'
+import { texts } from './i18n/index.ts'
+import { LimitBar } from './LimitBar.tsx'
+import { keysAt, modelOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
+import { ShapeSettings } from './ShapeSettings.tsx'
+import { kindOf, type ToolFormProps } from './toolKinds.ts'
+import type { Bench } from './useBench.ts'
+import { valueAt } from './yamlEdit.ts'
+
+export function ChecksPanel({ bench }: { bench: Bench }) {
+  const text = useTexts(texts)
+  const { recipe } = useEditing()
+  return (
+    <>
+      <ul className="shape-list" aria-label={text.sections.checks}>
+        {recipe.model !== undefined && <Row bench={bench} />}
+        {bench.listed.map((shape) => (
+          <Row key={shape.id} bench={bench} shape={shape} />
+        ))}
+      </ul>
+      <Check key={bench.selected?.id} bench={bench} />
+    </>
+  )
+}
+
+/** Without a shape, it stands for the model of a recipe without tools. */
+function Row({ bench, shape }: { bench: Bench; shape?: ShownShape }) {
+  const text = useTexts(texts)
+  const { recipe, readOnly, tried, response, missing, outdated } = useEditing()
+  const of = (key: string) => (shape ? textAt(recipe, [...shape.path, key]) : '')
+  const model = shape && !of('tool') ? '' : modelOf(recipe, of('tool'))
+  const result = worstOf(tried, of('name'))
+  const verdict = result && parseVerdict(result.verdict)
+  const [value] = failingFirst(result?.values.filter(isMainValue) ?? [])
+  const isCurrent = shape?.id === bench.selected?.id
+  const row = useRef<HTMLLIElement>(null)
+  useEffect(() => {
+    if (isCurrent) row.current!.scrollIntoView({ block: 'nearest' })
+  }, [isCurrent])
+  const reason = verdict === 'UNDETERMINED' ? refusalOf(response!, result!.name) : undefined
+  return (
+    <li ref={row}>
+      <button aria-current={isCurrent} title={reason} onClick={() => bench.select(shape?.id)}>
+        <b>{shape?.label ?? text.wholeImage}</b>{' '}
+        <span className="muted">
+          {reason ?? (value ? formatReading(value) : text.kindShort[of('kind')])}
+        </span>{' '}
+        {missing.includes(model) && <Status tone="warning">{text.notTaught}</Status>}
+        {outdated.includes(model) && <Status tone="warning">{text.teachAgain}</Status>}
+        {verdict && <VerdictBadge verdict={verdict} />}
+      </button>
+      {isCurrent && shape && !readOnly && (
+        <IconButton title={text.remove} Icon={Trash2} onClick={bench.remove} />
+      )}
+    </li>
+  )
+}
+
+function Check({ bench }: { bench: Bench }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { recipe, readOnly, template, tried, response, changeText } = useEditing()
+  const { selected, tool, checks } = bench
+  const path = toolPath(tool)
+  const settings = valueAt(recipe, path) as Recipe
+  const kind = selected && !tool ? undefined : kindOf(settings)
+  const result = worstOf(tried, selected?.label ?? '')
+  const form: ToolFormProps = {
+    tool,
+    path,
+    region: selected,
+    result,
+    repurpose: (to) => checks.follow(selected!, to, undefined, true),
+    follow: (to) => checks.follow(selected!, to),
+  }
+  const values = result && (kind?.values?.(result, settings) ?? result.values)
+  return (
+    <div className="selected-check">
+      {result && (
+        <Findings response={response!} result={result}>
+          {values!.filter(isMainValue).map((value) => (
+            <LimitBar
+              key={value.name}
+              value={value}
+              label={value.name === 'score' ? t.score : undefined}
+              onLimit={
+                readOnly || !kind?.setLimit
+                  ? undefined
+                  : (side, to) => changeText((yaml) => kind.setLimit!(yaml, path, value, side, to))
+              }
+            />
+          ))}
+        </Findings>
+      )}
+      {checks.retaken.error && (
+        <Note tone="warning">
+          <b>{text.noProposal}</b> <Reason>{checks.retaken.error}</Reason>
+        </Note>
+      )}
+      <fieldset disabled={readOnly}>
+        {kind && <kind.Form {...form} />}
+        {tool && !kind && <Note tone="neutral">{text.noForm}</Note>}
+      </fieldset>
+      <div className="check-foot">
+        {kind?.proposed && template.image && !readOnly && (
+          <button
+            className="tool-button"
+            title={text.retakeHint}
+            disabled={checks.retaken.pending}
+            onClick={() => checks.retake(selected!)}
+          >
+            <WandSparkles size={16} />
+            {checks.retaken.pending ? text.proposing : text.retake}
+          </button>
+        )}
+        {selected && (
+          <More>
+            {kind?.Advanced && <kind.Advanced {...form} />}
+            <ShapeSettings bench={bench} shape={selected} />
+            {tool && settings && (
+              <NameSetting
+                label={text.toolName}
+                name={tool}
+                taken={keysAt(recipe, ['tools'])}
+                onRenamed={(name) =>
+                  changeText((yaml) => renameTool(yaml, tool, name), 'tool name')
+                }
+              />
+            )}
+          </More>
+        )}
+      </div>
+    </div>
+  )
+}

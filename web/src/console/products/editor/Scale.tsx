@@ -1,0 +1,143 @@
+// How a gauge turns pixels into millimetres: the scale, and the parts of known size.
+import { Trash2 } from 'lucide-react'
+import { useState, type FormEvent } from 'react'
+import { Field } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { IconButton } from '../try/IconButton.tsx'
+import { useEditing } from './context.ts'
+import { texts } from './i18n/index.ts'
+import { convertSetting, isProposed } from './proposal.ts'
+import { listAt, parseRecipe, textAt } from './recipe.ts'
+import type { ToolFormProps } from './toolKinds.ts'
+import { removeValue, setValue, type Path } from './yamlEdit.ts'
+
+/** Multiplies a gauge's lengths by a factor, so that the same parts pass in another unit or at another scale. */
+function convert(yaml: string, gauge: Path, factor: number, onlyProposed = false): string {
+  const recipe = parseRecipe(yaml)!
+  const isAngle = textAt(recipe, [...gauge, 'measure']) === 'angle'
+  const digits = isAngle ? { max_deviation: 2 } : { nominal: 5, tolerance: 2, max_deviation: 2 }
+  return Object.entries(digits).reduce((text, [key, precision]) => {
+    const path = [...gauge, key]
+    const length = Number((factor * Number(textAt(recipe, path))).toPrecision(precision))
+    return onlyProposed && !isProposed(recipe, path) ? text : convertSetting(text, path, length)
+  }, yaml)
+}
+
+/** Changes a gauge from px to mm or back, at a scale in px/mm. A tolerance of 2 px must not become one of 2 mm. */
+export function setUnit(yaml: string, gauge: Path, unit: string, scale: number): string {
+  const converted = convert(yaml, gauge, unit === 'mm' ? 1 / scale : scale)
+  return setValue(removeValue(converted, [...gauge, 'masters']), [...gauge, 'unit'], unit)
+}
+
+export function Scale({ path, result }: ToolFormProps) {
+  const text = useTexts(texts).gauge
+  const { recipe, readOnly, template, optics, isStale, changeText } = useEditing()
+  const [typedScale, setTypedScale] = useState<string>()
+  const [size, setSize] = useState('')
+  const gauge = [...path, 'gauge']
+  const at = (...keys: Path) => [...gauge, ...keys]
+  const measure = textAt(recipe, at('measure'))
+  const unit = textAt(recipe, at('unit'))
+  const masters = listAt(recipe, at('masters'))
+  const of = (i: number, key: string) => textAt(recipe, at('masters', i, key))
+  const valueOf = (name: string) => result?.values.find((value) => value.name === name)?.number
+  const reading = valueOf('reading')
+
+  const withScale = (yaml: string, scale: number) => {
+    const scaled = setValue(yaml, template.scalePath, scale)
+    if (masters.length > 0) return scaled
+    if (unit === 'px') return setUnit(scaled, gauge, 'mm', scale)
+    return convert(scaled, gauge, (template.scale || scale) / scale, true)
+  }
+  // Not with each digit, because every conversion rounds.
+  const commitScale = () => {
+    if (Number(typedScale) > 0) changeText((yaml) => withScale(yaml, Number(typedScale)))
+    else if (typedScale === '') changeText((yaml) => removeValue(yaml, template.scalePath))
+    setTypedScale(undefined)
+  }
+
+  const givesScale = !template.scale && masters.length === 0 && !measure.startsWith('centre')
+  // A file must not pose as the image of a camera, because a master confirms its camera.
+  const needsCamera = !optics && (!!template.optics || masters.some((_, i) => of(i, 'camera')))
+  const addMaster = (event: FormEvent) => {
+    event.preventDefault()
+    const stated = Object.entries(optics ?? {}).filter(([, value]) => value)
+    const master = { size: Number(size), reading, ...Object.fromEntries(stated) }
+    const offset = master.size - (valueOf(measure) ?? master.size)
+    changeText((yaml) => {
+      let next = yaml
+      if (givesScale) next = withScale(yaml, Number((reading! / master.size).toPrecision(6)))
+      else if (masters.length === 0 && isProposed(recipe, at('nominal'))) {
+        // The proposed nominal is the template's size, which the master has just corrected.
+        const nominal = Number(textAt(recipe, at('nominal'))) + offset
+        next = convertSetting(yaml, at('nominal'), Number(nominal.toPrecision(5)))
+      }
+      return setValue(next, at('masters', masters.length), master)
+    })
+    setSize('')
+  }
+  const isVoid = (i: number) => {
+    if (!optics) return false
+    if (!of(i, 'camera')) return optics.calibration > 0
+    return Object.entries(optics).some(([key, value]) => of(i, key) !== String(value || ''))
+  }
+  const takesMasters = measure !== 'angle' && !readOnly
+  const canAdd = !!Number(size) && reading !== undefined && !isStale && !needsCamera
+  return (
+    <>
+      <form className="triple" onSubmit={addMaster}>
+        <Field label={text.scale}>
+          <input
+            type="number"
+            step="any"
+            placeholder={template.optics && template.scale.toPrecision(5)}
+            value={typedScale ?? textAt(recipe, template.scalePath)}
+            onChange={({ target }) => setTypedScale(target.value)}
+            onBlur={commitScale}
+            onKeyDown={(event) => {
+              if (event.key !== 'Enter') return
+              event.preventDefault()
+              commitScale()
+            }}
+          />
+        </Field>
+        {takesMasters && (
+          <>
+            <Field label={text.trueSize(givesScale ? 'mm' : unit)}>
+              <input
+                type="number"
+                step="any"
+                value={size}
+                onChange={(e) => setSize(e.target.value)}
+              />
+            </Field>
+            <button className="button-secondary" disabled={!canAdd}>
+              {text.addMaster}
+            </button>
+          </>
+        )}
+      </form>
+      <p className="muted">
+        {template.optics && `${text.calibrated(template.optics.camera)} `}
+        {takesMasters && needsCamera && text.notFromFile}
+        {takesMasters &&
+          !needsCamera &&
+          masters.length === 0 &&
+          (givesScale ? text.scaleHint : text.masterHint)}
+      </p>
+      {masters.map((_, i) => (
+        <div key={i} className="master">
+          <div className="grow">
+            {text.master(`${of(i, 'size')} ${unit}`, of(i, 'reading'))}
+            {isVoid(i) && <p className="muted">{text.otherOptics}</p>}
+          </div>
+          <IconButton
+            title={text.removeMaster}
+            Icon={Trash2}
+            onClick={() => changeText((yaml) => removeValue(yaml, at('masters', i)))}
+          />
+        </div>
+      ))}
+    </>
+  )
+}

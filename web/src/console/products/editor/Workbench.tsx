@@ -1,0 +1,176 @@
+// The editor's layout: one large image with the filmstrip below it, and one panel beside it.
+import { Plus } from 'lucide-react'
+import { useEffect, useRef, useState, type ReactNode } from 'react'
+import { useApp } from '../../../app/context.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import { ErrorText } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { Filmstrip, nameOf, Sample } from '../try/Filmstrip.tsx'
+import { poseOf } from '../try/Sketch.tsx'
+import { useBitmap } from '../try/Stage.tsx'
+import { dropOn, type Trial } from '../try/TryPanel.tsx'
+import { sourceOf, Summary } from '../try/TryResult.tsx'
+import { AddPanel } from './AddPanel.tsx'
+import { Advanced } from './Advanced.tsx'
+import type { CheckKind } from './CheckCards.tsx'
+import { ChecksPanel } from './ChecksPanel.tsx'
+import { useEditing } from './context.ts'
+import { Drawing } from './Drawing.tsx'
+import { texts } from './i18n/index.ts'
+import { textAt, toolsOf } from './recipe.ts'
+import { ReferenceChooser } from './ReferenceChooser.tsx'
+import { TemplatePanel } from './TemplatePanel.tsx'
+import { useBench, type Bench } from './useBench.ts'
+
+const sections = ['checks', 'template', 'advanced'] as const
+
+interface Props {
+  trial: Trial
+  /** Absent while the template is being judged. */
+  templateVerdict?: string
+  /** Is added at once, if the recipe has no check. */
+  firstCheck?: CheckKind
+  /** Stand at the top and at the foot of the panel. */
+  notes: ReactNode
+  foot: ReactNode
+}
+
+export function Workbench({ trial, templateVerdict, firstCheck, notes, foot }: Props) {
+  const text = useTexts(texts)
+  const { name, recipe, isYaml, readOnly, template } = useEditing()
+  const bench = useBench()
+  const isEmpty = toolsOf(recipe).length === 0
+  const wanted = bench.section === 'checks' && isEmpty && !readOnly ? 'add' : bench.section
+  const section = isYaml ? wanted : 'advanced'
+
+  const [hasBegun, setHasBegun] = useState(false)
+  const isReady = !!template.bitmap && !template.pending
+  useEffect(() => {
+    if (hasBegun || !isReady) return
+    setHasBegun(true)
+    if (firstCheck && isEmpty) bench.checks.begin(firstCheck)
+  }, [isReady])
+
+  // Shapes are drawn on the template, by pointer or with Enter.
+  const canvas = useRef<HTMLElement>(null)
+  const isDrawing = !!bench.draw
+  useEffect(() => {
+    if (!isDrawing) return
+    trial.setImage(undefined)
+    canvas.current!.querySelector<HTMLElement>('.pane')?.focus()
+  }, [isDrawing, trial.image])
+
+  return (
+    <div
+      className={`recipe-editor ${section === 'advanced' ? 'wide-panel' : ''}`}
+      onDragOver={(event) => event.preventDefault()}
+      onDrop={(event) => dropOn(trial, event)}
+    >
+      <section ref={canvas} className="editor-canvas" aria-label={text.image}>
+        <Canvas trial={trial} bench={bench} />
+      </section>
+      {readOnly ? (
+        <p className="filmstrip muted">{text.onlyEngineers}</p>
+      ) : (
+        <Filmstrip samples={trial} recipe={name}>
+          {template.image && (
+            <Sample
+              image={template.image}
+              name={text.sections.template}
+              verdict={templateVerdict ? parseVerdict(templateVerdict) : undefined}
+              current={!trial.image}
+              onShow={() => trial.setImage(undefined)}
+            />
+          )}
+        </Filmstrip>
+      )}
+      <section className="editor-panel" aria-label={text.panel}>
+        <div className="panel-tabs">
+          {sections.map((it) => (
+            <button
+              key={it}
+              className="tab"
+              aria-current={it === section}
+              onClick={() => bench.open(it)}
+            >
+              {text.sections[it]}
+            </button>
+          ))}
+          {!readOnly && (
+            <button
+              className="tab add"
+              aria-label={text.addCheck}
+              aria-current={section === 'add'}
+              onClick={() => bench.open('add')}
+            >
+              <Plus size={16} />
+              {text.add}
+            </button>
+          )}
+        </div>
+        {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a viewer's keyboard must scroll it */}
+        <div key={section} className="panel-body" tabIndex={readOnly ? 0 : undefined}>
+          {notes}
+          {section === 'checks' && <ChecksPanel bench={bench} />}
+          {section === 'add' && <AddPanel bench={bench} />}
+          {section === 'template' && <TemplatePanel bench={bench} />}
+          {section === 'advanced' && <Advanced />}
+        </div>
+        {foot}
+      </section>
+    </div>
+  )
+}
+
+function Canvas({ trial, bench }: { trial: Trial; bench: Bench }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { recipe, readOnly, template, response, isStale } = useEditing()
+  const sample = useBitmap(trial.image && sourceOf(trial.image))
+  const bitmap = trial.image ? sample.value : template.bitmap
+  const judgement = response?.judgement
+  const stats = judgement?.imageStats
+  // The size stays while the next image loads, so that the zoom does too.
+  const size = stats?.width ? stats : (bitmap ?? template.bitmap)
+  const moves = trial.image && !['', 'none'].includes(textAt(recipe, ['reference', 'align']))
+  const isLocated = stats?.pose || stats?.aligned
+  return (
+    <>
+      {size ? (
+        <Drawing
+          {...{ bitmap, size, response, isStale }}
+          label={trial.image ? text.sampleShown : text.templateShown}
+          pose={moves && judgement ? poseOf(judgement) : undefined}
+          shapes={moves && !isLocated ? [] : [...bench.shapes, ...bench.boxes]}
+          selected={bench.box ?? bench.selected}
+          onSelect={bench.select}
+          onDrawn={bench.draw}
+          onChanged={readOnly || moves ? undefined : bench.reshape}
+          onRemove={bench.box ? undefined : bench.remove}
+        />
+      ) : (
+        <div className="no-template">
+          <h2>{template.pending ? t.loading : text.noReference}</h2>
+          <ErrorText error={template.error} />
+          {!readOnly && !template.pending && <ReferenceChooser />}
+        </div>
+      )}
+      <div className="canvas-title">
+        {response && <Summary response={response} stale={isStale} />}
+        {size && <b>{trial.image ? nameOf(trial.image) : text.sections.template}</b>}
+        {isStale && !response && <span role="status">{text.judging}</span>}
+        {template.keys.length > 1 && (
+          <select
+            aria-label={text.whichReference}
+            value={template.key}
+            onChange={({ target }) => template.choose(target.value)}
+          >
+            {template.keys.map((key) => (
+              <option key={key}>{key}</option>
+            ))}
+          </select>
+        )}
+      </div>
+    </>
+  )
+}

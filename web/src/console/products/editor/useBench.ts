@@ -1,0 +1,103 @@
+// What the canvas and the panel share: the shapes, the selection, and what a drag on the image does.
+import { useEffect, useState } from 'react'
+import { parseVerdict } from '../../../state/item.ts'
+import { useTexts } from '../../ui/useTexts.ts'
+import { useEditing, worstOf } from './context.ts'
+import type { ShownShape } from './Drawing.tsx'
+import { texts } from './i18n/index.ts'
+import { addShape, boundsOf, fieldOf, listAt, removeShape, setOutline } from './recipe.ts'
+import { shapeLists, shapesOf, templateOf, textAt } from './recipe.ts'
+import type { Outline, Recipe, ShapeKind } from './recipe.ts'
+import { boxesOf } from './toolKinds.ts'
+import { useChecks } from './useChecks.ts'
+import { setValue } from './yamlEdit.ts'
+
+type Section = 'checks' | 'add' | 'template' | 'advanced'
+
+export function useBench() {
+  const text = useTexts(texts)
+  const { recipe, template, tried, changeText } = useEditing()
+  const [section, setSection] = useState<Section>('checks')
+  /** What is being drawn, other than a check. A region is then one in which defects are ignored. */
+  const [mode, setMode] = useState<ShapeKind>()
+  const [selectedID, setSelectedID] = useState<string>()
+  const [boxID, setBoxID] = useState<string>()
+  const show = (id?: string) => {
+    setSelectedID(id)
+    setSection(id?.startsWith('reference') ? 'template' : 'checks')
+  }
+  const checks = useChecks(show)
+
+  const shapes = shapesOf(recipe)
+    .filter((shape) => ['', template.key].includes(templateOf(recipe, shape, template.keys)))
+    .map((shape): ShownShape => {
+      const { kind, index, path } = shape
+      if (kind !== 'region') {
+        return { ...shape, label: text.numbered[kind](index + 1), className: kind }
+      }
+      const label = textAt(recipe, [...path, 'name'])
+      const verdict = worstOf(tried, label)?.verdict
+      const excludes = textAt(recipe, [...path, 'kind']) === 'exclude'
+      const className = verdict ? `verdict-${parseVerdict(verdict)}` : 'checked'
+      return { ...shape, label, className: excludes ? 'excluded' : className }
+    })
+  const listed = shapes.filter(
+    ({ kind }) => section === (kind === 'region' ? 'checks' : 'template'),
+  )
+  const byDefault = section === 'checks' && recipe.model === undefined ? listed[0] : undefined
+  const selected = listed.find(({ id }) => id === selectedID) ?? byDefault
+  const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
+  const boxes = boxesOf(recipe, tool, text).map((it) => ({
+    ...selected!,
+    ...it,
+    className: 'pattern',
+  }))
+  const box = boxes.find(({ id }) => id === boxID)
+
+  const stopDrawing = () => {
+    setMode(undefined)
+    checks.cancel()
+  }
+  useEffect(stopDrawing, [template.key])
+  const select = (id?: string) => {
+    setBoxID(id)
+    if (id && [selected, ...boxes].some((it) => it?.id === id)) return // a box keeps its region selected
+    stopDrawing()
+    if (id) show(id)
+    else if (!byDefault) setSelectedID(undefined)
+  }
+  const add = (kind: ShapeKind, outline: Outline, settings: Recipe) => {
+    changeText((yaml) => addShape(yaml, kind, outline, settings))
+    select(fieldOf([...shapeLists[kind], listAt(recipe, shapeLists[kind]).length]))
+  }
+  const drawShape = (outline: Outline) => {
+    const key = template.keys.length > 1 ? template.key : undefined
+    const view = listAt(recipe, ['views'])
+      .map(String)
+      .find((it) => it === key)
+    const ignored = { name: 'ignored', kind: 'exclude', view }
+    add(mode!, outline, mode === 'region' ? ignored : { template: key })
+  }
+  const reshapeRegion = (outline: Outline, source?: string) =>
+    checks.follow(selected!, (yaml) => setOutline(yaml, selected!.path, outline), source)
+  const reshapeBox = (outline: Outline, source?: string) =>
+    checks.follow(selected!, (yaml) => setValue(yaml, box!.path, boundsOf(outline)), source)
+  return {
+    ...{ section, mode, setMode, checks, shapes, listed, selected, tool, boxes, box, select, add },
+    reshapeRegion,
+    reshape: box ? reshapeBox : reshapeRegion,
+    /** Present while a drag draws a box. */
+    draw: checks.adding ? checks.place : mode && drawShape,
+    open(to: Section) {
+      stopDrawing()
+      setSection(to)
+    },
+    remove() {
+      changeText((yaml) => removeShape(yaml, selected!))
+      stopDrawing()
+      setSelectedID(undefined)
+    },
+  }
+}
+
+export type Bench = ReturnType<typeof useBench>

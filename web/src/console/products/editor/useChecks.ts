@@ -1,0 +1,127 @@
+// Adds checks to the recipe, and takes their settings from the template.
+import { useMemo, useRef, useState } from 'react'
+import { useAnswer } from '../try/useAnswer.ts'
+import type { CheckKind } from './CheckCards.tsx'
+import { useEditing } from './context.ts'
+import type { Edit } from './edits.ts'
+import { applyProposal, askProposal } from './proposal.ts'
+import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
+import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
+import type { NewTool, Outline, Recipe, Shape } from './recipe.ts'
+import { kindOf, toolPresets } from './toolKinds.ts'
+import { valueAt } from './yamlEdit.ts'
+
+/** These kinds are first tried on the whole image. The others need a box. */
+const findsItsPlace: CheckKind[] = ['dimension', 'count', 'code']
+
+/** Tells a tool's settings and region apart from any later ones. */
+const stateOf = (recipe: Recipe, { path }: Shape) =>
+  JSON.stringify([valueAt(recipe, path), toolOf(recipe, path)])
+
+const toolOf = (recipe: Recipe, region: Shape['path']) =>
+  valueAt(recipe, ['tools', textAt(recipe, [...region, 'tool'])]) as Recipe
+
+/** onAdded gets the id of each new region. */
+export function useChecks(onAdded: (id: string) => void) {
+  const { recipe, models, template, change, changeText } = useEditing()
+  /** The check that is being added. It has an outline once there is a place to try. */
+  const [adding, setAdding] = useState<{ kind: CheckKind; outline?: Outline; isDrawn?: boolean }>()
+  const [retaking, setRetaking] = useState<{ id: string }>()
+  /** The settings, as JSON, that this editor has written and nobody has edited since. */
+  const untouched = useRef(new Set<string>())
+  const presetsOf = (kind: CheckKind) => toolPresets.filter(({ name }) => name === kind)
+
+  const withProposal = (yaml: string, { path }: Shape, patch?: Recipe) => {
+    const now = parseRecipe(yaml)!
+    const { name, proposed = [] } = kindOf(toolOf(now, path))!
+    const at = ['tools', textAt(now, [...path, 'tool']), name]
+    const text = patch ? applyProposal(yaml, at, patch, proposed) : yaml
+    untouched.current.add(JSON.stringify(toolOf(parseRecipe(text)!, path)))
+    return text
+  }
+  const insert = (preset: NewTool, outline: Outline, patch?: Recipe) => {
+    change((edit) => {
+      const { key, keys, bitmap } = template
+      const isView = keys.length > 1 && listAt(recipe, ['views']).map(String).includes(key)
+      const entry = { name: preset.name, view: isView ? key : undefined }
+      const drawn = addShape(toTools(edit.yaml, bitmap!), 'region', outline, entry)
+      const region = shapesOf(parseRecipe(drawn)!).findLast(({ kind }) => kind === 'region')!
+      const names = models.map(({ ref }) => ref.name)
+      const yaml = withProposal(addTool(drawn, region.path, preset, names), region, patch)
+      onAdded(region.id)
+      return { yaml, taught: carryTeaching(edit, yaml) }
+    })
+    setAdding(undefined)
+  }
+
+  const add = async (signal: AbortSignal) => {
+    const outline = adding!.outline!
+    let firstRefusal: unknown
+    for (const preset of presetsOf(adding!.kind)) {
+      const tool = preset.settings('', boundsOf(outline))
+      if (!kindOf(tool)!.proposed) return insert(preset, outline)
+      try {
+        return insert(preset, outline, await askProposal(template, tool, outline, signal))
+      } catch (refusal) {
+        firstRefusal ??= refusal
+      }
+    }
+    throw firstRefusal
+  }
+  const retake = async (signal: AbortSignal) => {
+    const region = shapesOf(recipe).find(({ id }) => id === retaking!.id)!
+    const tool = toolOf(recipe, region.path)
+    const patch = await askProposal(template, tool, region, signal)
+    changeText((yaml) => {
+      const isEdited = stateOf(parseRecipe(yaml) ?? {}, region) !== stateOf(recipe, region)
+      return isEdited ? yaml : withProposal(yaml, region, patch)
+    }, region.id)
+  }
+  const added = useAnswer(useMemo(() => adding?.outline && add, [adding]))
+  const retaken = useAnswer(
+    useMemo(() => retaking && retake, [retaking]),
+    150,
+  )
+
+  return {
+    adding,
+    added,
+    retaken,
+    begin(kind: CheckKind) {
+      // The whole template would leave the frame as soon as the part moves.
+      const isFixed = ['', 'none'].includes(textAt(recipe, ['reference', 'align']))
+      const isFirst = !listAt(recipe, ['regions']).some((it) => (it as Recipe)?.name === kind)
+      const { width, height } = template.bitmap!
+      const triesWhole = isFixed && isFirst && findsItsPlace.includes(kind)
+      setAdding({ kind, outline: triesWhole ? boxOutline([0, 0, width, height]) : undefined })
+    },
+    place: (outline: Outline) => setAdding({ kind: adding!.kind, outline, isDrawn: true }),
+    addByHand: () => insert(presetsOf(adding!.kind)[0], adding!.outline!),
+    cancel() {
+      setAdding(undefined)
+      setRetaking(undefined)
+    },
+    /** Replaces the settings of a region's tool by a new proposal, after the edits that were just made. */
+    retake: ({ id }: Shape) => setRetaking({ id }),
+    /** Applies an edit of a region's place or purpose. Settings that nobody has edited are then proposed anew. */
+    follow(region: Shape, to: (yaml: string) => string, source?: string, always = false) {
+      const tool = toolOf(recipe, region.path)
+      const isShared = shapesOf(recipe).filter((it) => toolOf(recipe, it.path) === tool).length > 1
+      const isUntouched = !isShared && untouched.current.has(JSON.stringify(tool))
+      if (!kindOf(tool)?.proposed || !(always || isUntouched)) return changeText(to, source)
+      changeText((yaml) => withProposal(to(yaml), region), region.id)
+      setRetaking({ id: region.id })
+    },
+  }
+}
+
+export type Checks = ReturnType<typeof useChecks>
+
+/** Without a mask, the model of the whole image sees as a tool what it saw before, and needs no new teaching. */
+function carryTeaching(edit: Edit, yaml: string): Edit['taught'] {
+  const before = parseRecipe(edit.yaml)!
+  const model = modelOf(before, '')
+  const hasMask = valueAt(before, ['reference', 'mask'])
+  if (!model || hasMask || edit.taught[model] !== cropsOf(edit)[model]) return edit.taught
+  return { ...edit.taught, [model]: cropsOf({ ...edit, yaml })[model] }
+}

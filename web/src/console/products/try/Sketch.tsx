@@ -1,0 +1,185 @@
+// What the tools and models have found in a tried image, drawn over that image.
+import { useMemo } from 'react'
+import { useApp } from '../../../app/context.ts'
+import { formatReading, isOutside, valueName } from '../../../details/values.ts'
+import { builtInLabel } from '../../../i18n/index.ts'
+import { hasScore, parseVerdict } from '../../../state/item.ts'
+import { applyColormap } from '../../../viewer/colormap.ts'
+import { FoundEdges } from '../../../viewer/FoundEdges.tsx'
+import type { Point } from '../../../viewer/geometry.ts'
+import { identity } from '../../../viewer/pose.ts'
+import type { Viewport } from '../../../viewer/useViewport.ts'
+import type { Judgement, RegionResult, SketchMark, TryImageResponse } from '../../../wire.gen.ts'
+import { useTexts } from '../../ui/useTexts.ts'
+import { texts } from './i18n/index.ts'
+import { cornersOf, toPane, toPoints, type Layer } from './Stage.tsx'
+import { useAnswer } from './useAnswer.ts'
+
+/** Edge points are thinned out to this distance, so that the fitted shape shows between them. CSS pixels. */
+const pointPitch = 9
+const swatchSide = 52
+
+export function poseOf({ imageStats: stats }: Judgement) {
+  return stats?.pose ?? (stats?.aligned ? { x: stats.shiftX, y: stats.shiftY, angle: 0 } : identity)
+}
+
+async function colourHeatmap(png: string): Promise<OffscreenCanvas> {
+  const bytes = Uint8Array.from(atob(png), (character) => character.charCodeAt(0))
+  const grey = await createImageBitmap(new Blob([bytes]))
+  const context = new OffscreenCanvas(grey.width, grey.height).getContext('2d')!
+  context.drawImage(grey, 0, 0)
+  const pixels = context.getImageData(0, 0, grey.width, grey.height)
+  applyColormap(pixels.data)
+  context.putImageData(pixels, 0, 0)
+  return context.canvas
+}
+
+/** An image, with a model's heatmap over it. */
+export function useLayers(bitmap?: ImageBitmap, judgement?: Judgement): Layer[] {
+  // If no model has called anything, the map would only tint what is slightly unusual.
+  const byModel = judgement?.defects.some((d) => d.called && (d.count || hasScore(d, judgement)))
+  const heatmap = byModel ? judgement?.heatmap : undefined
+  const heat = useAnswer(
+    useMemo(() => (heatmap?.png ? () => colourHeatmap(heatmap.png) : undefined), [heatmap]),
+  )
+  return useMemo(() => {
+    const all: Layer[] = bitmap ? [{ picture: bitmap }] : []
+    if (heat.value && !heat.pending) {
+      all.push({ picture: heat.value, area: heatmap?.area ?? undefined, opacity: 0.45 })
+    }
+    return all
+  }, [bitmap, heat.value, heat.pending])
+}
+
+/** It belongs in an svg.overlay. */
+export function Sketch({ response, viewport }: { response: TryImageResponse; viewport: Viewport }) {
+  const { t } = useApp()
+  const { judgement, sketches } = response
+  // A failed value and a rejected object have marks of their own.
+  const defects = judgement.defects.filter(
+    (d) => d.called && d.box && !d.value && d.class !== 'unknown_object',
+  )
+  return (
+    <g className="sketch">
+      <FoundEdges regions={judgement.regions} viewport={viewport} />
+      {sketches.map(({ name, marks }) => {
+        const region = judgement.regions.find((it) => it.name === name)
+        return region && marks.map((mark, i) => <Mark key={i} {...{ mark, region, viewport }} />)
+      })}
+      {defects.map((defect) => {
+        const corners = defect.polygon.length > 2 ? defect.polygon : cornersOf(defect.box!)
+        const score = hasScore(defect, judgement) ? ` ${defect.score.toFixed(2)}` : ''
+        const { x, bottom } = extentOf(corners.map((corner) => toPane(viewport, corner)))
+        return (
+          <g
+            key={defect.id}
+            data-mark="defect"
+            className={`verdict-${parseVerdict(defect.verdict)}`}
+          >
+            <Outline points={toPoints(viewport, corners)} />
+            <Label x={x} y={bottom + 16} viewport={viewport}>
+              {builtInLabel(defect.class, t) + score}
+            </Label>
+          </g>
+        )
+      })}
+    </g>
+  )
+}
+
+function extentOf(points: Point[]) {
+  const xs = points.map(({ x }) => x)
+  const ys = points.map(({ y }) => y)
+  const top = Math.min(...ys)
+  const bottom = Math.max(...ys)
+  return { x: (Math.min(...xs) + Math.max(...xs)) / 2, y: (top + bottom) / 2, top, bottom }
+}
+
+const Outline = ({ points }: { points: string }) => (
+  <>
+    <polygon className="halo" points={points} />
+    <polygon className="line" points={points} />
+  </>
+)
+
+/** A centred text, which moves inwards where the pane's edge would cut it. */
+function Label({ x, y, viewport, children }: Point & { viewport: Viewport; children: string }) {
+  const { width, height } = viewport.paneSize
+  const reach = 30
+  const half = Math.min(4.5 * children.length, width / 2)
+  if (x < 0 || x > width || y < -reach || y > height + reach) return null
+  return (
+    <text x={Math.max(half, Math.min(x, width - half))} y={Math.max(14, Math.min(y, height - 5))}>
+      {children}
+    </text>
+  )
+}
+
+/** A path with a dot for each point that is at least so far from the dot before. */
+function dots(points: Point[], pitch: number): string {
+  const kept: Point[] = []
+  for (const point of points) {
+    const last = kept.at(-1)
+    if (!last || Math.hypot(point.x - last.x, point.y - last.y) >= pitch) kept.push(point)
+  }
+  return kept.map(({ x, y }) => `M${x},${y}h0`).join('')
+}
+
+function Mark(props: { mark: SketchMark; region: RegionResult; viewport: Viewport }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { mark, region, viewport } = props
+  const { role, label } = mark
+  const points = mark.points.map((point) => toPane(viewport, point))
+  switch (role) {
+    case 'edge_points':
+    case 'stray_points':
+      return <path data-mark={role} d={dots(points, role === 'edge_points' ? pointPitch : 3)} />
+    case 'value': {
+      const value = region.values.find(({ name }) => name === label)
+      if (!value) return null
+      const [{ x, y }] = points
+      return (
+        <g data-mark={role} className={isOutside(value) ? 'verdict-FAIL' : 'verdict-PASS'}>
+          <circle className="halo" cx={x} cy={y} r={16} />
+          <circle className="line" cx={x} cy={y} r={16} />
+          <Label x={x} y={y + 34} viewport={viewport}>
+            {`${valueName(label, t)} ${formatReading(value)}`}
+          </Label>
+        </g>
+      )
+    }
+    case 'object':
+    case 'rejected':
+    case 'text': {
+      const { x, y, top, bottom } = extentOf(points)
+      const verdict = { object: 'PASS', rejected: 'FAIL', text: parseVerdict(region.verdict) }[role]
+      const hasRoom = role !== 'object' || bottom - top > 18
+      return (
+        <g data-mark={role} className={`verdict-${verdict}`}>
+          <Outline points={toPoints(viewport, mark.points)} />
+          {hasRoom && (
+            <Label x={x} y={role === 'text' ? top - 7 : y + 5} viewport={viewport}>
+              {role === 'rejected' ? (text.rejected[label] ?? label) : label}
+            </Label>
+          )}
+        </g>
+      )
+    }
+    case 'seen_colour':
+    case 'taught_colour': {
+      const corner = toPane(viewport, { x: region.box!.x2, y: region.box!.y1 })
+      const left = Math.min(corner.x + 10, viewport.paneSize.width - 2 * swatchSide - 10)
+      const x = role === 'seen_colour' ? left : left + swatchSide
+      return (
+        <g data-mark={role}>
+          <rect x={x} y={corner.y} width={swatchSide} height={swatchSide} fill={label} />
+          <text x={x + swatchSide / 2} y={corner.y + swatchSide + 15}>
+            {text.swatches[role]}
+          </text>
+        </g>
+      )
+    }
+  }
+  return null
+}
