@@ -10966,6 +10966,10 @@ components:
           type: string
           format: date-time
           nullable: true
+        number:
+          type: integer
+          description: 'What people call the draft: the plant''s drafts are counted from 1. Calls take the id, because a number can be given again after a restore.'
+          format: int64
       description: A proposed change. Its content never changes.
       required:
         - id
@@ -10979,6 +10983,7 @@ components:
         - held
         - closedBy
         - closeTime
+        - number
     DraftEffect:
       type: object
       properties:

@@ -44,3 +44,25 @@ func callsRunSweeps(t *testing.T, path string) bool {
 	}
 	return false
 }
+
+func TestOnlyARecipeWithAModelHasSpotChecks(t *testing.T) {
+	const head = "name: r\nbudget: 1s\nspot_check: 1/20\nimage: {size: [64, 64]}\n" +
+		"regions: [{name: a, tool: a, box: [0, 0, 64, 64]}]\n"
+	for _, c := range []struct {
+		name, tool string
+		want       int
+	}{
+		{name: "model", tool: "{model: m, classes: {'*': {review_at: 0.5}}}", want: 20},
+		{name: "brightness", tool: "{brightness: {min: 10, max: 200}}", want: 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, err := recipe.Parse("r.yaml", []byte(head+"tools: {a: "+c.tool+"}\n"), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r.SpotCheckEvery != c.want {
+				t.Errorf("SpotCheckEvery = %d, want %d", r.SpotCheckEvery, c.want)
+			}
+		})
+	}
+}

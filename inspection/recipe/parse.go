@@ -333,7 +333,10 @@ func (d *recipeParser) spotCheck() {
 	if !ok || share.PassBytesPerSecond > 0 {
 		d.fail(n, "spot_check", remedy, "%q is not allowed", clip(n.Value))
 	}
-	d.recipe.SpotCheckEvery = share.PassEvery
+	// Spot checks estimate what a model misses. An operator cannot check a measured value by eye.
+	if len(d.recipe.ModelTools()) > 0 {
+		d.recipe.SpotCheckEvery = share.PassEvery
+	}
 }
 
 func (d *recipeParser) keep(o object) {

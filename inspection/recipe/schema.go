@@ -72,7 +72,7 @@ type Schema struct {
 	// Which images of PASS frames are kept. Images of all other frames always are.
 	Keep keepKeys `yaml:"keep"`
 	// This share of the PASS frames goes to review, with its images: at random, and high scores more often. No part is
-	// held. Values: `none`, `all`, `1/N`.
+	// held. A recipe without a model has no spot checks, whatever this key says. Values: `none`, `all`, `1/N`.
 	SpotCheck string `yaml:"spot_check"`
 	// The share of good parts that the plant is willing to review. It caps the thresholds that are proposed for taught
 	// models, and changes no verdict by itself. Values: above `0%`, up to `50%`. Default: 10% of the taught parts, and

@@ -4686,6 +4686,11 @@ export interface components {
             closedBy: string;
             /** Format: date-time */
             closeTime: string | null;
+            /**
+             * Format: int64
+             * @description What people call the draft: the plant's drafts are counted from 1. Calls take the id, because a number can be given again after a restore.
+             */
+            number: number;
         };
         /** @description A recipe that a draft concerns: one of its own, or one that follows one of its models. */
         DraftEffect: {

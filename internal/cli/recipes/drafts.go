@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,7 @@ func printDrafts(a *cli.App, all []*assayv1.Draft) error {
 	for _, d := range all {
 		rows = append(rows, []string{
 			d.GetId(),
+			strconv.Itoa(int(d.GetNumber())),
 			stateOf(d),
 			cli.FormatTimestamp(d.GetTime()),
 			d.GetAuthor(),
@@ -75,6 +77,7 @@ func printDrafts(a *cli.App, all []*assayv1.Draft) error {
 	}
 	err := a.PrintGrid([]cli.Column{
 		{Name: "DRAFT"},
+		{Name: "NO."},
 		{Name: "STATE"},
 		{Name: "TIME", DropPriority: 1},
 		{Name: "AUTHOR", Width: 32},

@@ -26,7 +26,7 @@ const (
 // until it is released, and its content never changes (ADR 0074).
 type Draft struct {
 	ID      string                // see New
-	Seq     uint64                // rises with each stored draft
+	Seq     uint64                // counts the stored drafts from 1; the page shows it as the draft's number
 	Recipes []Recipe              // by name
 	Models  []inspection.ModelRef // by name
 

@@ -192,8 +192,11 @@ type Draft struct {
 	// Why the gate last refused it, with the remedy. Empty: it has not.
 	Held string `protobuf:"bytes,9,opt,name=held,proto3" json:"held,omitempty"`
 	// Who released or discarded it, and when.
-	ClosedBy      string                 `protobuf:"bytes,10,opt,name=closed_by,json=closedBy,proto3" json:"closed_by,omitempty"`
-	CloseTime     *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=close_time,json=closeTime,proto3" json:"close_time,omitempty"`
+	ClosedBy  string                 `protobuf:"bytes,10,opt,name=closed_by,json=closedBy,proto3" json:"closed_by,omitempty"`
+	CloseTime *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=close_time,json=closeTime,proto3" json:"close_time,omitempty"`
+	// What people call the draft: the plant's drafts are counted from 1. Calls take the id, because a number can be given
+	// again after a restore.
+	Number        uint32 `protobuf:"varint,12,opt,name=number,proto3" json:"number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -303,6 +306,13 @@ func (x *Draft) GetCloseTime() *timestamppb.Timestamp {
 		return x.CloseTime
 	}
 	return nil
+}
+
+func (x *Draft) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
 }
 
 // The revision that a draft proposes for one recipe.
@@ -1348,7 +1358,7 @@ var File_assay_v1_drafts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/drafts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/recipes.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x92\x03\n" +
+	"\x15assay/v1/drafts.proto\x12\bassay.v1\x1a\x16assay/v1/options.proto\x1a\x16assay/v1/recipes.proto\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xaa\x03\n" +
 	"\x05Draft\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\arecipes\x18\x02 \x03(\v2\x15.assay.v1.DraftRecipeR\arecipes\x12*\n" +
@@ -1362,7 +1372,8 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\tclosed_by\x18\n" +
 	" \x01(\tR\bclosedBy\x129\n" +
 	"\n" +
-	"close_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\tcloseTime\"\xc1\x01\n" +
+	"close_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\tcloseTime\x12\x16\n" +
+	"\x06number\x18\f \x01(\rR\x06number\"\xc1\x01\n" +
 	"\vDraftRecipe\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x16\n" +

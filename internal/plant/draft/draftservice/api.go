@@ -328,6 +328,7 @@ var draftStates = map[draft.State]assayv1.DraftState{
 func fromDraft(d draft.Draft) *assayv1.Draft {
 	m := &assayv1.Draft{
 		Id:            d.ID,
+		Number:        uint32(d.Seq),
 		Author:        d.Author,
 		Authenticated: d.Authenticated,
 		Reason:        d.Reason,
