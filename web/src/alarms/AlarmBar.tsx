@@ -10,12 +10,14 @@ import './style.css'
 import { useAcknowledge, useAlarmClassLabel, useAlarms } from './useAlarms.ts'
 
 /** One row with the most urgent alarm or station, however many there are. It opens the list of all. */
-export function AlarmBar({ identity }: { identity: Identity }) {
+export function AlarmBar({ identity, withSetup }: { identity: Identity; withSetup: boolean }) {
   const { t, snapshot } = useApp()
   const alarms = useAlarms()
   const classLabel = useAlarmClassLabel(alarms)
   const stations = snapshot.unreachableSince ? [] : snapshot.readiness?.stoppedStations
-  const notices = noticesOf(alarms ?? [], stations ?? [], t, classLabel)
+  const notices = noticesOf(alarms ?? [], stations ?? [], t, classLabel).filter(
+    ({ level }) => withSetup || level !== 'setup',
+  )
   return notices.length > 0 && <Bar notices={notices} identity={identity} />
 }
 

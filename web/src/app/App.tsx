@@ -61,9 +61,9 @@ export function App({ store }: { store: ReviewStore }) {
   const showsList = listNames.some((name) => name === route.view)
   const showsRun = route.view === 'run'
   const showsReview = showsList || (identity !== undefined && !showsRun && !showsConsole && !view)
-  const activeTab = showsConsole ? 'console' : (view?.name ?? 'queue')
+  const activeTab = showsConsole ? route.view : (view?.name ?? 'queue')
 
-  // A plant that has never had a product opens on the guide, unless a link names another view.
+  // A plant that has never had a product opens on New product, unless a link names another view.
   const opensGuide = Boolean(snapshot.readiness?.fresh) && canChangeRecipes(identity)
   useEffect(() => {
     if (opensGuide && !location.hash) navigate('start', {}, true)
@@ -124,7 +124,11 @@ export function App({ store }: { store: ReviewStore }) {
           onAction={setAction}
           onOperatorClick={() => setDialog('operator')}
         />
-        <Banner identity={identity} inConsole={showsConsole} />
+        <Banner
+          identity={identity}
+          inConsole={showsConsole}
+          withSetup={route.view !== 'products'}
+        />
         {showsReview && <ReviewView />}
         {consoleOpened && identity && (
           <Activity mode={showsConsole ? 'visible' : 'hidden'}>

@@ -9,16 +9,19 @@ import { WaitingBoards } from './WaitingBoards.tsx'
 export function Banner({
   identity,
   inConsole,
+  withSetup,
 }: {
   identity?: Identity | null
   inConsole: boolean
+  /** Also names the stations in setup mode. A product's page shows its own stations, and needs the height. */
+  withSetup: boolean
 }) {
   return (
     <div className="banner" role="alert">
       <NodeProblem inConsole={inConsole} />
       <OthersDecisions />
       <RefusedDecisions />
-      {identity && <AlarmBar key={identity.name} identity={identity} />}
+      {identity && <AlarmBar key={identity.name} identity={identity} withSetup={withSetup} />}
       <WaitingBoards />
     </div>
   )

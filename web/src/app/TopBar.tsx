@@ -6,7 +6,7 @@ import { Logo } from '../ui/Logo.tsx'
 import { useApp } from './context.ts'
 import { href } from './route.ts'
 import type { Settings } from './settings.ts'
-import type { Action, View } from './views.ts'
+import { consoleViews, type Action, type View } from './views.ts'
 
 interface Props {
   settings: Settings
@@ -22,6 +22,7 @@ export function TopBar(props: Props) {
   const { settings, hasConsole, activeTab, views, actions } = props
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
+  const inConsole = consoleViews.some((name) => name === activeTab)
   const status = nodeStatus(snapshot)
   const reviewLink = scope.list === 'results' ? '#' : href(scope.list, paramsOf(scope))
   return (
@@ -44,10 +45,19 @@ export function TopBar(props: Props) {
           {view.title(t)}
         </a>
       ))}
-      {hasConsole && (
-        <a className="tab" href="#stations" aria-current={activeTab === 'console'}>
+      {hasConsole && !inConsole && (
+        <a className="tab" href="#stations">
           {t.console}
         </a>
+      )}
+      {hasConsole && inConsole && (
+        <nav className="console-tabs" aria-label={t.console}>
+          {consoleViews.map((name) => (
+            <a key={name} className="tab" href={`#${name}`} aria-current={activeTab === name}>
+              {t.consolePages[name]}
+            </a>
+          ))}
+        </nav>
       )}
       <span className="grow" />
       <a key={t[status]} className={`node-status ${status}`} title={t.nodes} href="#system/nodes">

@@ -32,11 +32,20 @@ export type Filter = Partial<Record<(typeof filterNames)[number], string>>
 export function parseRoute(fragment: string): Route {
   const [, view, path = '', query = ''] = /^#?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment)!
   // A plus sign stays one: serials and time zones contain it, and an MES may not escape it.
-  return {
+  return followMove({
     view: view || 'queue',
     path: safeDecode(path),
     params: Object.fromEntries(new URLSearchParams(query.replaceAll('+', '%2B'))),
-  }
+  })
+}
+
+/** "#start" is New product. "#versions" was a page of release 0.1.0, whose links to drafts people have sent each other. */
+function followMove(route: Route): Route {
+  const { view, params } = route
+  if (view === 'start') return { view: 'products', path: '', params: { ...params, new: '' } }
+  if (view !== 'versions') return route
+  const [name, tab = 'revisions'] = route.path.split('/')
+  return { view: 'products', path: name && `${name}/${tab}`, params }
 }
 
 function safeDecode(text: string): string {

@@ -34,7 +34,7 @@ export const views: View[] = [
 ]
 
 /** The views of the engineer's console. Their code is loaded when one of them is opened. */
-export const consoleViews = ['start', 'stations', 'products', 'versions', 'system'] as const
+export const consoleViews = ['products', 'stations', 'system'] as const
 export type ConsoleView = (typeof consoleViews)[number]
 
 export const actions: Action[] = [

@@ -6,6 +6,7 @@ import { byValue, count } from './helpers.ts'
 export const en = (part: string) => ({
   title: 'Review',
   console: 'Console',
+  consolePages: { products: 'Products', stations: 'Stations', system: 'System' },
   remaining: 'left',
   decided: (n: number) => `${n} decided`,
   queue: 'Waiting, oldest first',
@@ -170,8 +171,8 @@ export const en = (part: string) => ({
     noAccount:
       'This node has no account yet. To create one, open the link in its log, or in the file first-admin.url in its data directory.',
     nameHint:
-      'Only this computer can reach the node, so you need no account. Your name is recorded with what you change.',
-    noProduct: 'No product is taught yet, so nothing is inspected.',
+      'Only this computer can open this page, so you need no account. Your name is recorded with what you change.',
+    noProduct: 'There is no product yet, so nothing is inspected.',
     getStarted: 'Get started',
   },
   operatorPrompt: 'Who is reviewing?',

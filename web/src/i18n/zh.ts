@@ -3,6 +3,7 @@ import type { Texts } from './en.ts'
 export const zh = (part: string): Texts => ({
   title: '复判',
   console: '控制台',
+  consolePages: { products: '产品', stations: '工位', system: '系统' },
   remaining: '待复判',
   decided: (n) => `已判 ${n} 次`,
   queue: '等待中，先到先判',
@@ -160,8 +161,8 @@ export const zh = (part: string): Texts => ({
     createAdmin: '创建账户',
     noAccount:
       '此节点还没有账户。请打开节点日志中的链接来创建账户；该链接也保存在数据目录的 first-admin.url 文件中。',
-    nameHint: '只有本机能访问此节点，因此无需账户。您的姓名会随所做的更改一起记录。',
-    noProduct: '尚未示教任何产品，因此不会进行检测。',
+    nameHint: '只有本机能打开此页面，因此无需账户。您的姓名会随所做的更改一起记录。',
+    noProduct: '还没有产品，因此不会进行检测。',
     getStarted: '快速入门',
   },
   operatorPrompt: '由谁复判？',

@@ -1,9 +1,10 @@
 import { RefreshCw } from 'lucide-react'
-import { useId, useState, type FormEvent } from 'react'
+import { Activity, useId, useState, type FormEvent } from 'react'
 import { apiURL, call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Agent, NewCamera } from '../../wire.gen.ts'
 import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
+import { useLastKnown } from '../ui/useLastKnown.ts'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { useCameras, type StationProps } from './api.ts'
@@ -33,7 +34,8 @@ export function AddCamera(props: Props) {
   const { agents, cameras, loaded, setup, error, reload } = useCameras(props.line, props.station)
   const [chosenID, setChosenID] = useState('')
   const open = agents.filter((agent) => agent.canAdd)
-  const agent = open.find(({ id }) => id === chosenID) ?? open.at(0)
+  const present = open.find(({ id }) => id === chosenID) ?? open.at(0)
+  const agent = useLastKnown(present)
 
   if (!isEngineer) return <p className="muted">{text.engineersAdd}</p>
   if (!loaded) return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
@@ -58,7 +60,10 @@ export function AddCamera(props: Props) {
           </select>
         </Field>
       )}
-      <CameraForm {...props} {...{ agent, setup, freeName, onAdded }} />
+      {!present && <StartAgent onCancel={props.onCancel} />}
+      <Activity mode={present ? 'visible' : 'hidden'}>
+        <CameraForm {...props} {...{ agent, setup, freeName, onAdded }} />
+      </Activity>
     </div>
   )
 }

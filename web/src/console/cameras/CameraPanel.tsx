@@ -1,11 +1,12 @@
 import { Plus, Trash2, Zap } from 'lucide-react'
-import { useState } from 'react'
+import { Activity, useState } from 'react'
 import { call } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { Verdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import type { PixelRect } from '../../wire.gen.ts'
 import { ErrorText, Note, Status, type Tone } from '../ui/layout.tsx'
+import { useLastKnown } from '../ui/useLastKnown.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { AddCamera } from './AddCamera.tsx'
 import { useCameras, type Camera, type StationProps } from './api.ts'
@@ -35,7 +36,9 @@ function StationCameras({ line, station }: StationProps) {
   const [chosen, setChosen] = useState('')
   const [adding, setAdding] = useState(false)
   const camera = cameras.find(({ name }) => name === chosen) ?? cameras.at(0)
+  const lastCamera = useLastKnown(camera)
 
+  if (camera && !chosen) setChosen(camera.name) // a camera that is added elsewhere must not take its place
   if (!loaded) return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
 
   const onAdded = (name: string) => {
@@ -43,7 +46,7 @@ function StationCameras({ line, station }: StationProps) {
     setAdding(false)
     reload()
   }
-  // The form stays while its camera starts, although the list has that camera already.
+  // Once it is used, the form stays, although its own camera or somebody else's appears in the list.
   const showsForm = isEngineer && (adding || !camera)
   return (
     <div className="camera-panel">
@@ -51,7 +54,7 @@ function StationCameras({ line, station }: StationProps) {
       {unreachable.length > 0 && <Note tone="warning">{text.unreachable(unreachable)}</Note>}
       {!camera && !isEngineer && <p className="muted">{text.noCamera}</p>}
       {showsForm && (
-        <div onSubmit={() => setAdding(true)}>
+        <div onChange={() => setAdding(true)} onSubmit={() => setAdding(true)}>
           <AddCamera
             {...{ line, station, onAdded }}
             onCancel={camera && (() => setAdding(false))}
@@ -59,27 +62,35 @@ function StationCameras({ line, station }: StationProps) {
         </div>
       )}
       {camera && !showsForm && (
-        <>
-          <div className="button-row">
-            {cameras.map((other) => (
-              <button
-                key={`${other.agent.id}/${other.name}`}
-                className="camera-tab button-secondary"
-                aria-pressed={other === camera}
-                onClick={() => setChosen(other.name)}
-              >
-                {other.name} <CameraState camera={other} />
-              </button>
-            ))}
-            <span className="grow" />
-            {isEngineer && (
-              <button className="tool-button" onClick={() => setAdding(true)}>
-                <Plus size={16} aria-hidden /> {text.another}
-              </button>
-            )}
-          </div>
-          <CameraDetails key={camera.name} camera={camera} setup={setup} onChanged={reload} />
-        </>
+        <div className="button-row">
+          {cameras.map((other) => (
+            <button
+              key={`${other.agent.id}/${other.name}`}
+              className="camera-tab button-secondary"
+              aria-pressed={other === camera}
+              onClick={() => setChosen(other.name)}
+            >
+              {other.name} <CameraState camera={other} />
+            </button>
+          ))}
+          <span className="grow" />
+          {isEngineer && (
+            <button className="tool-button" onClick={() => setAdding(true)}>
+              <Plus size={16} aria-hidden /> {text.another}
+            </button>
+          )}
+        </div>
+      )}
+      {/* Settings that are typed but not applied outlast a restart of the agent. */}
+      {lastCamera && (
+        <Activity mode={camera && !showsForm ? 'visible' : 'hidden'}>
+          <CameraDetails
+            key={lastCamera.name}
+            camera={lastCamera}
+            setup={setup}
+            onChanged={reload}
+          />
+        </Activity>
       )}
     </div>
   )

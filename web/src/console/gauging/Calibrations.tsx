@@ -32,7 +32,7 @@ export function Calibrations({ station }: { station: Station }) {
   const [warning, setWarning] = useState('')
   const rows = list.value?.calibrations ?? []
   const canChange = isEngineer && inSetup(station)
-  if (rows.length === 0 && !canChange) return null
+  if (rows.length === 0 && !canChange && !calibrating) return null
 
   const changed = (to: Calibration) => {
     setWarning(to.warning)

@@ -30,7 +30,7 @@ export function Studies({ station }: { station: Station }) {
       {text.create}
     </button>
   )
-  if (rows.length === 0 && !create) return null
+  if (rows.length === 0 && !create && !creating) return null
   return (
     <Card title={text.title} actions={create}>
       <ErrorText error={page.error} />

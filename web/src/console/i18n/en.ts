@@ -1,11 +1,11 @@
 // The English texts of the console's frame and of its shared components.
 export const en = {
-  pages: { stations: 'Stations', products: 'Products', versions: 'Versions', system: 'System' },
   line: (n: number) => `Line ${n}`,
   unproven: {
-    title: (name: string) => `${name} has never found an independent defect.`,
+    title: (name: string) => `${name} is not yet tested with bad parts.`,
     tools: (names: string) => `This concerns these tools: ${names}.`,
-    remedy: 'It may miss many. Add bad samples of your own to its test set, and run a replay.',
+    remedy:
+      'It may miss many defects. Under Tests, add images of bad parts that it has not learned, and have them judged.',
     action: 'Test it',
     question: 'Go live anyway?',
   },

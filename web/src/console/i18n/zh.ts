@@ -1,12 +1,11 @@
 import type { en } from './en.ts'
 
 export const zh: typeof en = {
-  pages: { stations: '工位', products: '产品', versions: '版本', system: '系统' },
   line: (n) => `第 ${n} 行`,
   unproven: {
-    title: (name) => `${name} 从未检出过独立缺陷。`,
+    title: (name) => `${name} 尚未用不良品测试。`,
     tools: (names) => `涉及的工具：${names}。`,
-    remedy: '它可能漏检很多。请将人工挑选的不良样品加入测试集，然后运行回放。',
+    remedy: '它可能漏检很多。请在“测试”中添加未参与学习的不良品图像，并进行判定。',
     action: '去测试',
     question: '仍要投入生产吗？',
   },

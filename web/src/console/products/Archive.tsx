@@ -114,7 +114,7 @@ export function ImportProduct() {
             {imported && (
               <a
                 className="button-primary"
-                href={href(path`versions/${imported.recipe}`, { draft: imported.draft })}
+                href={href(path`products/${imported.recipe}/revisions`, { draft: imported.draft })}
                 onClick={close}
               >
                 {text.review}

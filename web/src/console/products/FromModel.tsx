@@ -1,5 +1,5 @@
 // Makes a product of an uploaded model.
-import { useMemo, useState } from 'react'
+import { useEffect, useMemo, useState } from 'react'
 import { stringify } from 'yaml'
 import { apiURL, longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
@@ -41,7 +41,11 @@ function goldenSamples(judged: Judged[]): File[] {
 interface Props {
   /** NAME@VERSION. */
   label: string
-  /** The names of the active recipes. */
+  /** What the product is called, until the engineer types another name. */
+  proposedName: string
+  /** An image of a good part. */
+  first?: File
+  /** The names of the products that exist. */
   taken: string[]
   onCreated(name: string): void
 }
@@ -61,6 +65,8 @@ export function FromModel(props: Props) {
 
 function Form({
   label,
+  proposedName,
+  first: goodImage,
   taken,
   model,
   manifest,
@@ -69,14 +75,14 @@ function Form({
   const { operator: by } = useApp()
   const text = useTexts(texts).fromModel
   const request = useRequest()
-  const [name, setName] = useState(model.ref.name)
+  const [name, setName] = useState(proposedName)
   const [threshold, setThreshold] = useState('0.5')
   const [good, setGood] = useState(model.labels.filter((it) => goodClass.test(it)))
-  const [reference, setReference] = useState<File>()
   const [step, setStep] = useState(0)
   const needsReference = /"(reference|difference)"/.test(
     JSON.stringify(valueAt(manifest, ['inputs'])),
   )
+  const [reference, setReference] = useState(needsReference ? goodImage : undefined)
   const templates = reference ? [{ name: reference.name, file: reference }] : []
 
   const recipeText = (product: string, budget: number) =>
@@ -105,6 +111,9 @@ function Form({
     { reference: templates.map(keyOf)[0] },
     300,
   )
+  useEffect(() => {
+    if (goodImage && !trial.image) trial.choose([{ file: goodImage }])
+  }, [])
   const { judged, pending } = trial.strip
   const golden = goldenSamples(judged)
 

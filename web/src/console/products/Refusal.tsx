@@ -20,14 +20,14 @@ export function Refusal({
   return (
     <div role="alert">
       <p className="error">
-        {why} {text.kept(gateError.draft)}
+        {why} {text.kept}
       </p>
       <p className="muted" lang="en">
         {message}
       </p>
       <a
         className="button-secondary"
-        href={href(path`versions/${recipe}`, { draft: gateError.draft })}
+        href={href(path`products/${recipe}/revisions`, { draft: gateError.draft })}
       >
         {text.review}
       </a>

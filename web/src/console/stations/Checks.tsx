@@ -80,7 +80,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
   // The checks when the dialog opened: one that fails behind it must not be waived too.
   const [resuming, setResuming] = useState<Challenge[]>()
   const checks = list.value?.challenges ?? []
-  if (checks.length === 0) return null
+  if (checks.length === 0 && !resuming) return null
 
   const time = (at?: string | null) => (at ? formatDateTime(at) : '–')
   const failed = checks.filter(({ phase }) => phase === 'failed')

@@ -17,17 +17,23 @@ interface Props {
   onSaved(response: SaveThresholdsResponse): void
 }
 
-/** The draft of one class. It belongs to one revision and model version: key it by both. */
+/** The draft of one class. A newer report keeps what was typed, but asks again for consent to its risks. */
 export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) {
   const text = useTexts(texts)
   const release = useReleaseTexts()
   const scores = report.classes[0]
   const { parts, proposal, weakestConfirmed } = scores
   const current = scores.current.thresholds
-  const [draft, setDraft] = useState(current)
+  const [edited, setDraft] = useState<Thresholds>()
+  const draft = edited ?? current
   const [reason, setReason] = useState('')
   const [accepted, setAccepted] = useState<Thresholds>()
   const [sent, setSent] = useState<Thresholds>()
+  const [weighed, setWeighed] = useState(report)
+  if (weighed !== report) {
+    setWeighed(report)
+    setAccepted(undefined)
+  }
   const { busy, error, gateError, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
@@ -99,7 +105,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
             <button
               className="button-secondary"
               disabled={equalThresholds(draft, current)}
-              onClick={() => setDraft(current)}
+              onClick={() => setDraft(undefined)}
             >
               {text.reset}
             </button>

@@ -38,7 +38,8 @@ export function ThresholdsView({ recipe, params, onParams, canSave, onSaved }: V
         }),
     )
     .sort()
-  const name = params.class ?? classes.at(0)?.[0]
+  const [firstClass] = useState(classes.at(0)?.[0]) // somebody else's new class must not take its place
+  const name = params.class ?? firstClass ?? classes.at(0)?.[0]
   const last = params.last ?? '1000'
   if (!name) return <p className="muted">{text.noClass}</p>
   return (
@@ -99,10 +100,10 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
     void api
       .scores(recipe.ref.name, name, last)
       .then(
-        (report) => ({ report }),
+        (report) => ({ report, error: undefined }),
         (error: Error) => ({ error: error.message }),
       )
-      .then((next) => cancelled || setState(next))
+      .then((next) => cancelled || setState((was) => ({ ...was, ...next })))
     return () => {
       cancelled = true
     }
@@ -126,7 +127,7 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
       {saved && <SaveResult saved={saved} />}
       {report && (
         <Editor
-          key={report.recipe.digest + report.model.digest}
+          key={saved?.revision}
           report={report}
           reportAt={recipe.reportAt}
           operator={operator}

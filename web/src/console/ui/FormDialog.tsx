@@ -14,6 +14,10 @@ interface Props {
   submit: string
   /** Asks for the reason that the audit log keeps. */
   withReason?: boolean
+  /** What the field of the reason starts with. */
+  reason?: string
+  /** A second way to send the form, beside the main button. */
+  alternative?: { submit: string; onSubmit: Props['onSubmit'] }
   children?: ReactNode
   /** The dialog closes when this succeeds, and shows its error otherwise. */
   onSubmit(reason: string, work: Work): Promise<unknown>
@@ -21,18 +25,19 @@ interface Props {
 }
 
 /** A dialog that makes one change. */
-export function FormDialog({ title, submit, withReason, children, onSubmit, onClose }: Props) {
+export function FormDialog(props: Props) {
+  const { title, submit, withReason, alternative, children, onSubmit, onClose } = props
   const { t } = useApp()
   const text = useTexts(texts)
-  const [reason, setReason] = useState('')
+  const [reason, setReason] = useState(props.reason ?? '')
   const { busy, error, uploaded, run, cancel } = useRequest()
   const close = () => {
     cancel()
     onClose()
   }
-  const send = (event: FormEvent) => {
+  const send = (event: FormEvent, action = onSubmit) => {
     event.preventDefault()
-    run((work) => onSubmit(reason.trim(), work).then(onClose))
+    run((work) => action(reason.trim(), work).then(onClose))
   }
   return (
     <Dialog title={title} className="form-dialog" persistent onClose={close}>
@@ -54,6 +59,18 @@ export function FormDialog({ title, submit, withReason, children, onSubmit, onCl
           <button type="button" className="button-secondary" onClick={close}>
             {t.cancel}
           </button>
+          {alternative && (
+            <button
+              type="button"
+              className="button-secondary"
+              disabled={busy}
+              onClick={(event) =>
+                event.currentTarget.form!.reportValidity() && send(event, alternative.onSubmit)
+              }
+            >
+              {alternative.submit}
+            </button>
+          )}
           <button className="button-primary" disabled={busy}>
             {submit}
           </button>

@@ -40,11 +40,10 @@ export interface Link {
   detail?: ReactNode
 }
 
-/** The things of which a page shows one. The children stand above them. */
-export function SideList(props: { label: string; links: Link[]; children?: ReactNode }) {
+/** The things of which a page shows one. */
+export function SideList(props: { label: string; links: Link[] }) {
   return (
     <nav className="side-list" aria-label={props.label}>
-      {props.children}
       {props.links.map(({ href, title, current, detail }) => (
         <a key={href} className="list-item" href={href} aria-current={current}>
           <b>{title}</b>

@@ -1,13 +1,14 @@
-// Compares any two revisions or drafts of a recipe: model versions, YAML and templates.
+// Compares any two revisions or drafts of a recipe: in words, by their templates, and as YAML.
 import { memo, useState } from 'react'
 import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { TemplateFile } from '../../wire.gen.ts'
-import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
+import { Card, ErrorText, Field } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, isRetirement, linkTo, modelLabels, selectorsOf } from './api.ts'
+import { draftNumber, isOpen, isRetirement, linkTo, modelLabels, selectorsOf } from './api.ts'
 import type { RecipeHistory, TabProps } from './api.ts'
+import { ChangeList } from './ChangeList.tsx'
 import { changedReferences, diffHunks, lastVersion, type ReferenceChange } from './changes.ts'
 import { texts } from './i18n/index.ts'
 import { Button } from './parts.tsx'
@@ -126,35 +127,37 @@ function Differences({ before, after }: { before: Content; after: Content }) {
   const [whole, setWhole] = useState(false)
   const references = changedReferences(before.templates, after.templates)
   const sameText = before.yaml.trimEnd() === after.yaml.trimEnd()
-  const modelsKnown = before.models !== undefined && after.models !== undefined
-  const sameModels = before.models === after.models
-  const heading = (title: string, same: boolean, detail?: string) => (
-    <>
-      <h3>{title}</h3>
-      <Status tone={same ? 'neutral' : 'warning'}>{same ? text.same : text.changed}</Status>
-      <span className="grow">{detail}</span>
-    </>
-  )
-  const models = sameModels ? after.models : `${before.models || '–'} → ${after.models || '–'}`
   return (
     <>
-      {modelsKnown && <div className="heading">{heading(text.model, sameModels, models)}</div>}
-      <div className="heading">
-        {heading(text.recipe, sameText)}
-        {!sameText && before.yaml && (
-          <label className="check">
-            <input type="checkbox" checked={whole} onChange={() => setWhole(!whole)} />
-            {text.wholeFile}
-          </label>
-        )}
-      </div>
-      <YamlDiff before={before.yaml} after={after.yaml} whole={whole} />
-      {before.templates.length + after.templates.length > 0 && (
-        <div className="heading">{heading(text.references, references.length === 0)}</div>
-      )}
+      <ChangeList before={before} after={after} />
       <References changes={references} />
+      {!sameText && (
+        <details className="versions-yaml">
+          <summary>{text.asYaml}</summary>
+          {before.yaml && (
+            <label className="check">
+              <input type="checkbox" checked={whole} onChange={() => setWhole(!whole)} />
+              {text.wholeFile}
+            </label>
+          )}
+          <YamlDiff before={before.yaml} after={after.yaml} whole={whole} />
+        </details>
+      )}
     </>
   )
+}
+
+/** What going from one revision to another does to the recipe, in words. */
+export function RevisionChanges(props: { recipe: RecipeHistory; from: number; to: number }) {
+  const { t } = useApp()
+  const before = useContent(props.recipe, `${props.from}`)
+  const after = useContent(props.recipe, `${props.to}`)
+  const error = before.error ?? after.error
+  if (!before.content || !after.content) {
+    return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
+  }
+  // A rollback does not always bring back the model versions of that time.
+  return <ChangeList before={before.content} after={{ ...after.content, models: undefined }} />
 }
 
 /** Compares the parameters "from" and "to". Without them, it shows what the draft or the latest revision changes. */
@@ -172,7 +175,7 @@ export function Comparison({ recipe, params, base }: TabProps & { base?: number 
   const keys = [...new Set([...drafts, ...numbers.map(String), from, to])]
   const titleOf = (key: Key) => {
     if (key === 'none') return text.compare.nothing
-    if (!isRevision(key)) return text.draft(key)
+    if (!isRevision(key)) return text.draft(draftNumber(recipe, key))
     const number = Number(key)
     return number === recipe.revisions[0]?.number
       ? text.activeRevision(number)

@@ -83,7 +83,7 @@ function DraftDetails({ details, ...props }: Props) {
   )
   return (
     <>
-      <Card title={text.draft(draft.id)} actions={actions}>
+      <Card title={text.draft(draft.number)} actions={actions}>
         <div className="button-row">
           <DraftStatus draft={draft} />
           <b>{draft.reason}</b>
@@ -136,7 +136,7 @@ function DraftDetails({ details, ...props }: Props) {
       <Comparison {...props} base={proposed?.base} />
       {replays.length > 1 && (
         <Card title={text.replays.ofDraft}>
-          <ReplayList replays={replays} linkOf={replayLink} />
+          <ReplayList recipe={recipe} replays={replays} linkOf={replayLink} />
         </Card>
       )}
       {dialog === 'replay' && (
@@ -152,7 +152,7 @@ function DraftDetails({ details, ...props }: Props) {
       )}
       {dialog === 'discard' && (
         <FormDialog
-          title={text.drafts.discardTitle(draft.id)}
+          title={text.drafts.discardTitle(draft.number)}
           submit={text.drafts.discard}
           withReason
           onSubmit={discard}

@@ -146,7 +146,12 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
           <a
             className="button-primary"
             aria-label={`${text.createProduct}: ${labelOf(it.ref)}`}
-            href={href('products', { new: 'true', model: labelOf(it.ref) })}
+            href={href('products', {
+              new: 'true',
+              check: 'model',
+              name: it.ref.name,
+              model: labelOf(it.ref),
+            })}
           >
             {text.createProduct}
           </a>
@@ -226,7 +231,7 @@ export function Models(props: Props) {
   const link = (open?: string) =>
     recipe
       ? linkTo(recipe.name, 'models', { upload: open })
-      : `#versions?${open ? 'upload=1' : 'models'}`
+      : `#products?${open ? 'upload=1' : 'models'}`
   const reload: Props['reload'] = (done) => {
     list.reload()
     props.reload(done)

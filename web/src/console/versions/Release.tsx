@@ -84,9 +84,12 @@ function ReleaseDialog(
     pendingTestSets.length > 0 || objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
   return (
     <FormDialog
-      title={(override ? text.overrideTitle : text.title)(details.draft.id)}
+      title={(override ? text.overrideTitle : text.title)(details.draft.number)}
       submit={override ? text.overrideAction : text.action}
       withReason
+      // An override needs a reason of its own.
+      reason={override ? '' : details.draft.reason}
+
       onSubmit={submit}
       onClose={() => props.onClose(false)}
     >

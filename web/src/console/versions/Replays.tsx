@@ -5,13 +5,21 @@ import type { Replay } from '../../wire.gen.ts'
 import { Card, Loaded } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { go, isOpen, linkTo, type TabProps } from './api.ts'
+import { draftNumber, go, isOpen, linkTo, type RecipeHistory, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Button, Stamp, usePage } from './parts.tsx'
 import { ReplayStatus, ReplayView, useSourceOf } from './ReplayView.tsx'
 import { StartReplayDialog } from './StartReplayDialog.tsx'
 
-export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: string): string }) {
+export function ReplayList({
+  recipe,
+  replays,
+  linkOf,
+}: {
+  recipe: RecipeHistory
+  replays: Replay[]
+  linkOf(id: string): string
+}) {
   const text = useTexts(texts)
   const sourceOf = useSourceOf()
   const source = (it: Replay) => (
@@ -25,7 +33,7 @@ export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: 
         className="versions-link"
         href={linkTo(it.draft.recipe.name, 'revisions', { draft: it.draftId, replay: it.id })}
       >
-        {text.draft(it.draftId)}
+        {text.draft(draftNumber(recipe, it.draftId))}
       </a>
     ) : (
       text.revision(it.draft.recipe.revision)
@@ -63,7 +71,7 @@ function RecipeReplays(props: TabProps) {
     <>
       <Card title={text.tabs.replays} actions={start}>
         <Loaded from={page}>
-          {({ replays }) => <ReplayList replays={replays} linkOf={linkOf} />}
+          {({ replays }) => <ReplayList recipe={recipe} replays={replays} linkOf={linkOf} />}
         </Loaded>
         {page.pager}
       </Card>

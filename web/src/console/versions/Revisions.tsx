@@ -1,14 +1,14 @@
 // A recipe's drafts and revisions, and the changes that need no draft.
 import { useState } from 'react'
 import { longCall } from '../../api/routes.ts'
-import { path } from '../../app/route.ts'
 import type { Draft, Revision } from '../../wire.gen.ts'
+import { ExportProduct } from '../products/Archive.tsx'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { Card, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
 import { isOpen, isRetirement, linkTo, type RecipeHistory, type TabProps } from './api.ts'
-import { Comparison } from './Comparison.tsx'
+import { Comparison, RevisionChanges } from './Comparison.tsx'
 import { DraftStatus, DraftView } from './DraftView.tsx'
 import { texts } from './i18n/index.ts'
 import { Button, Stamp, throughGate } from './parts.tsx'
@@ -46,6 +46,7 @@ function RollbackDialog({ recipe, user, to, reload, onClose }: DialogProps & { t
       onClose={onClose}
     >
       <p>{text.effect(to.number)}</p>
+      {!retired && <RevisionChanges recipe={recipe} from={base.number} to={to.number} />}
       <p className="muted">{isPrevious ? text.oneStep : text.further}</p>
     </FormDialog>
   )
@@ -76,7 +77,7 @@ function RetireDialog({ recipe, user, reload, onClose }: DialogProps) {
   )
 }
 
-/** The buttons beside a recipe's name. */
+/** The buttons beside the tabs of Versions. */
 export function RecipeActions(props: TabProps) {
   const { recipe, user } = props
   const text = useTexts(texts)
@@ -88,11 +89,7 @@ export function RecipeActions(props: TabProps) {
   const close = () => setDialog(undefined)
   return (
     <>
-      {recipe.active && (
-        <a className="button-secondary" href={path`#products/${recipe.name}`}>
-          {text.openProduct}
-        </a>
-      )}
+      {user.canChange && recipe.active && <ExportProduct name={recipe.name} />}
       {user.canChange && previous && previous.digest !== latest.digest && (
         <Button primary={retired} onClick={() => setDialog(previous)}>
           {retired ? text.rollback.bringBack : text.rollback.action}
@@ -116,9 +113,9 @@ function Drafts({ recipe }: { recipe: RecipeHistory }) {
       {all ? text.drafts.onlyOpen : text.drafts.showClosed(closed)}
     </Button>
   )
-  const open = ({ id }: Draft) => (
+  const open = ({ id, number }: Draft) => (
     <a className="versions-link" href={linkTo(recipe.name, 'revisions', { draft: id })}>
-      {text.draft(id)}
+      {text.draft(number)}
     </a>
   )
   return (

@@ -5,7 +5,7 @@ import { FormDialog } from '../ui/FormDialog.tsx'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { isOpen, type TabProps } from './api.ts'
+import { draftNumber, isOpen, type TabProps } from './api.ts'
 import { texts } from './i18n/index.ts'
 import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
 
@@ -79,7 +79,7 @@ export function StartReplayDialog({ recipe, user, onStarted, onClose, ...props }
           <select value={draft} onChange={(event) => setDraft(event.target.value)}>
             {drafts.map((id) => (
               <option key={id} value={id}>
-                {all.draft(id)}
+                {all.draft(draftNumber(recipe, id))}
               </option>
             ))}
             {recipe.active && (

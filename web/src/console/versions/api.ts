@@ -1,4 +1,4 @@
-// What the parts of the Versions page share: the recipe, its links, and requests that change it.
+// What the tabs of a product's page share: the recipe, its links, and requests that change it.
 import { longCall } from '../../api/routes.ts'
 import { href, type Params } from '../../app/route.ts'
 import type {
@@ -43,11 +43,19 @@ export interface TabProps {
 /** The response to a change. Its warning names the nodes that have not got it. */
 export type Change = Partial<Record<'revision' | 'activation', { warning: string } | null>>
 
-export const tabs = ['revisions', 'replays', 'tests', 'models', 'containment'] as const
-export type Tab = (typeof tabs)[number]
+/** The tabs of a product's page, by the section of the header that they belong to. */
+export const sections = {
+  checks: ['checks'],
+  run: ['run'],
+  tests: ['tests', 'replays'],
+  versions: ['revisions', 'containment'],
+  model: ['thresholds', 'learning', 'models'],
+} as const
+export type Section = keyof typeof sections
+export type Tab = (typeof sections)[Section][number]
 
-export const linkTo = (recipe: string, tab: Tab = 'revisions', params: Params = {}) =>
-  href(`versions/${encodeURIComponent(recipe)}${tab === 'revisions' ? '' : `/${tab}`}`, params)
+export const linkTo = (recipe: string, tab: Tab = 'checks', params: Params = {}) =>
+  href(`products/${encodeURIComponent(recipe)}${tab === 'checks' ? '' : `/${tab}`}`, params)
 
 export function go(link: string): void {
   location.hash = link
@@ -59,6 +67,10 @@ export const saveDraft = async (body: SaveDraftRequest) =>
 export const isRetirement = (revision?: Revision) => revision?.digest === 'retired'
 
 export const isOpen = (draft: Draft) => draft.state === 'DRAFT_STATE_OPEN'
+
+/** The number of a draft, or its id if the draft is too old to be listed. */
+export const draftNumber = ({ drafts }: RecipeHistory, id: string) =>
+  drafts.find((it) => it.id === id)?.number || id
 
 /** Each version as NAME@VERSION. The reference of a recipe with tools joins several. */
 export function modelLabels(ref?: ModelRef | null): string[] {

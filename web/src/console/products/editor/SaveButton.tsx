@@ -1,36 +1,108 @@
-import { useState } from 'react'
+import { createContext, useContext, useState } from 'react'
+import { gateErrorOf } from '../../../api/http.ts'
 import { longCall } from '../../../api/routes.ts'
 import { useApp } from '../../../app/context.ts'
-import { navigate, path } from '../../../app/route.ts'
+import type { Work } from '../../../ui/hooks.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
+import { Note } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
+import { ChangeList } from '../../versions/ChangeList.tsx'
+import type { Version } from '../../versions/words.ts'
+import { texts } from '../i18n/index.ts'
 import { toEdited, toForm } from '../try/api.ts'
 import { useEditing } from './context.ts'
 import { forget } from './edits.ts'
-import { texts } from './i18n/index.ts'
+
+/** What saving needs from the product's page. */
+export interface Saving {
+  isNew: boolean
+  active?: Version
+  /** Each as NAME@VERSION. */
+  activeModels: string[]
+  /** The reason of the draft that is being edited. */
+  reason?: string
+  /** The change stays a draft, because the engineer chose that or because the gate refused it. */
+  onKept(draft: string, refused: boolean): void
+  onReleased(warnings: string[]): void
+}
+
+export const SavingContext = createContext<Saving | null>(null)
 
 export function SaveButton({ editKey, canSave }: { editKey: string; canSave: boolean }) {
-  const { operator } = useApp()
-  const text = useTexts(texts)
-  const { name, edit } = useEditing()
-  const [saving, setSaving] = useState(false)
-  const save = async (reason: string) => {
-    const { models, ...change } = toEdited(edit)
-    const request = { recipes: [{ ...change, base: edit.base }], models, by: operator, reason }
-    const { draft } = await longCall('POST /v1/drafts', { body: toForm(request, edit.templates) })
-    forget(editKey)
-    navigate(path`versions/${name}`, { draft: draft.id })
-  }
+  const text = useTexts(texts).save
+  const [open, setOpen] = useState(false)
   return (
     <>
-      <button className="button-primary" disabled={!canSave} onClick={() => setSaving(true)}>
-        {text.save}
+      <button className="button-primary" disabled={!canSave} onClick={() => setOpen(true)}>
+        {text.action}
       </button>
-      {saving && (
-        <FormDialog title={text.save} submit={text.saveAndReview} withReason onSubmit={save} onClose={() => setSaving(false)}>
-          <p>{text.saveHint}</p>
-        </FormDialog>
-      )}
+      {open && <SaveDialog editKey={editKey} onClose={() => setOpen(false)} />}
     </>
+  )
+}
+
+/** Shows the change in words, and asks for one reason that serves both the draft and its release. */
+function SaveDialog({ editKey, onClose }: { editKey: string; onClose(): void }) {
+  const { operator: by } = useApp()
+  const text = useTexts(texts).save
+  const { name, edit, outdated } = useEditing()
+  const saving = useContext(SavingContext)!
+  const { isNew, active, activeModels } = saving
+  const [waiting, setWaiting] = useState(false)
+
+  const save = async (reason: string, { signal }: Work) => {
+    const { models, ...change } = toEdited(edit)
+    const request = { recipes: [{ ...change, base: edit.base }], models, by, reason }
+    const { draft } = await longCall('POST /v1/drafts', {
+      body: toForm(request, edit.templates),
+      signal,
+    })
+    return draft.id
+  }
+  const keep = async (reason: string, work: Work) => {
+    saving.onKept(await save(reason, work), false)
+    forget(editKey)
+  }
+  const release = async (reason: string, work: Work) => {
+    const id = await save(reason, work)
+    setWaiting(true)
+    try {
+      const { warnings } = await longCall('POST /v1/drafts/{id}/release', {
+        path: { id },
+        body: { by, reason },
+        signal: work.signal,
+      })
+      saving.onReleased(warnings)
+    } catch (error) {
+      if (!gateErrorOf(error)) throw error
+      saving.onKept(id, true)
+    } finally {
+      setWaiting(false)
+    }
+    forget(editKey)
+  }
+  const modelOf = (label: string) => label.split('@')[0]
+  const models = activeModels.map(
+    (old) => edit.models.find((it) => modelOf(it) === modelOf(old)) ?? old,
+  )
+  return (
+    <FormDialog
+      title={text.title(name)}
+      submit={isNew ? text.create : text.release}
+      withReason
+      reason={saving.reason ?? (isNew ? text.firstReason : '')}
+      alternative={isNew ? undefined : { submit: text.keep, onSubmit: keep }}
+      onSubmit={release}
+      onClose={onClose}
+    >
+      <ChangeList
+        before={{ yaml: '', templates: [], ...active, models: activeModels.join(', ') }}
+        after={{ ...edit, models: models.join(', ') }}
+      />
+      {outdated.length > 0 && <Note tone="warning">{text.outdated(outdated.join(', '))}</Note>}
+      <p className="muted" role="status">
+        {waiting ? text.waiting : text[isNew ? 'createHint' : 'releaseHint']}
+      </p>
+    </FormDialog>
   )
 }

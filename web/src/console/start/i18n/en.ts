@@ -1,76 +1,89 @@
-// The English texts of the first start.
+// The English texts of New product, and of a product's tab Run.
 export const en = {
-  title: 'Get started',
-  summary: 'From a camera to the first inspected part. You can leave, and come back later.',
-  forEngineers:
-    'An engineer with access to all lines can set up a station and teach a product here.',
-  account: 'Log in',
-  loggedIn: (name: string) => `Logged in as ${name}`,
-  steps: { images: 'Get images', teach: 'Teach', try: 'Try it', live: 'Go live' },
-  done: 'Done:',
-  next: 'Continue',
-  skip: 'Continue without a threshold',
-
-  camera: 'Add a camera',
-  cameraHint: 'Name the place where it inspects parts. Nothing counts until you go live.',
-  line: 'Line',
-  station: 'Station',
-  createStation: 'Create station',
-  files: 'Use image files',
-  filesHint:
-    'You need JPEG or PNG images of 20 different good parts, taken with the camera and the light of the line.',
-  useFiles: 'Teach from files',
-  sample: 'No images yet?',
-  sampleHint:
-    'The node draws pump covers for you to teach and try. They never appear in production figures.',
+  title: 'New product',
+  titleOf: (name: string) => `New product: ${name}`,
+  summary: 'A name and one image of a good part are enough to start.',
+  name: 'Product name',
+  nameHint: 'Use a–z, 0–9, _ and -.',
+  taken: 'Another product has this name.',
+  image: 'Image of a good part',
+  imageHint: 'Drop a JPEG or PNG file here.',
+  unreadable: (file: string) => `${file} is no readable JPEG or PNG image. Choose another file.`,
+  chooseFile: 'Choose a file',
+  fromCamera: 'From a camera',
   trySample: 'Try the sample',
-  ownModel: 'To use a model of your own, or a product from another plant, open Products.',
-  aim: 'Aim and focus the camera, and set its exposure. Then leave it so: the product is taught from this view.',
-  inProduction: 'This station is in production: each of its frames counts as a part.',
-  needsKey: 'This node requires a login, so the camera agent needs a credential file.',
-  makeKey: 'Make a credential',
-
-  taught: (name: string) => `“${name}” is taught.`,
-  teachFirst: 'Teach a product first.',
-
-  tryProduct: (name: string) => `Try “${name}”`,
-  tryHint: 'Try parts that it was not taught from: some good ones, then a bad one.',
-  tryGood: 'Try a good part',
-  tryBad: 'Try a bad part',
-  tryFrame: 'Try the camera’s latest frame',
-  noFrame: 'The station has no stored frame. Let the camera take one.',
-  threshold: 'Reject threshold',
-  noThreshold: (review: string) =>
-    `Nothing is rejected yet. A part that scores ${review} or more waits for an operator.`,
-  hasThreshold: (review: string, reject: string) =>
-    `A part that scores ${reject} or more is rejected. From ${review} up to that, an operator decides.`,
-  tryBadPart: 'To set a threshold, try a bad part.',
-  thresholdCaution:
-    'One bad part is little evidence. Once operators have confirmed five, the product’s page proposes a better threshold.',
-  thresholdsElsewhere: 'This recipe’s thresholds are set on the product’s page.',
-  isItBad: (score: string) =>
-    `This part scores ${score}. If it is bad, set the threshold below that.`,
-  rejectAt: 'Reject at',
-  release: 'Release this threshold',
-
-  cameras: 'Cameras',
-  recipe: 'Recipe',
-  none: 'None',
-  liveReason: 'set up with the guide',
-  liveHint: 'From then on each frame counts as a part, and good parts pass.',
-  nothingRejected: 'Without a reject threshold, each suspect part waits for an operator.',
-  sampleDone: 'The sample is only for trying. With your own parts, the steps are the same.',
-  ownProduct: 'Set up your own product',
-  needsStation: 'The recipe is ready. To inspect parts, it needs a station with a camera.',
-  changeover: 'This station is in production with another product. Change over on its own page.',
-  isLive: (station: string, product: string) => `${station} is live, and inspects “${product}”.`,
-  latest: 'Latest parts',
-  noPart: 'No part has arrived yet.',
-  whatNext: 'What comes next',
-  whatNextHint:
-    'Operators decide the suspect parts under Review. The model can then learn from their decisions.',
-  openReview: 'Review parts',
-  openLine: 'See the yield',
-  openStation: 'Open the station',
-  openProduct: 'Open the product',
+  question: 'What do you want to check?',
+  questionHint: 'Choose one. You can add more checks afterwards.',
+  incomplete: 'First enter a name and choose an image.',
+  back: 'Back',
+  model: {
+    title: 'Your own model',
+    hint: 'Upload a detector, classifier or segmentation model as an ONNX file. You then try it on some images.',
+    upload: 'Upload a model',
+    use: (model: string) => `Use ${model}`,
+  },
+  camera: {
+    title: 'A camera',
+    hint: 'A station is the place where a camera inspects parts. At a new station, nothing counts until you go live.',
+    line: 'Line',
+    station: 'Station',
+    create: 'Create station',
+    another: 'Another station',
+    take: 'Use the latest image',
+    takeOf: (camera: string) => `Use the latest image of ${camera}`,
+    noImage: 'The station has no stored image yet. Let its camera take one.',
+    aim: 'Place a good part. Aim and focus the camera, set its exposure, and then leave it so.',
+    inProduction:
+      'This station is in production, and its latest stored image may show a bad part. Look at the image before you go on.',
+    needsKey: 'A camera on another computer needs a credential file.',
+    makeKey: 'Make a credential',
+  },
+  run: {
+    question: 'Where do the images come from?',
+    another: 'Add a folder or a camera',
+    folder: 'A folder',
+    folderHint:
+      'You get an empty folder. Each image that you copy into it is inspected and recorded as one part.',
+    useFolder: 'Use a folder',
+    useFolderOn: (host: string) => `Use a folder on ${host}`,
+    needsAgent:
+      'No computer offers a folder yet. Run this command on the computer that has the images:',
+    copyInto: (host: string) => `Copy images into this folder on the computer ${host}:`,
+    reason: 'Started from the product’s page',
+    openStation: 'Open the station',
+    tryHere: 'Try it here first',
+    goLive: 'Go live',
+    goLiveHint:
+      'Nothing counts yet. Once you go live, each image counts as a part, and good parts pass.',
+    nothingRejected:
+      'Each suspect part will wait for an operator, because none is rejected automatically yet.',
+    changeover:
+      'This station is in production with another product. Change over on the station’s page.',
+  },
+  parts: {
+    title: 'Latest parts',
+    all: 'All parts',
+    result: 'Result',
+    noImage: 'No image of this part is stored.',
+    notCounted: 'This is only a trial, and does not count as a part.',
+  },
+  reject: {
+    waits:
+      'A part like this waits for an operator. If it is clearly bad, such parts can be rejected at once.',
+    action: 'Reject parts like this',
+    explanation: (score: string, review: string) =>
+      `The more a part differs from the good ones, the higher its score. This one scores ${score}, and an operator decides from ${review} on.`,
+    threshold: 'Reject from this score',
+    thresholdHint:
+      'One bad part is little evidence. Once operators have confirmed five, the tab Model proposes a better threshold.',
+    reason: (score: string) => `A bad part scored ${score}`,
+    release: 'Save and release',
+  },
+  sample: {
+    title: 'Try the sample',
+    good: 'Try a good part',
+    bad: 'Try a bad part',
+    hint: 'These pump covers are drawings, and never appear in production figures.',
+    ownProduct: 'Set up your own product',
+  },
 }

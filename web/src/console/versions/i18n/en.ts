@@ -1,23 +1,24 @@
-// The English texts of the Versions page.
+// The English texts of a product's versions, tests and models.
 import { byValue, count } from '../../../i18n/helpers.ts'
+import { words } from './words.en.ts'
 
 export const en = {
-  title: 'Versions',
-  recipes: 'Recipes',
+  words,
   allModels: 'All models',
-  noRecipes: 'There is no recipe yet. Teach a product under Products, or upload a model here.',
-  unknownRecipe: 'There is no recipe of this name.',
-  sections: 'Sections',
   tabs: {
-    revisions: 'Revisions',
+    tests: 'Test images',
     replays: 'Replays',
-    tests: 'Test sets',
-    models: 'Models',
+    revisions: 'Revisions',
     containment: 'Containment',
+    thresholds: 'Thresholds',
+    learning: 'Learning',
+    models: 'Model versions',
+    checks: 'Checks',
+    run: 'Run',
   },
   revision: (n: number) => `Revision ${n}`,
   activeRevision: (n: number) => `Revision ${n} (active)`,
-  draft: (id: string) => `Draft ${id}`,
+  draft: (id: number | string) => `Draft ${id}`,
   openDrafts: (n: number) => count(n, 'draft'),
   active: 'Active',
   retired: 'Retired',
@@ -29,13 +30,10 @@ export const en = {
   previousPage: 'Previous',
   nextPage: 'Next',
   imageGone: 'The image is not available.',
-  openProduct: 'Open product',
   onlyAllLines: 'Replay reports cover all lines, and your account is limited to some of them.',
   summary: {
-    active: (n: number) => `Revision ${n} is active.`,
-    activeWith: (n: number, models: string) => `Revision ${n} is active, with ${models}.`,
-    retired: 'This recipe is retired. No station can use it. Its history is kept.',
-    notReleased: 'No revision of this recipe has been released.',
+    retired: 'This product is retired. No station can use it. Its history is kept.',
+    notReleased: 'No revision has been released.',
   },
   frames: {
     from: 'From',
@@ -68,14 +66,14 @@ export const en = {
     action: 'Retire',
     title: (name: string) => `Retire ${name}`,
     effect:
-      'No station can use this recipe afterwards. Its revisions, results and test sets are kept, ' +
+      'No station can use this product afterwards. Its revisions, results and test sets are kept, ' +
       'and you can bring it back.',
     force: 'Even if a station has used it in the last 10 minutes. That station will stop.',
   },
   drafts: {
     title: 'Drafts',
     name: 'Draft',
-    none: 'No draft is open. A change that you save on the product’s page appears here.',
+    none: 'No draft is open. A change that you save as a draft under Checks appears here.',
     showClosed: (n: number) => `Show ${n} closed`,
     onlyOpen: 'Hide closed',
     states: {
@@ -87,16 +85,16 @@ export const en = {
     saved: (by: string, at: string) => `Saved by ${by}, ${at}`,
     released: (by: string, at: string) => `${by} released this draft to all stations on ${at}.`,
     discarded: (by: string, at: string) => `${by} discarded this draft on ${at}.`,
-    alsoChanges: (names: string) => `A release also changes these recipes: ${names}.`,
+    alsoChanges: (names: string) => `A release also changes these products: ${names}.`,
     refused:
       'The gate refused the change, and kept it as this draft. Nothing has changed on the line.',
     stale:
-      'The recipe has changed since this draft was saved, so the draft cannot be released. ' +
+      'The product has changed since this draft was saved, so the draft cannot be released. ' +
       'Open the product, and make the change again.',
     cannotJudge: 'This draft cannot inspect an image.',
     edit: 'Edit',
     discard: 'Discard',
-    discardTitle: (id: string) => `Discard draft ${id}`,
+    discardTitle: (id: number) => `Discard draft ${id}`,
     discardEffect: 'Nothing changes on the line. You can open the draft again.',
     reopen: 'Open again',
   },
@@ -105,18 +103,14 @@ export const en = {
     before: 'Before',
     after: 'After',
     nothing: 'Nothing',
-    model: 'Model version',
-    recipe: 'Recipe',
-    references: 'Templates',
-    same: 'Unchanged',
-    changed: 'Changed',
+    asYaml: 'Advanced: the change as YAML',
     wholeFile: 'Show the whole file',
     noImage: 'No such image.',
     allImages: (n: number) => `Show all ${n}`,
   },
   release: {
     action: 'Release',
-    title: (id: string) => `Release draft ${id}`,
+    title: (id: number) => `Release draft ${id}`,
     effect: 'All stations inspect with this draft from their next part on. You can roll it back.',
     waiting: 'Checking and loading. Beside a busy line, this can take minutes.',
     rule: (name: string, demands: string) => `Release rule of ${name}: ${demands}`,
@@ -143,9 +137,9 @@ export const en = {
       false_calls: (n, set) =>
         `It calls ${count(n, 'good image')} of test set ${set} defective. The release rule allows fewer.`,
       no_defects: () =>
-        'The release rule needs a test set with a defective image. Add one under Test sets.',
+        'The release rule needs a test set with a defective image. Add one under Tests.',
       no_good_images: () =>
-        'The release rule needs good images that the model was not taught from. Add some under Test sets.',
+        'The release rule needs good images that the model was not taught from. Add some under Tests.',
       not_judged: (n, set) =>
         `The replay could not judge ${count(n, 'image')} of test set ${set}. Run it again.`,
       passes_defects: (n) =>
@@ -172,7 +166,7 @@ export const en = {
     sign: 'Sign as author',
     onlyAdmin: 'Only an admin can override the release rule.',
     override: 'Override…',
-    overrideTitle: (id: string) => `Release draft ${id} despite the objections`,
+    overrideTitle: (id: number) => `Release draft ${id} despite the objections`,
     overrideAction: 'Override and release',
     overridesUnseen: 'The override also covers whatever the replays that are still missing find.',
     accept: 'I accept this. The audit log marks the release as an override, with my name.',
@@ -199,7 +193,7 @@ export const en = {
     allReducedServe: (n: number) => `Reduced images: ${n}. They have the pixels that are needed.`,
     reducedLackPixels: (n: number) =>
       `Images that will stay unjudged: ${n}. They were kept reduced and lack pixels that are needed now, or their node is away.`,
-    noSets: 'This recipe has no test images yet. Add some under Test sets, or use recorded images.',
+    noSets: 'This product has no test images yet. Add some under Tests, or use recorded images.',
     setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
     onSet: (name: string) => `Test set ${name}`,
     share: 'Share of the parts, %',
@@ -261,7 +255,7 @@ export const en = {
     wholeImage: 'Whole image',
   },
   tests: {
-    own: 'This set grows with the operators’ decisions. Every change of the recipe is checked on its defects.',
+    own: 'This set grows with the operators’ decisions. Every change is checked on its defects.',
     other: 'This set holds only the images that people have added.',
     empty: 'There is no image here yet.',
     kind: 'Kind',
@@ -300,14 +294,14 @@ export const en = {
   },
   models: {
     createProduct: 'Make a product',
-    summary: 'Each model has versions. Recipes use the active one, unless they name another.',
-    none: 'This recipe uses no model.',
+    summary: 'Each model has versions. Products use the active one, unless they name another.',
+    none: 'This product uses no model.',
     version: 'Version',
     manifest: 'Show the manifest',
     lastChange: 'Last added or activated by',
     classes: (n: number) => count(n, 'class', 'classes'),
     usedBy: (names: string) => `used by ${names}`,
-    unused: 'used by no recipe',
+    unused: 'used by no product',
     pinned: 'The recipe names a version of this model. To use another, edit the recipe.',
     failed: 'Cannot load',
     loading: 'Loading',
@@ -324,11 +318,11 @@ export const en = {
     },
     effects: {
       activate:
-        'Every recipe that follows this model switches to this version. ' +
+        'Every product that follows this model switches to this version. ' +
         'A learned version brings its proposed thresholds. With any other, the recipe keeps its own. ' +
         'The version is loaded and checked first, which can take minutes. If the gate objects, it is kept as a draft.',
       rollback:
-        'Every recipe that follows this model switches back. ' +
+        'Every product that follows this model switches back. ' +
         'A recipe that was released together with the present version goes back too.',
       remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
     },
@@ -364,7 +358,7 @@ export const en = {
     summary:
       'Use this when a defect has escaped and you have released a correction. ' +
       'A containment finds the earlier parts with that defect, and holds them.',
-    none: 'This recipe has no containment.',
+    none: 'This product has no containment.',
     name: (id: string) => `Containment ${id}`,
     scope: 'Covers',
     plan: 'Find affected parts',

@@ -1,18 +1,19 @@
 import type { en } from './en.ts'
+import { words } from './words.zh.ts'
 
 export const zh: typeof en = {
-  title: '版本',
-  recipes: '配方',
+  words,
   allModels: '全部模型',
-  noRecipes: '还没有配方。请在“产品”页示教产品，或在此上传模型。',
-  unknownRecipe: '没有此名称的配方。',
-  sections: '栏目',
   tabs: {
-    revisions: '修订版',
+    tests: '测试图像',
     replays: '回放',
-    tests: '测试集',
-    models: '模型',
+    revisions: '修订版',
     containment: '围堵',
+    thresholds: '阈值',
+    learning: '学习',
+    models: '模型版本',
+    checks: '检查项',
+    run: '运行',
   },
   revision: (n) => `修订版 ${n}`,
   activeRevision: (n) => `修订版 ${n}（当前）`,
@@ -28,13 +29,10 @@ export const zh: typeof en = {
   previousPage: '上一页',
   nextPage: '下一页',
   imageGone: '图像不可用。',
-  openProduct: '打开产品',
   onlyAllLines: '回放报告涵盖所有产线，而您的账户仅限于部分产线。',
   summary: {
-    active: (n) => `当前使用修订版 ${n}。`,
-    activeWith: (n, models) => `当前使用修订版 ${n}，模型为 ${models}。`,
-    retired: '此配方已停用，任何工位都不能使用它。历史记录仍然保留。',
-    notReleased: '此配方尚未发布任何修订版。',
+    retired: '此产品已停用，任何工位都不能使用它。历史记录仍然保留。',
+    notReleased: '此产品尚未发布任何修订版。',
   },
   frames: {
     from: '开始时间',
@@ -64,13 +62,13 @@ export const zh: typeof en = {
   retire: {
     action: '停用',
     title: (name) => `停用 ${name}`,
-    effect: '停用后任何工位都不能使用此配方。其修订版、结果和测试集仍会保留，可随时恢复。',
+    effect: '停用后任何工位都不能使用此产品。其修订版、结果和测试集仍会保留，可随时恢复。',
     force: '即使最近 10 分钟内有工位用过它也停用。该工位将停止。',
   },
   drafts: {
     title: '草稿',
     name: '草稿',
-    none: '没有待处理的草稿。在产品页保存的更改会显示在这里。',
+    none: '没有待处理的草稿。在“检查项”中保存为草稿的更改会显示在这里。',
     showClosed: (n) => `显示 ${n} 个已关闭的草稿`,
     onlyOpen: '隐藏已关闭的',
     states: { open: '未发布', stale: '已过时', released: '已发布', discarded: '已放弃' },
@@ -92,11 +90,7 @@ export const zh: typeof en = {
     before: '更改前',
     after: '更改后',
     nothing: '无',
-    model: '模型版本',
-    recipe: '配方',
-    references: '模板',
-    same: '未更改',
-    changed: '已更改',
+    asYaml: '高级：以 YAML 查看更改',
     wholeFile: '显示整个文件',
     noImage: '没有此图像。',
     allImages: (n) => `显示全部 ${n} 张`,
@@ -166,7 +160,7 @@ export const zh: typeof en = {
     allReducedServe: (n) => `缩减图像：${n} 张，均含所需的像素。`,
     reducedLackPixels: (n) =>
       `${n} 张图像将无法判定：它们以缩减形式保存，缺少现在所需的像素，或其节点离线。`,
-    noSets: '此配方还没有测试图像。请在“测试集”中添加，或使用已记录的图像。',
+    noSets: '此产品还没有测试图像。请在“测试集”中添加，或使用已记录的图像。',
     setSize: (defective, good) => `缺陷 ${defective}，良品 ${good}`,
     onSet: (name) => `测试集 ${name}`,
     share: '工件比例（%）',
@@ -186,7 +180,7 @@ export const zh: typeof en = {
     gaps: (missing, unjudged) =>
       `比率不含未保留的图像（${missing}）和未能判定的图像（${unjudged}）。`,
     emptySet: '测试集中没有可回放的图像。',
-    noFrames: '此配方没有符合条件的图像。',
+    noFrames: '此产品没有符合条件的图像。',
     images: '图像',
     unseen: '模型未见过的图像',
     learned: '用于示教模型的图像',
@@ -264,7 +258,7 @@ export const zh: typeof en = {
   models: {
     createProduct: '创建产品',
     summary: '每个模型有多个版本。除非配方指定了版本，否则都使用当前版本。',
-    none: '此配方不使用模型。',
+    none: '此产品不使用模型。',
     version: '版本',
     manifest: '显示模型清单',
     lastChange: '最近添加或启用',
@@ -321,7 +315,7 @@ export const zh: typeof en = {
   },
   containment: {
     summary: '发生漏检并发布修正之后，围堵可以找出此前带有该缺陷的工件并将其扣留。',
-    none: '此配方没有围堵记录。',
+    none: '此产品没有围堵记录。',
     name: (id) => `围堵 ${id}`,
     scope: '范围',
     plan: '查找受影响的工件',

@@ -1,0 +1,133 @@
+import { useEffect, useMemo, type ReactNode } from 'react'
+import { apiURL } from '../../api/routes.ts'
+import { useApp } from '../../app/context.ts'
+import type { StationName } from '../stations/api.ts'
+import { ErrorText, Note } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { go, isOpen, linkTo, modelLabels, type TabProps } from '../versions/api.ts'
+import type { CheckKind } from './editor/CheckCards.tsx'
+import { Editor } from './editor/Editor.tsx'
+import { editKey, useHistories, type Edit } from './editor/edits.ts'
+import { SavingContext, type Saving } from './editor/SaveButton.tsx'
+import { texts } from './i18n/index.ts'
+
+/** What New product hands to the editor. The node knows nothing of it yet. */
+export interface Beginning {
+  name: string
+  /** The recipe with its template, and without a check. */
+  blank: Omit<Edit, 'taught'>
+  check: CheckKind
+  /** Where its image was taken. */
+  station?: StationName
+}
+
+/** Stands for the saved recipe of an edit that has none, such as a new product after a reload. */
+const nothing = { yaml: '', templates: [], models: [], base: 0 }
+
+interface Props extends TabProps {
+  notes: ReactNode
+  beginning?: Beginning
+  onSaved(): void
+}
+
+/** Opens the editor on the active revision, on the draft that the parameter "draft" names, or on a new product. */
+export function ChecksTab({ recipe, user, params, beginning, reload, ...props }: Props) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { name } = recipe
+  const key = editKey(user.identity.name, name, params.draft)
+  const isEdited = Boolean(useHistories()[key]?.present)
+  const current = useResource(
+    recipe.active &&
+      apiURL('/v1/recipes/{name}/revisions/{revision}', { path: { name, revision: 0 } }),
+  )
+  useEffect(current.reload, [recipe.active?.ref.revision])
+  const opened = useResource(
+    params.draft && apiURL('/v1/drafts/{id}', { path: { id: params.draft } }),
+    30_000,
+  )
+  const draft = opened.value?.draft
+  const active = current.value && { ...current.value, revision: current.value.recipe.ref.revision }
+  const proposed = draft?.recipes.find((it) => it.name === name)
+
+  // A draft may have only a model version, which the active text then gets.
+  const source = proposed ?? (params.draft && !draft ? undefined : current.value)
+  const loaded = source && {
+    yaml: source.yaml,
+    templates: source.templates.map(({ name: file, sha256 }) => ({ name: file, sha256 })),
+    models: draft?.models.map((model) => `${model.name}@${model.version}`) ?? [],
+    base: proposed?.base ?? active!.revision,
+  }
+  const stored = useMemo(() => loaded, [JSON.stringify(loaded)])
+  const saved = stored ?? beginning?.blank ?? (isEdited ? nothing : undefined)
+
+  const saving: Saving = {
+    isNew: !recipe.active,
+    active,
+    activeModels: modelLabels(recipe.active?.model),
+    reason: draft?.reason,
+    onKept(id, refused) {
+      props.onSaved()
+      go(linkTo(name, 'revisions', { draft: id, refused: refused ? '1' : '' }))
+    },
+    onReleased(warnings) {
+      props.onSaved()
+      current.reload()
+      reload({ revision: { warning: warnings.join(' ') } })
+      go(recipe.active ? linkTo(name) : linkTo(name, 'run', beginning?.station))
+    },
+  }
+  const waiting = recipe.drafts.find(
+    (it) => isOpen(it) && it.recipes.some((r) => r.name === name && !r.stale),
+  )
+  const named = draft ?? waiting
+  const notes = (
+    <>
+      {props.notes}
+      <ErrorText error={opened.error ?? current.error} />
+      {named && (
+        <Note tone="neutral">
+          <p>
+            {draft
+              ? text.editsDraft(draft.number)
+              : text.draftWaits(named.number, named.author, named.reason)}
+          </p>
+          <div className="button-row">
+            <a className="tool-button" href={linkTo(name, 'revisions', { draft: named.id })}>
+              {text.reviewDraft}
+            </a>
+            {!draft && (
+              <a className="tool-button" href={linkTo(name, 'checks', { draft: named.id })}>
+                {text.editDraft}
+              </a>
+            )}
+            {draft && active && (
+              <a className="tool-button" href={linkTo(name)}>
+                {text.toActive}
+              </a>
+            )}
+          </div>
+        </Note>
+      )}
+    </>
+  )
+  if (!saved) {
+    return (
+      <div className="sheet">
+        {notes}
+        <p className="muted">{recipe.active || params.draft ? t.loading : text.unknown(name)}</p>
+      </div>
+    )
+  }
+  return (
+    <SavingContext value={saving}>
+      <Editor
+        {...{ name, saved, active, notes }}
+        editKey={key}
+        readOnly={!user.canChange}
+        firstCheck={stored ? undefined : beginning?.check}
+      />
+    </SavingContext>
+  )
+}

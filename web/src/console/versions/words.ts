@@ -1,0 +1,162 @@
+// Says in words what differs between two versions of a recipe. It compares every key, so that a key for which the
+// page has no word yet is still shown, under its own name.
+import { parseRecipe, type Recipe } from '../products/editor/recipe.ts'
+import { valueAt } from '../products/editor/yamlEdit.ts'
+import type { texts } from './i18n/index.ts'
+
+type Words = typeof texts.en.words
+
+export interface Version {
+  /** Empty if the product does not exist yet. */
+  yaml: string
+  /** A file that is not uploaded yet has no SHA-256. */
+  templates: { name: string; sha256?: string }[]
+  /** The model versions, such as "lid@2". Absent if they are not known. */
+  models?: string
+}
+
+export interface Change {
+  kind: 'removes' | 'adds' | 'edits'
+  text: string
+}
+
+const isMapping = (value: unknown): value is Recipe => value?.constructor === Object
+const mappingOf = (value: unknown) => (isMapping(value) ? value : {})
+const keysOf = (a: unknown, b: unknown) => Object.keys({ ...mappingOf(a), ...mappingOf(b) })
+
+/** The paths of the values that differ. A list counts as one value. */
+function differences(a: unknown, b: unknown, path: string[] = []): string[][] {
+  const keys = [a, b].every((it) => it === undefined || isMapping(it)) ? keysOf(a, b) : []
+  if (keys.length === 0) return JSON.stringify(a) === JSON.stringify(b) ? [] : [path]
+  return keys.flatMap((key) => differences(mappingOf(a)[key], mappingOf(b)[key], [...path, key]))
+}
+
+/** Regions are keyed by name, so that removing the first does not seem to change all others. */
+function normalise(yaml: string): Recipe {
+  const recipe = parseRecipe(yaml) ?? {}
+  const regions = Array.isArray(recipe.regions) ? recipe.regions.map(mappingOf) : []
+  const tools = mappingOf(recipe.tools)
+  for (const tool of Object.values(tools)) delete mappingOf(tool).proposed // it only marks fields of the editor
+  return { ...recipe, tools, regions: Object.fromEntries(regions.map((it) => [it.name, it])) }
+}
+
+const wordFor = (key: string, words: Words) =>
+  Object.hasOwn(words.keys, key) ? words.keys[key]! : key.replaceAll('_', ' ')
+
+function format(value: unknown, words: Words): string {
+  if (value === undefined || value === null) return words.unset
+  if (typeof value === 'boolean') return value ? words.on : words.off
+  if (Array.isArray(value)) return `(${value.map((it) => format(it, words)).join(', ')})`
+  if (!isMapping(value)) return String(value)
+  return Object.entries(value)
+    .map(([key, it]) => `${wordFor(key, words)} ${format(it, words)}`)
+    .join(', ')
+}
+
+const unitsByKey: [RegExp, string][] = [
+  [/^px_per_mm$/, 'px/mm'],
+  [/area_px$/, 'px²'],
+  [/_px$|^(box|size)$/, 'px'],
+  [/_mm$/, 'mm'],
+  [/_deg$/, '°'],
+]
+
+function unitAt(recipe: Recipe, path: string[]): string {
+  const key = path.at(-1)!
+  if (valueAt(recipe, path) === undefined) return ''
+  const { measure, unit = '' } = mappingOf(valueAt(recipe, path.slice(0, -1)))
+  if (key === 'max_deviation') return String(unit)
+  if (key === 'nominal' || key === 'tolerance') return measure === 'angle' ? '°' : String(unit)
+  return unitsByKey.find(([pattern]) => pattern.test(key))?.[1] ?? ''
+}
+
+/** The keys below these are names that a person chose. */
+const namedGroups = ['tools', 'regions', 'classes']
+
+/** For example "diameter: tolerance 0.03 → 0.05 mm". */
+function describeEdit(before: Recipe, after: Recipe, path: string[], words: Words): string {
+  const labels = path.flatMap((key, i) => {
+    if (namedGroups.includes(path[i - 1])) return key === '*' ? [] : key
+    const isToolKind = path[0] === 'tools' && i === 2 && path.length > 3
+    return namedGroups.includes(key) || isToolKind ? [] : wordFor(key, words)
+  })
+  const label = labels.pop() ?? ''
+  const [old, now] = [before, after].map((it) => format(valueAt(it, path), words))
+  const [oldUnit, unit] = [before, after].map((it) => unitAt(it, path))
+  const isOutline = ['polygon', 'mask', 'patterns'].includes(path.at(-1)!)
+  const isRedrawn = isOutline && ![old, now].includes(words.unset)
+  const [from, to] = [old, now].map((it) => (isOutline && it !== words.unset ? words.drawn : it))
+  const change = isRedrawn
+    ? words.redrawn(label)
+    : [label, from, oldUnit !== unit && oldUnit, '→', to, unit].filter(Boolean).join(' ')
+  return labels.length > 0 ? words.of(labels.join(', '), change) : change
+}
+
+/** The kind of a tool, and for a gauge its size. */
+function summarise(recipe: Recipe, name: string, words: Words): string {
+  const tool = mappingOf(valueAt(recipe, ['tools', name]))
+  const { nominal, tolerance } = mappingOf(tool.gauge)
+  if (nominal !== undefined) {
+    return `${nominal} ± ${tolerance} ${unitAt(recipe, ['tools', name, 'gauge', 'nominal'])}`
+  }
+  const { min, max } = mappingOf(tool.count)
+  if (min !== undefined && min === max) return words.objects(Number(min))
+  return (
+    Object.keys(tool)
+      .map((key) => words.kinds[key])
+      .find(Boolean) ?? name
+  )
+}
+
+/** The checks and regions that only the first recipe has. A region that comes or goes with its check is not named again. */
+function onlyIn(recipe: Recipe, other: Recipe, words: Words): string[] {
+  const own = (group: string) =>
+    Object.keys(mappingOf(recipe[group])).filter((name) => !valueAt(other, [group, name]))
+  const tools = own('tools')
+  const regions = own('regions').filter(
+    (name) => !tools.includes(String(valueAt(recipe, ['regions', name, 'tool']))),
+  )
+  return [
+    ...(recipe.model && !other.model ? [words.wholeImage(String(recipe.model))] : []),
+    ...tools.map((name) => words.check(name, summarise(recipe, name, words))),
+    ...regions.map(words.region),
+  ]
+}
+
+function describeEdits(before: Recipe, after: Recipe, words: Words): string[] {
+  const inBoth = (...path: string[]) => valueAt(before, path) && valueAt(after, path)
+  return differences(before, after)
+    .filter(([group, name]) => {
+      if (group === 'tools' || group === 'regions') return inBoth(group, name)
+      return group === 'model' || group === 'classes' ? inBoth('model') : true
+    })
+    .map((path) => describeEdit(before, after, path, words))
+}
+
+/** What is removed comes first. Of a new product, only the checks are listed. */
+export function describeChanges(before: Version, after: Version, words: Words): Change[] {
+  const old = normalise(before.yaml)
+  const now = normalise(after.yaml)
+  const removed = onlyIn(old, now, words)
+  const added = onlyIn(now, old, words)
+  const edits: string[] = []
+  if (before.yaml) {
+    edits.push(...describeEdits(old, now, words))
+    for (const name of new Set([...before.templates, ...after.templates].map((it) => it.name))) {
+      const [was, is] = [before, after].map(({ templates }) =>
+        templates.find((it) => it.name === name),
+      )
+      if (!is) removed.push(words.template(name))
+      else if (!was) added.push(words.template(name))
+      else if (was.sha256 !== is.sha256) edits.push(words.replaces(words.template(name)))
+    }
+    if (before.models && after.models && before.models !== after.models) {
+      edits.push(words.modelVersion(before.models, after.models))
+    }
+  }
+  return [
+    ...removed.map((it): Change => ({ kind: 'removes', text: words.removes(it) })),
+    ...added.map((it): Change => ({ kind: 'adds', text: words.adds(it) })),
+    ...edits.map((text): Change => ({ kind: 'edits', text })),
+  ]
+}
