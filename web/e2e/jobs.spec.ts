@@ -11,6 +11,7 @@ import { inspectBoards, readBoards, renderBoards } from './support/boards.ts'
 import { startAgent } from './support/cameras.ts'
 import { photoDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
+import { beginProduct, openTab } from './support/journey.ts'
 import { privateAddress } from './support/network.ts'
 import { AssayNode, modelsDir } from './support/node.ts'
 import { Program } from './support/program.ts'
@@ -123,6 +124,7 @@ test.describe('with a taught product', () => {
     await review.open(node, { hash: 'products/cover' })
     const scores = await scoresOf(page, bad(node)[0])
     expect(scores.length).toBeGreaterThan(0)
+    await openTab(page, 'Versions')
     await review.button('Export product').click()
     await auditConsole(review, 'jobs-export', { quick: true })
     const file = await download(page, review.button('Download'), node.path('cover.zip'))
@@ -139,10 +141,7 @@ test.describe('with a taught product', () => {
       await link(page, 'Review the draft').click()
       await review.button(/^Release/).click()
       await confirm(review, 'Release')
-      await link(page, 'Products').click()
-      // Versions has a link of the same name, which stays in the document when that page is hidden.
-      await expect(link(page, 'Products')).toHaveAttribute('aria-current', 'true')
-      await page.getByRole('link', { name: /^cover/ }).click()
+      await openTab(page, 'Checks')
       expect(await scoresOf(page, bad(node)[0])).toEqual(scores)
     })
   })
@@ -276,22 +275,22 @@ test.describe('with boards', () => {
       (it) => it.includes(`${reference}.`),
     )!
     await review.open(node, { hash: 'products?new' })
-    await link(page, 'Use your own model').click()
+    await beginProduct(page, 'mine', node.path('recipes', template), /own model/i)
+    await review.button('Upload a model').click()
     await review.dialog
       .getByLabel('Choose a folder')
       .setInputFiles(node.path(modelsDir, 'pcb-pair/1'))
     await review.dialog.getByLabel(/name/i).fill('mine')
     await review.button('Read the model').click()
     await confirm(review, 'Upload')
-    await link(page, 'Make a product: mine@1').click()
-    await page.getByLabel('Template').setInputFiles(node.path('recipes', template))
+
     await expect(review.button('Create product')).toBeDisabled()
     await page.getByLabel('Test image').setInputFiles(samples)
     await expect(review.button('Create product')).toBeEnabled()
     await expect(page.getByTestId('try-verdict')).toBeVisible()
     await auditConsole(review, 'jobs-own-model')
     await review.button('Create product').click()
-    await expect(page.getByText('Revision 1 is active.')).toBeVisible()
+    await expect(page.getByText('Active', { exact: true })).toBeVisible()
     const { manifest, model } = await node.get<GetModelResponse>('v1/models/mine/versions/2')
     expect(model?.active).toBe(true)
     expect(manifest.match(/- image: golden\/sample-/g)).toHaveLength(samples.length)

@@ -33,7 +33,7 @@ test('a reduced image is marked, and a replay says what it lacks', async ({ node
 
   const recipes = [{ yaml: recipe.replace('220, 180', '260, 180'), base: 1 }]
   await node.post('v1/drafts', { recipes, by: 'Li', reason: 'a wider lamp' })
-  await review.navigate('versions/lamp/replays')
+  await review.navigate('products/lamp/replays')
   await review.button('Run a replay').click()
   await review.dialog.getByText('Recorded images', { exact: true }).click()
   await expect(review.dialog).toContainText('Images that will stay unjudged: 1.')

@@ -1,28 +1,19 @@
-// The first start: the guide leads from an empty data directory to a rejected part.
-import { existsSync, readFileSync } from 'node:fs'
+// The first start: New product leads from an empty data directory to a rejected part.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Page } from '@playwright/test'
-import type { ListPartsResponse, Result } from '../src/wire.gen.ts'
+import type { ListAgentsResponse, ListPartsResponse, Result } from '../src/wire.gen.ts'
 import { auditConsole } from './support/audit.ts'
-import { startAgent, startCamera } from './support/cameras.ts'
-import { screenshotDir } from './support/environment.ts'
+import { startCamera } from './support/cameras.ts'
+import { dataDir, screenshotDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
+import { beginProduct, Journey, openTab, runFolder } from './support/journey.ts'
 import { password, type AssayNode } from './support/node.ts'
-import { submit } from './support/teaching.ts'
-
-/** As docs/tutorial.md states it. */
-const clicksToRejectedPart = 14
+import { filesIn, markDefects, submit } from './support/teaching.ts'
 
 const plain = { 'recipes.dir': '' }
 
-test.use({ operator: '', viewport: { width: 1280, height: 860 } })
-
-/** Counts the presses of the mouse button, also across reloads. */
-async function countClicks(page: Page): Promise<() => number> {
-  let clicks = 0
-  await page.exposeFunction('countClick', () => clicks++)
-  await page.addInitScript('addEventListener("pointerdown", () => countClick(), true)')
-  return () => clicks
-}
+test.use({ operator: '', viewport: { width: 1280, height: 800 } })
 
 /** Whether a frame shows the simulated camera's bad part. The bore of a good cover is black. */
 async function hasBlockedBore(node: AssayNode, { id, image }: Result): Promise<boolean> {
@@ -40,10 +31,11 @@ async function verdictsOnBadParts(node: AssayNode): Promise<string[]> {
 
 const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
-const currentStep = (page: Page) => page.locator('a[aria-current=step]')
+const question = (page: Page) => page.getByRole('heading', { name: 'What do you want to check?' })
+const createProduct = /^Create (product|despite warnings)$/
 
 test.describe('a node without configuration', () => {
-  test.use({ nodeSetup: { settings: plain } })
+  test.use({ nodeSetup: { settings: plain, cameras: true } })
 
   test('a camera is added, a product is taught and released, and its bad part is rejected', async ({
     node,
@@ -51,24 +43,20 @@ test.describe('a node without configuration', () => {
     review,
   }) => {
     const camera = await startCamera(node)
-    startAgent(node)
-    const clicks = await countClicks(page)
+    const job = await Journey.start(page, node.url)
     const parts = async (query = '') =>
       (await node.get<ListPartsResponse>(`v1/parts?${query}`)).parts
     // From here on, the test only uses the page, puts parts before the camera, and reads.
 
-    await test.step('the page opens on the guide', async () => {
-      await review.open(node, { theme: 'light' })
-      await expect(review.dialog).toContainText('Welcome to Assay')
-      await page.keyboard.type('Eve')
-      await review.button('Begin').click()
-      await expect(currentStep(page)).toContainText('Get images')
+    await test.step('the page opens on New product', async () => {
+      await expect(question(page)).toBeVisible()
       await expect(page.getByRole('banner')).toContainText('Not set up')
       await expect(page.getByRole('alert')).toHaveText([''])
       await auditConsole(review, 'start-welcome')
     })
 
     await test.step('add the camera', async () => {
+      await review.button('From a camera').click()
       await review.button('Create station').click()
       await page.getByRole('radio', { name: camera.serial }).click()
       await review.button('Add camera').click()
@@ -76,49 +64,41 @@ test.describe('a node without configuration', () => {
       await page.reload()
       await expect(page.getByRole('application')).toContainText('480 × 480 px')
       await auditConsole(review, 'start-camera')
-      await link(page, 'Continue').click()
+      await expect.poll(async () => (await node.results('simulated=only')).some(isKept)).toBe(true)
+      await review.button('Use the latest image').click()
     })
 
     await test.step('teach', async () => {
-      await page.getByLabel('Product name').click()
-      await page.keyboard.type('cover')
-      await review.button('Take the next 20 frames').click()
-      await expect(page.getByText('20 of 20 chosen')).toBeVisible()
+      await page.getByLabel('Product name').fill('cover')
+      await review.button(/^Surface/).click()
+      await review.button(/^Take the next 20/).click()
+      await expect(page.getByText('21 of 21 chosen')).toBeVisible()
       await submit(review, 'Teach')
-      await expect(page.getByText('Nothing is saved yet.')).toBeVisible()
       await expect(review.section('What the model finds')).toContainText(
-        /What it misses is unknown.*make fine/,
+        'Not yet tested with bad parts',
       )
       if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
-      await submit(review, /^Create (product|despite warnings)$/)
-      await expect(currentStep(page)).toContainText('Try it')
-    })
-
-    await test.step('try a bad part, and release a reject threshold', async () => {
-      await camera.show('bad')
-      const showsBadPart = async () => {
-        const latest = (await node.results('simulated=only&page_size=10')).find(isKept)
-        return latest && hasBlockedBore(node, latest)
-      }
-      await expect.poll(showsBadPart).toBe(true)
-      await review.button('Try the camera’s latest frame').click()
-      await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'REVIEW')
-      await camera.show('good')
-      await auditConsole(review, 'start-try')
-      await review.button('Release this threshold').click()
-      await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'FAIL')
-      await link(page, 'Continue').click()
+      await submit(review, createProduct)
     })
 
     await test.step('go live', async () => {
       expect(await parts(), 'parts of the setup').toEqual([])
       await review.button('Go live').click()
-      await expect(review.dialog).toContainText('has never found an independent defect')
+      await expect(review.dialog).toContainText('not yet tested with bad parts')
       await review.dialog.getByRole('button', { name: 'Go live' }).click()
-      await expect(page.getByText('line-1 / station-1 is live')).toBeVisible()
+      await expect(link(page, 'Run screen')).toBeVisible()
       const latest = review.section('Latest parts')
       await expect(latest).toContainText('Pass')
+    })
+
+    await test.step('a bad part waits for an operator, until such parts are rejected', async () => {
+      const latest = review.section('Latest parts')
       await camera.show('bad')
+      await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_REVIEW')
+      await expect(latest).not.toContainText('Pass')
+      await review.button('Reject parts like this').click()
+      await auditConsole(review, 'start-try', { quick: true })
+      await review.button('Save and release').click()
       await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_FAIL')
       await expect(latest).toContainText('Fail')
       await camera.show('good')
@@ -128,13 +108,119 @@ test.describe('a node without configuration', () => {
     expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
     // The camera runs on, so the first page of all parts may have only good ones by now.
     expect(await parts('verdict=FAIL')).not.toEqual([])
-    expect(clicks()).toBe(clicksToRejectedPart)
+    await job.finish({ clicks: 18 })
 
     await test.step('the running plant opens on the review', async () => {
       await page.goto(node.url)
       await expect(review.serial.or(page.getByRole('figure')).first()).toBeVisible()
       expect(page.url()).toBe(node.url)
     })
+  })
+
+  test('castings are taught from good and bad images, and a folder is run', async ({
+    node,
+    page,
+    review,
+  }) => {
+    const castings = join(dataDir ?? '', 'labelled/casting')
+    test.skip(!existsSync(castings), 'set INSPECTION_DATA to the folder that has labelled/casting')
+    const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)
+    const [first, ...good] = images('train/good', 20)
+    const job = await Journey.start(page, node.url)
+    await beginProduct(page, 'casting', first, /^Surface/)
+    await page.getByLabel('Images of good parts').setInputFiles(good)
+    await page.getByLabel('Images of bad parts').setInputFiles(images('train/defect', 10))
+    await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+    await review.button('Teach').click()
+    await job.uncounted(() => markDefects(review))
+
+    // Somebody creates the plant's first station while the teaching runs.
+    await node.post('v1/stations', { line: 'L1', station: 'other', by: 'Li' })
+    const report = review.section('What the model finds')
+    const found = /Found \d+ of \d+ bad parts/
+    await expect(report).toContainText(found)
+    await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+    const [quality] = found.exec(await report.innerText())!
+    await submit(review, createProduct)
+    await expect(review.button('Use a folder')).toBeVisible()
+    await expect(page.locator('.product-header')).toContainText(quality)
+    await auditConsole(review, 'start-sources')
+
+    await runFolder(page, [...images('test/good', 6), ...images('test/defect', 6)])
+    await expect(page.getByRole('region', { name: 'Result' }).locator('rect').first()).toBeVisible()
+    await job.finish({ clicks: 18, numbers: 0 })
+    const verdicts = (await node.results()).map(({ effective }) => effective.verdict)
+    expect(new Set(verdicts)).toEqual(new Set(['VERDICT_PASS', 'VERDICT_REVIEW']))
+    await auditConsole(review, 'start-castings')
+  })
+
+  test('forms outlast the changes of others, and a rollback says what it removes', async ({
+    node,
+    page,
+    review,
+  }) => {
+    const apply = async (...checks: string[]) => {
+      const recipe = {
+        name: 'lamp',
+        budget: '10s',
+        image: { size: [64, 64] },
+        regions: checks.map((name) => ({ name, tool: name, box: [0, 0, 64, 64] })),
+        tools: Object.fromEntries(
+          checks.map((name) => [name, { brightness: { min: 20, max: 200 } }]),
+        ),
+      }
+      writeFileSync(node.path('lamp.yaml'), JSON.stringify(recipe))
+      await node.cli([
+        'recipes',
+        'apply',
+        'lamp.yaml',
+        `--base=${checks.length - 1}`,
+        '--reason=A check',
+      ])
+    }
+    await Journey.start(page, node.url)
+    const image = page.getByLabel('Image of a good part')
+    await page.getByLabel('Product name').fill('lamp')
+    await image.setInputFiles({ name: 'a.png', mimeType: 'image/png', buffer: Buffer.from('text') })
+    await expect(page.getByText('a.png is no readable JPEG or PNG')).toBeVisible()
+    const buffer = await (await page.request.get(`${node.url}v1/sample/good/1`)).body()
+    await image.setInputFiles({ name: 'cover.jpg', mimeType: 'image/jpeg', buffer })
+    await expect(review.button(/^Surface/)).toBeEnabled()
+    await auditConsole(review, 'start-question')
+    await review.button('From a camera').click()
+    await review.button('Create station').click()
+    await page.getByRole('radio', { name: 'IP camera' }).check()
+    await page.getByLabel('Stream URL').fill('rtsp://half')
+
+    await test.step('somebody else adds a camera to the station, and takes the name', async () => {
+      const [agent] = (await node.get<ListAgentsResponse>('v1/agents')).agents
+      const source = { kind: 'watch', device: 'other' }
+      await node.post(`v1/agents/${encodeURIComponent(agent.id)}/cameras`, {
+        name: 'other',
+        line: 'line-1',
+        station: 'station-1',
+        source,
+        by: 'Li',
+      })
+      await apply('left')
+      await expect(page.getByText('Another product has this name.')).toBeVisible()
+      await expect(review.button('Cancel')).toBeVisible() // the form has learned of the camera
+      await expect(page.getByLabel('Stream URL')).toHaveValue('rtsp://half')
+      await expect(page.getByText('cover.jpg ·')).toBeVisible()
+    })
+
+    await apply('left', 'right')
+    await link(page, 'Products').click()
+    const tile = page.getByRole('link', { name: 'lamp Active, revision 2' })
+    await expect(tile).toBeVisible()
+    await auditConsole(review, 'products', { quick: true })
+    await tile.click()
+    const sections = page.getByRole('navigation', { name: 'Sections' }).getByRole('link')
+    await expect(sections).toHaveText(['Checks', 'Run', 'Tests', 'Versions'])
+    await openTab(page, 'Versions')
+    await review.button('Roll back').click()
+    await expect(review.dialog).toContainText('Removes the check “right” (brightness)')
+    await auditConsole(review, 'versions-rollback')
   })
 })
 
@@ -168,7 +254,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
 
       await review.navigate(new URL(url).hash)
       await create()
-      await expect(currentStep(page)).toContainText('Get images')
+      await expect(question(page)).toBeVisible()
       expect(page.url()).not.toContain('token')
       await expect.poll(() => existsSync(file)).toBe(false)
       expect(await node.cli(['audit'])).toMatch(/first-admin link.*account\.create +ada/)
@@ -185,21 +271,22 @@ test.describe('a node that requires logins, as the Debian package installs it', 
 
       await page.reload()
       await review.button('Try a bad part').click()
-      await review.button('Release this threshold').click()
+      await review.button('Reject parts like this').click()
+      await review.button('Save and release').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'FAIL')
-      await link(page, 'Continue').click()
+      await auditConsole(review, 'start-sample', { quick: true })
       await expect(link(page, 'Set up your own product')).toBeVisible()
       expect(await node.resultsFromCli('--simulated=include')).toEqual([])
     })
 
-    await test.step('the link is void, and a viewer is not offered the guide', async () => {
+    await test.step('the link is void, and a viewer is not offered New product', async () => {
       await node.addUser('vera', '--role', 'viewer')
       await page.context().clearCookies()
       await page.goto(url)
       await expect(review.dialog).toContainText('This node requires a login.')
       await review.logIn('vera')
-      await expect(page.getByText('An engineer with access to all lines can set up')).toBeVisible()
-      await expect(link(page, 'Get started')).toHaveCount(0)
+      await expect(page.getByText('An engineer with access to all lines can create')).toBeVisible()
+      await expect(link(page, 'New product')).toHaveCount(0)
       await auditConsole(review, 'start-viewer')
     })
   })

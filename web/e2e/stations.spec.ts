@@ -1,4 +1,4 @@
-// The Stations page: from a new station to production, the PLC's handshake, and a stop by a master part.
+// The Stations page: from a new station to production, the PLC's handshake, and a stop by a challenge part.
 import { appendFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import type { Page } from '@playwright/test'
@@ -59,7 +59,7 @@ test.describe('on a node with a product', () => {
   })
 })
 
-test.describe('at a station that a master part has stopped', () => {
+test.describe('at a station that a challenge part has stopped', () => {
   test.use({ operator: '' })
 
   test('a viewer sees it, and an engineer resumes it', async ({ page, review, newReviewPage }) => {
@@ -103,8 +103,8 @@ test.describe('at a station that a master part has stopped', () => {
       await measure(product)
       await measure(board)
       await expect(handshake.getByRole('row', { name: board.serial })).toContainText('NG')
-      const stop = 'A check with master parts has stopped this station.'
-      await expect(card(page, 'Checks with master parts')).toContainText(stop)
+      const stop = 'A check with challenge parts has stopped this station.'
+      await expect(card(page, 'Checks with challenge parts')).toContainText(stop)
       await expect(page.getByRole('main').getByRole('button')).toHaveCount(0)
       await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
       await auditConsole(review, 'stations-stopped')
@@ -114,7 +114,7 @@ test.describe('at a station that a master part has stopped', () => {
       await engineer.logIn('eva')
       await engineer.button('Resume without a check').click()
       await confirm(engineer.page, 'Resume')
-      await expect(card(page, 'Checks with master parts')).not.toContainText(stop)
+      await expect(card(page, 'Checks with challenge parts')).not.toContainText(stop)
 
       await expect(engineer.button('Free the suspect parts')).toBeVisible()
       await auditConsole(engineer, 'stations-suspects')

@@ -106,6 +106,12 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   await review.screenshot('thresholds-stale')
   expect(await allFaults(page)).toEqual([])
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
+
+  // The other person's revision arrives. What was typed stays, but the consent was given to other figures.
+  await review.button(/^(Reload|Refresh)/).click()
+  await expect(page.getByLabel(/^I accept: Defect.* missed/)).not.toBeChecked()
+  await expect(page.getByLabel('Reason for the change')).toHaveValue('trial')
+  await expect(page.getByLabel('Reject automatically')).not.toBeChecked()
 })
 
 test('a release rule keeps new thresholds as a draft, also with consent', async ({
@@ -122,7 +128,7 @@ test('a release rule keeps new thresholds as a draft, also with consent', async 
   await page.getByLabel('Reason for the change').fill('trial')
   await page.getByLabel(/^I accept: /).check()
   await review.button(save).click()
-  await expect(page.getByText(/has a release rule.* kept as draft [0-9a-f]{12}/)).toBeVisible()
+  await expect(page.getByText(/has a release rule.* kept as a draft/)).toBeVisible()
   expect(await node.cli(['drafts'])).toContain('refused')
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 })

@@ -1,10 +1,11 @@
-// The Versions page, on a node that requires logins.
+// A product's versions, tests and models, on a node that requires logins.
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { ListRecipesResponse } from '../src/wire.gen.ts'
 import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
+import { openTab } from './support/journey.ts'
 import { password, type AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
 
@@ -44,8 +45,6 @@ async function edit(node: AssayNode, change: (yaml: string) => string, ...flags:
   return node.cli(['recipes', 'apply', file, ...flags])
 }
 
-const draftIn = (output: string) => /Draft (\w{12})/.exec(output)![1]
-
 async function activeRecipe(review: ReviewPage, node: AssayNode) {
   const response = await review.page.request.get(`${node.url}v1/recipes`)
   return ((await response.json()) as ListRecipesResponse).recipes[0]
@@ -55,7 +54,9 @@ async function activeRecipe(review: ReviewPage, node: AssayNode) {
 async function expectActive(review: ReviewPage, node: AssayNode, rejectAt: number) {
   const { classes, ref } = await activeRecipe(review, node)
   expect(classes.short.rejectAt).toBe(rejectAt)
-  await expect(review.page.getByRole('main')).toContainText(`Revision ${ref.revision} is active`)
+  await expect(review.page.getByRole('main')).toContainText(
+    ref.revision > 1 ? `Active, revision ${ref.revision}` : 'Active',
+  )
   return ref.revision
 }
 
@@ -66,9 +67,6 @@ async function confirm(review: ReviewPage, button: string, reason?: string) {
   await expect(review.dialog).toBeHidden()
 }
 
-const openTab = (review: ReviewPage, name: string) =>
-  review.page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name }).click()
-
 test('a blind draft is replayed, overridden, rolled back and contained', async ({
   node,
   page,
@@ -77,17 +75,21 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   const main = page.getByRole('main')
   const defective = readBoards(node).filter((board) => board.defects.length > 0)
   const blind = (yaml: string) => yaml.replace(/(review|reject)_at: [\d.]+/g, '$1_at: 1')
-  const draft = draftIn(await edit(node, blind, '--draft', '--reason=Fewer false calls'))
+  await edit(node, blind, '--draft', '--reason=Fewer false calls')
 
-  await openAs(review, node, 'ann', 'versions')
-  await main.getByRole('link', { name: `Draft ${draft}` }).click()
+  await openAs(review, node, 'ann', `products/${recipe}/revisions`)
+  await main.getByRole('link', { name: 'Draft 1' }).click()
+  await expect(main).toContainText('short: reject threshold 0.49 → 1')
+  await main.getByText('the change as YAML').click()
   await expect(review.section('Changes').locator('.removed').first()).toContainText('0.49')
   await expect(main).toContainText('Not checked yet')
+  await expect(main).toContainText('Not yet tested with bad parts.')
   await review.button('Run a replay').click()
   await confirm(review, 'Start')
   await expect(main).toContainText(
     `It would pass ${defective.length} images with a confirmed defect`,
   )
+  await expect(main).toContainText(`Found ${defective.length} of ${defective.length} bad parts`)
   const before = main.getByRole('figure', { name: 'Before: Revision 1' })
   const after = main.getByRole('figure', { name: 'After: Draft' })
   await expect(before).toContainText('Fail')
@@ -109,10 +111,11 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await node.waitForImages()
 
   await review.button('Roll back').click()
+  await expect(review.dialog).toContainText('short: reject threshold 1 → 0.49')
   await confirm(review, 'Roll back', 'Defects escaped')
   await expectActive(review, node, 0.49)
   await expect(page.getByRole('button', { name: 'Roll back', exact: true })).toHaveCount(0)
-  await openTab(review, 'Containment')
+  await openTab(page, 'Versions', 'Containment')
   await review.button('Find affected parts').click()
   await confirm(review, 'Find')
   await review.button('Hold the parts').click()
@@ -131,11 +134,11 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(review.dialog.getByRole('alert')).toContainText('would stop')
   await review.dialog.getByLabel('Even if a station').check()
   await confirm(review, 'Retire')
-  await expect(main).toContainText('This recipe is retired')
+  await expect(main).toContainText('This product is retired')
   await review.button('Bring back').click()
   await confirm(review, 'Bring back', 'A new order')
   await expectActive(review, node, 0.49)
-  await openTab(review, 'Revisions')
+  await openTab(page, 'Versions')
   await review.section('Changes').getByLabel('Before').selectOption(`${blindRevision}`)
   await expect(review.section('Changes').locator('.added').first()).toContainText('0.49')
   await review.screenshot('versions-revisions')
@@ -153,7 +156,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   const exported = readFileSync(node.path('checkout', `${recipe}.yaml`), 'utf8')
   writeFileSync(node.path('recipes', `${recipe}.yaml`), exported.replace('0.49', '0.48'))
 
-  await openAs(review, node, 'ann', 'versions')
+  await openAs(review, node, 'ann', `products/${recipe}/revisions`)
   await main.getByRole('link', { name: /^Draft / }).click()
   await expect(main).toContainText('The release rule needs a replay')
   const hash = new URL(page.url()).hash.slice(1)
@@ -170,23 +173,24 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   await openAs(review, node, 'vic', hash)
   const refused: string[] = []
   page.on('response', (it) => void (it.status() === 403 && refused.push(it.url())))
-  const changes = /^(Run|Release|Override|Discard|Edit|Roll|Retire|Add|Upload|Activate|Remove|Find)/
+  const changes =
+    /^(Run a|Use|Save|Release|Override|Discard|Edit|Roll|Retire|Add|Upload|Activate|Remove|Find)/
   const controls = main.locator('button, a').filter({ hasText: changes })
   await expect(main).toContainText('Ready to release')
   await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
   await expect(controls).toHaveCount(0)
-  for (const [tab, text] of [
-    ['Revisions', 'Templates'],
-    ['Replays', 'Done'],
-    ['Test sets', 'All 5'],
-    ['Models', 'Loaded on'],
-    ['Containment', 'has no containment'],
+  for (const [section, tab, text] of [
+    ['Versions', 'Revisions', 'approver'],
+    ['Tests', 'Replays', 'Done'],
+    ['Tests', 'Test images', 'All 5'],
+    ['Model', 'Model versions', 'Loaded on'],
+    ['Versions', 'Containment', 'has no containment'],
   ]) {
-    await openTab(review, tab)
+    await openTab(page, section, tab)
     await expect(main).toContainText(text)
     await expect(controls).toHaveCount(0)
     await expect(main.getByRole('alert')).toHaveCount(0)
-    if (tab === 'Revisions' || tab === 'Test sets') {
+    if (tab === 'Revisions' || tab === 'Test images') {
       await auditConsole(review, `versions-viewer-${tab[0]}`)
     }
   }
@@ -194,7 +198,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
 
   await openAs(review, node, 'bob', hash)
   await review.button('Release').click()
-  await confirm(review, 'Release', 'Checked')
+  await confirm(review, 'Release') // the draft's reason serves
   await expect(main).toContainText('bob released this draft')
   expect((await activeRecipe(review, node)).revision?.author).toBe('bob')
 })
@@ -205,7 +209,7 @@ test('test images are added and removed, and models are uploaded', async ({
   review,
 }) => {
   const main = page.getByRole('main')
-  await openAs(review, node, 'ann', `versions/${recipe}/tests`)
+  await openAs(review, node, 'ann', `versions/${recipe}/tests`) // a link of release 0.1.0
   const [board] = readBoards(node)
   await review.button('Add images').click()
   await review.dialog.getByLabel('Defective images').setInputFiles(board.file)
@@ -221,7 +225,7 @@ test('test images are added and removed, and models are uploaded', async ({
   await expect(review.button('All 5')).toBeVisible()
 
   // A folder with a version that finds nothing.
-  await openTab(review, 'Models')
+  await openTab(page, 'Model', 'Model versions')
   await main.getByRole('link', { name: 'Upload a model' }).click()
   await review.dialog
     .getByLabel('Choose a folder')
@@ -236,13 +240,14 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()
   await confirm(review, 'Override and release', 'A test')
-  await openTab(review, 'Models')
+  await openTab(page, 'Model', 'Model versions')
   await review.button('Roll back model: pcb-pair@1').click()
   await confirm(review, 'Roll back model', 'It is blind')
-  await expect(main).toContainText('active, with pcb-pair@1')
+  await expect(main.getByRole('row', { name: /^pcb-pair@1 Active/ })).toBeVisible()
   await review.screenshot('versions-models')
 
   // A bare graph, whose class names are unknown.
+  await page.getByRole('link', { name: 'Products' }).click()
   await main.getByRole('link', { name: 'All models' }).click()
   await main.getByRole('link', { name: 'Upload a model' }).click()
   await review.dialog

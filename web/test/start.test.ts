@@ -1,41 +1,36 @@
 import { expect, test } from 'vitest'
 import { parseRoute } from '../src/app/route.ts'
-import { progressOf, proposeThreshold } from '../src/console/start/progress.ts'
-import type { Recipe, Station } from '../src/wire.gen.ts'
+import { lastMeasured } from '../src/console/products/quality.ts'
+import { proposeThreshold } from '../src/console/start/api.ts'
+import type { Recipe, Replay } from '../src/wire.gen.ts'
 
-const recipe = (name: string, rejectAt = 2) =>
-  ({ ref: { name }, classes: { '*': { reviewAt: 0.5, rejectAt } } }) as unknown as Recipe
+test.each([
+  ['#start?token=abc', '#products?new&token=abc'],
+  ['#versions', '#products'],
+  ['#versions?models', '#products?models'],
+  ['#versions/lid?draft=3f9a', '#products/lid/revisions?draft=3f9a'],
+  ['#versions/lid/tests', '#products/lid/tests'],
+])('the link %s opens %s', (old, now) => {
+  expect(parseRoute(old)).toEqual(parseRoute(now))
+})
 
-const station = (mode: string, cameras: number, product = '') =>
-  ({
-    line: 'L',
-    station: 'S',
-    mode: `STATION_MODE_${mode}`,
-    cameras: Array.from({ length: cameras }, () => ({ recipe: '' })),
-    job: { recipe: product },
-  }) as Station
-
-const lid = [recipe('lid')]
-
-test.each<[string, string, Station[], Recipe[], string]>([
-  ['an empty node', '', [], [], 'images'],
-  ['a station without a camera', '', [station('SETUP', 0)], [], 'images'],
-  ['a station with a camera', '', [station('SETUP', 1)], [], 'teach'],
-  ['the sample is not its product', '', [station('SETUP', 1)], [recipe('sample-cover')], 'teach'],
-  ['a taught product', '', [station('SETUP', 1, 'lid')], lid, 'try'],
-  ['a product from files', '', [], lid, 'try'],
-  ['its station lacks a camera', '', [station('SETUP', 0)], [recipe('lid', 0.6)], 'images'],
-  ['a product that rejects', '', [station('SETUP', 1, 'lid')], [recipe('lid', 0.6)], 'live'],
-  ['a running plant begins anew', '', [station('PRODUCTION', 1, 'lid')], lid, 'images'],
-  ['a station that went live', 'line=L&station=S', [station('PRODUCTION', 1, 'lid')], lid, 'live'],
-  ['the sample', 'source=sample', [station('SETUP', 1, 'lid')], lid, 'teach'],
-  ['the sample again', 'source=sample', [], [recipe('sample-cover')], 'try'],
-])('the guide resumes: %s', (_, query, stations, recipes, step) => {
-  const progress = progressOf(parseRoute(`#start?${query}`).params, stations, recipes)
-  expect(progress.next).toBe(step)
-
-  const afterReload = progressOf(parseRoute(progress.link(progress.next)).params, stations, recipes)
-  expect(afterReload.done).toEqual(progress.done)
+test('the quality of a product is that of a released revision on independent defects', () => {
+  const active = { ref: { digest: 'now' } } as Recipe
+  const replay = (digest: string, revision: number, bad: number) =>
+    ({
+      draft: { recipe: { digest, revision } },
+      report: {
+        unseen: { draft: { escapes: { count: 1, of: bad }, falseCalls: { count: 3, of: 30 } } },
+      },
+    }) as Replay
+  const counts = { badParts: 10, found: 9, goodParts: 30, falseCalls: 3 }
+  const proveNothing = [replay('an open draft', 0, 50), replay('now', 2, 0)]
+  expect(lastMeasured(proveNothing, active)).toBeUndefined()
+  expect(lastMeasured([replay('old', 1, 10)], active)).toEqual({ isCurrent: false, counts })
+  expect(lastMeasured([replay('old', 1, 5), replay('now', 0, 10)], active)).toEqual({
+    isCurrent: true,
+    counts,
+  })
 })
 
 test('the proposed threshold rejects the bad part, and is never below the review threshold', () => {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { changedReferences, diffHunks, lastVersion } from '../src/console/versions/changes.ts'
 import { parseProblem, sortModelFiles } from '../src/console/versions/modelFiles.ts'
+import { words } from '../src/console/versions/i18n/words.en.ts'
+import { describeChanges } from '../src/console/versions/words.ts'
 import type { Activation, Revision } from '../src/wire.gen.ts'
 
 test('a diff numbers its lines, and marks the words that changed', () => {
@@ -67,4 +69,43 @@ test('chosen files get the names of a model version', () => {
   expect(sort('a.onnx', 'b.onnx')).toBe('several')
   expect(sort('best.pt')).toBe('noGraph')
   expect(parseProblem('model.yaml:12: labels: none')).toEqual({ line: 12, message: 'labels: none' })
+})
+
+const washer = `name: washer
+regions:
+  - {name: rim, tool: rim, box: [0, 0, 90, 90]}
+tools:
+  rim: {gauge: {measure: diameter, unit: mm, nominal: 23.67, tolerance: 0.03}}
+`
+
+test.each([
+  ['a tolerance', washer.replace('0.03', '0.05'), ['rim: tolerance 0.03 → 0.05 mm']],
+  ['a comment', `${washer}# checked\n`, []],
+  ['a key without a word', `${washer}new_key: true\n`, ['new key not set → on']],
+  [
+    'a nested key',
+    `${washer}release: {approver: other}\n`,
+    ['release rule: approver not set → other'],
+  ],
+  [
+    'a moved region',
+    washer.replace('[0, 0', '[5, 0'),
+    ['rim: position (0, 0, 90, 90) → (5, 0, 90, 90) px'],
+  ],
+  [
+    'a region before the others',
+    washer.replace('regions:', 'regions:\n  - {name: b, tool: rim}'),
+    ['Adds the region “b”'],
+  ],
+  [
+    'a rollback to a model',
+    'name: washer\nmodel: dummy\nclasses: {"*": {review_at: 0.5}}',
+    [
+      'Removes the check “rim” (23.67 ± 0.03 mm)',
+      'Adds the check of the whole image by the model “dummy”',
+    ],
+  ],
+])('a change is said in words: %s', (_, yaml, sentences) => {
+  const changes = describeChanges({ yaml: washer, templates: [] }, { yaml, templates: [] }, words)
+  expect(changes.map(({ text }) => text)).toEqual(sentences)
 })

@@ -82,10 +82,6 @@ function observe(patterns: string[]): void {
 
 const journeys = new WeakMap<Page, Journey>()
 
-/** Runs steps that the user would not take, such as an audit's switch of language, without counting their clicks. */
-export const uncounted = (page: Page, steps: () => Promise<unknown>) =>
-  journeys.get(page)?.uncounted(steps) ?? steps()
-
 /** Counts clicks until finish, and terms until the first recorded part is on the screen. */
 export class Journey {
   readonly clicks: string[] = []

@@ -353,10 +353,10 @@ export const en = (part: string) => ({
   noneHeld: 'No part is held',
   noneHeldHint: 'Parts that an operator is unsure about appear here, with the note.',
   superseded: 'Inspected again',
-  master: 'Master',
-  masterHint: 'This is a master part for checking the station. It takes no decision.',
+  master: 'Challenge part',
+  masterHint: 'This is a challenge part for checking the station. It takes no decision.',
   stopped:
-    'The station was stopped, because its check with master parts had failed or was overdue. ' +
+    'The station was stopped, because its check with challenge parts had failed or was overdue. ' +
     `Inspect the ${part} again after a good check.`,
   supersededHint: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
   frozen:
@@ -601,7 +601,7 @@ export const en = (part: string) => ({
     kinds: {
       value_drift: {
         title: (value: string) => `${value} drifts towards its limit.`,
-        hint: 'Check the process before this station, and measure a master part.',
+        hint: 'Check the process before this station, and measure a master.',
       },
       camera_away: {
         title: (camera: string) => `Camera ${camera} is away.`,
@@ -636,12 +636,12 @@ export const en = (part: string) => ({
         hint: 'They are kept, and sent later. Notify an engineer.',
       },
       challenge_overdue: {
-        title: (recipe: string) => `The check of ${recipe} with master parts is overdue.`,
-        hint: 'Run all master parts.',
+        title: (recipe: string) => `The check of ${recipe} with challenge parts is overdue.`,
+        hint: 'Run all challenge parts.',
       },
       challenge_failed: {
-        title: (recipe: string) => `A master part of ${recipe} got a wrong verdict.`,
-        hint: 'Check lens and light, then run all master parts again.',
+        title: (recipe: string) => `A challenge part of ${recipe} got a wrong verdict.`,
+        hint: 'Check lens and light, then run all challenge parts again.',
       },
     },
     stopped: 'The station is stopped.',
@@ -679,9 +679,9 @@ export const en = (part: string) => ({
     HOLDER: 'The station is moving to another node. If this lasts, notify an engineer.',
     HANDSHAKE: `The PLC’s request and the images do not match. Inspect the ${part} again.`,
     NOT_INSPECTED: `No ${part} has been inspected yet.`,
-    MASTER: 'This is a master part. Take it off the line.',
-    STOPPED: 'A check with master parts has stopped the station.',
-    SUSPECT: 'A later check with master parts has failed.',
+    MASTER: 'This is a challenge part. Take it off the line.',
+    STOPPED: 'A check with challenge parts has stopped the station.',
+    SUSPECT: 'A later check with challenge parts has failed.',
     RESTORED: `A backup was restored since. Inspect the ${part} again.`,
     SERIAL: `The serial belongs to more than one ${part}.`,
     OLD: `The result no longer counts. Inspect the ${part} again.`,
@@ -754,8 +754,8 @@ export const en = (part: string) => ({
     model: 'Model',
     frames: 'Frames',
     time: 'Time',
-    checks: 'Checks with master parts',
-    noChecks: 'No check with master parts covers this lot.',
+    checks: 'Checks with challenge parts',
+    noChecks: 'No check with challenge parts covers this lot.',
     outcome: 'Outcome',
     outcomes: byValue({
       good: 'Good',

@@ -112,7 +112,7 @@ function Form({
     300,
   )
   useEffect(() => {
-    if (goodImage && !trial.image) trial.choose([{ file: goodImage }])
+    if (goodImage && !needsReference && !trial.image) trial.choose([{ file: goodImage }])
   }, [])
   const { judged, pending } = trial.strip
   const golden = goldenSamples(judged)

@@ -63,7 +63,7 @@ export const en = {
     recipe: 'Recipe',
     noRecipe: 'None',
     end: 'None: end the job order',
-    teachFirst: 'There is no recipe yet. Teach a product on the Products page.',
+    teachFirst: 'There is no product yet. Create one on the Products page.',
     lot: 'Lot',
     workOrder: 'Work order',
     expected: 'Planned parts',
@@ -93,9 +93,10 @@ export const en = {
     image: 'The setup frame',
   },
   checks: {
-    title: 'Checks with master parts',
-    stopped: 'A check with master parts has stopped this station.',
-    remedy: 'Check lens, light and recipe. Then run all master parts again, which ends the stop.',
+    title: 'Checks with challenge parts',
+    stopped: 'A check with challenge parts has stopped this station.',
+    remedy:
+      'Check lens, light and recipe. Then run all challenge parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
       `The parts from ${from} to ${to} may have been judged wrongly.`,
     suspectRemedy: 'They are refused until an engineer holds or frees them.',
@@ -108,18 +109,18 @@ export const en = {
       title: 'Free the suspect parts',
       action: 'Free',
       effect:
-        'Do this only if the station has judged them correctly, as when a master part was dusty. ' +
+        'Do this only if the station has judged them correctly, as when a challenge part was dusty. ' +
         'The audit log marks it as an override.',
     },
-    notInSetup: 'Master parts prove nothing in setup mode. Run them after going live.',
+    notInSetup: 'Challenge parts prove nothing in setup mode. Run them after going live.',
     check: 'Check',
     phases: byValue({ good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' }),
     lastGood: 'Last good check',
-    awaited: 'Master parts to run',
+    awaited: 'Challenge parts to run',
     resume: 'Resume without a check',
     resumeAction: 'Resume',
     override:
-      'Do this only if a master part is lost or damaged. The audit log marks it as an override. ' +
+      'Do this only if a challenge part is lost or damaged. The audit log marks it as an override. ' +
       'Suspect parts, and those that were inspected during the stop, stay refused.',
   },
   plc: {

@@ -85,9 +85,9 @@ export const zh: typeof en = {
     image: '调试图像',
   },
   checks: {
-    title: '样件点检',
-    stopped: '样件点检已使此工位停止放行。',
-    remedy: '请检查镜头、光源和配方设置，然后重新检测全部样件，即可恢复。',
+    title: '点检',
+    stopped: '点检已使此工位停止放行。',
+    remedy: '请检查镜头、光源和配方设置，然后重新检测全部点检件，即可恢复。',
     suspect: (from, to) => `${from} 至 ${to} 的工件可能被误判。`,
     suspectRemedy: '在工程师扣留或解锁之前，这些工件会被拒绝。',
     hold: {
@@ -98,17 +98,17 @@ export const zh: typeof en = {
     free: {
       title: '解锁可疑工件',
       action: '解锁',
-      effect: '仅在确认工位判定无误时使用，例如样件沾有灰尘。审计日志会将其记为强制操作。',
+      effect: '仅在确认工位判定无误时使用，例如点检件沾有灰尘。审计日志会将其记为强制操作。',
     },
-    notInSetup: '调试模式下的样件检测不计为点检。请在投入生产后再检测样件。',
+    notInSetup: '调试模式下的点检件检测不计为点检。请在投入生产后再检测点检件。',
     check: '点检',
     phases: { good: '合格', due: '待点检', overdue: '已超期', failed: '失败' },
     lastGood: '上次合格点检',
-    awaited: '待检测的样件',
+    awaited: '待检测的点检件',
     resume: '跳过点检并恢复',
     resumeAction: '恢复',
     override:
-      '仅在样件丢失或损坏时使用。审计日志会将其记为强制操作。可疑工件和停止期间检测的工件仍会被拒绝。',
+      '仅在点检件丢失或损坏时使用。审计日志会将其记为强制操作。可疑工件和停止期间检测的工件仍会被拒绝。',
   },
   plc: {
     title: 'PLC 握手',
