@@ -92,7 +92,7 @@ test.describe('an engineer', () => {
 
       await review.button('Take an image').click()
       await confirm('test shot')
-      await expect(figure(page, 'Frames')).toHaveText('1')
+      await expect(figure(page, 'Images')).toHaveText('1')
       await review.button('Remove camera').click()
       await confirm('moved')
       await expect(page.getByRole('radio', { name: camera.serial })).toBeVisible()

@@ -32,7 +32,7 @@ async function verdictsOnBadParts(node: AssayNode): Promise<string[]> {
 const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 const question = (page: Page) => page.getByRole('heading', { name: 'What do you want to check?' })
-const createProduct = /^Create (product|despite warnings)$/
+
 
 test.describe('a node without configuration', () => {
   test.use({ nodeSetup: { settings: plain, cameras: true } })
@@ -78,7 +78,7 @@ test.describe('a node without configuration', () => {
         'Not yet tested with bad parts',
       )
       if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
-      await submit(review, createProduct)
+      await submit(review, 'Create product')
     })
 
     await test.step('go live', async () => {
@@ -141,7 +141,7 @@ test.describe('a node without configuration', () => {
     await expect(report).toContainText(found)
     await expect(page.getByText('30 of 30 chosen')).toBeVisible()
     const [quality] = found.exec(await report.innerText())!
-    await submit(review, createProduct)
+    await submit(review, 'Create product')
     await expect(review.button('Use a folder')).toBeVisible()
     await expect(page.locator('.product-header')).toContainText(quality)
     await auditConsole(review, 'start-sources')
@@ -263,7 +263,8 @@ test.describe('a node that requires logins, as the Debian package installs it', 
     await test.step('the sample is taught and tried, and counts for nothing', async () => {
       await link(page, 'Try the sample').click()
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
-      await page.getByLabel('Model grade').selectOption('fast')
+      await page.getByText('Advanced').click()
+await page.getByLabel('Model grade').selectOption('fast')
       await submit(review, 'Teach')
       await submit(review, 'Create product')
       await review.button('Try a good part').click()

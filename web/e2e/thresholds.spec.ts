@@ -108,7 +108,7 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 
   // The other person's revision arrives. What was typed stays, but the consent was given to other figures.
-  await review.button(/^(Reload|Refresh)/).click()
+  await review.button('Reload').click()
   await expect(page.getByLabel(/^I accept: Defect.* missed/)).not.toBeChecked()
   await expect(page.getByLabel('Reason for the change')).toHaveValue('trial')
   await expect(page.getByLabel('Reject automatically')).not.toBeChecked()

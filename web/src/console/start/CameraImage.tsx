@@ -6,6 +6,8 @@ import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import { CameraPanel } from '../cameras/index.ts'
+import { opticsOf } from '../products/editor/firstEdit.ts'
+import type { Template } from '../products/try/api.ts'
 import { inSetup, nameOf, stationQuery, titleOf, type StationName } from '../stations/api.ts'
 import { listFrames } from '../teach/api.ts'
 import { frameAsFile } from '../teach/samples.ts'
@@ -82,7 +84,8 @@ interface Props {
   station?: StationName
   user: User
   onStation(station?: StationName): void
-  onImage(file: File): void
+  /** A running camera soon replaces its setup frames, so the browser gets a copy. */
+onImage(file: File, optics: Template['optics']): void
 }
 
 export function CameraImage({ station, user, onStation, onImage }: Props) {
@@ -103,7 +106,7 @@ export function CameraImage({ station, user, onStation, onImage }: Props) {
       const frames = await listFrames({ ...station, camera, full_size: true, page_size: 30 })
       const frame = frames.find(hasFullImage)
       if (!frame) throw new Error(text.noImage)
-      onImage(await frameAsFile(frame))
+      onImage(await frameAsFile(frame), await opticsOf(frame.id))
     })
   const actions = (
     <>

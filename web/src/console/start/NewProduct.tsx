@@ -7,6 +7,7 @@ import type { Beginning } from '../products/ChecksTab.tsx'
 import { CheckCards, type CheckKind } from '../products/editor/CheckCards.tsx'
 import { firstEdit } from '../products/editor/firstEdit.ts'
 import { FromModel } from '../products/FromModel.tsx'
+import type { Template } from '../products/try/api.ts'
 import type { StationName } from '../stations/api.ts'
 import { sampleProduct } from '../teach/api.ts'
 import { sampleFromFile, type Sample } from '../teach/samples.ts'
@@ -40,25 +41,28 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const text = useTexts(texts)
   const request = useRequest()
   const [name, setName] = useState('')
-  const [image, setImage] = useState<Sample & { file: File }>()
+  const [image, setImage] = useState<Sample & { file: File; optics?: Template['optics'] }>()
   const station =
     params.line && params.station ? { line: params.line, station: params.station } : undefined
   const [wantsCamera, setWantsCamera] = useState<boolean>()
   const showsCamera = wantsCamera ?? Boolean(station)
   const step = (more: Params = {}) => ({ new: 'true', ...station, ...more })
 
-  const take = (file: File) =>
+  const take = (file: File, optics?: Template['optics']) =>
     request.run(async () => {
       const sample = await sampleFromFile(file).catch(() => undefined)
       if (!sample) throw new Error(text.unreadable(file.name))
-      setImage({ ...sample, file })
+      setImage({ ...sample, file, optics })
       setWantsCamera(false)
     })
   const choose = (check: CheckKind) => {
     if (check === 'surface' || check === 'model') return navigate('products', step({ check, name }))
-    request.run(async () =>
-      onBegun({ name, check, station, blank: await firstEdit(name, { file: image!.file }) }),
-    )
+    request.run(async () => {
+const { file, optics } = image!
+const blank = await firstEdit(name, { file })
+blank.templates[0].optics = optics
+onBegun({ name, check, station, blank })
+})
   }
 
   if (params.check && params.name) {

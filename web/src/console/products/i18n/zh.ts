@@ -52,7 +52,7 @@ export const zh: typeof en = {
     classes: '属于缺陷的类别',
     reference: '模板',
     dropReference: '此模型需要与模板比较。请将良品图像拖到此处。',
-    referenceIs: (key) => `请将相机的视图设为 ${key}，以使用此模板。`,
+    referenceIs: (key) => `请将相机的“工件面”设为 ${key}，以使用此模板。`,
     samples: '样本图像',
     needsSamples: '请先用至少两张良品和不良品图像检查模型，每张不超过 8 MB。',
     golden: (n) => `模型对 ${n} 张样本的输出将成为其基准集。输出不一致的节点不会加载该模型。`,
