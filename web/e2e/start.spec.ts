@@ -33,7 +33,6 @@ const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 const question = (page: Page) => page.getByRole('heading', { name: 'What do you want to check?' })
 
-
 test.describe('a node without configuration', () => {
   test.use({ nodeSetup: { settings: plain, cameras: true } })
 
@@ -264,7 +263,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
       await link(page, 'Try the sample').click()
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
       await page.getByText('Advanced').click()
-await page.getByLabel('Model grade').selectOption('fast')
+      await page.getByLabel('Model grade').selectOption('fast')
       await submit(review, 'Teach')
       await submit(review, 'Create product')
       await review.button('Try a good part').click()

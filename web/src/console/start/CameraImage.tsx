@@ -85,7 +85,7 @@ interface Props {
   user: User
   onStation(station?: StationName): void
   /** A running camera soon replaces its setup frames, so the browser gets a copy. */
-onImage(file: File, optics: Template['optics']): void
+  onImage(file: File, optics: Template['optics']): void
 }
 
 export function CameraImage({ station, user, onStation, onImage }: Props) {

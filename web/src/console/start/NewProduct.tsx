@@ -58,11 +58,11 @@ export function NewProduct({ params, user, notes, taken, onBegun, onCreated }: P
   const choose = (check: CheckKind) => {
     if (check === 'surface' || check === 'model') return navigate('products', step({ check, name }))
     request.run(async () => {
-const { file, optics } = image!
-const blank = await firstEdit(name, { file })
-blank.templates[0].optics = optics
-onBegun({ name, check, station, blank })
-})
+      const { file, optics } = image!
+      const blank = await firstEdit(name, { file })
+      blank.templates[0].optics = optics
+      onBegun({ name, check, station, blank })
+    })
   }
 
   if (params.check && params.name) {

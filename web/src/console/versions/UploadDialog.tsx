@@ -1,5 +1,5 @@
 // Uploads an ONNX model in two steps: the files, and then the manifest.
-import { useEffect, useState, type FormEvent } from 'react'
+import { lazy, Suspense, useEffect, useState, type FormEvent } from 'react'
 import { longCall } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { Dialog } from '../../ui/Dialog.tsx'
@@ -9,11 +9,14 @@ import type { ImportModelResponse, ModelRef } from '../../wire.gen.ts'
 import { ErrorText, Field, Note } from '../ui/layout.tsx'
 import { UploadSteps } from '../ui/Steps.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { YamlEditor } from '../ui/YamlEditor.tsx'
 import { FilePicker } from './FilePicker.tsx'
 import { texts } from './i18n/index.ts'
 import { graphFile, manifestFile, parseProblem, sortModelFiles, weightsFile } from './modelFiles.ts'
 import { Button } from './parts.tsx'
+
+const YamlEditor = lazy(async () => ({
+  default: (await import('../ui/YamlEditor.tsx')).YamlEditor,
+}))
 
 type Files = Map<string, Blob>
 
@@ -182,12 +185,12 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
           <p lang="en">{first.warnings.join(' ')}</p>
         </Note>
       )}
-      <YamlEditor
+      <Suspense><YamlEditor
         label={manifestFile}
         value={manifest}
         problems={problems}
         onChange={setManifest}
-      />
+      /></Suspense>
       {missing.length > 0 && <Note tone="bad">{text.missing(missing.join(', '))}</Note>}
       {problems.length + missing.length === 0 && <Note tone="good">{text.complete}</Note>}
       <Field label={all.reason}>

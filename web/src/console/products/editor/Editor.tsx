@@ -46,15 +46,7 @@ const sameRecipe = (a: Unsaved, b: Unsaved) =>
   a.yaml === b.yaml &&
   JSON.stringify([a.templates, a.models]) === JSON.stringify([b.templates, b.models])
 
-export function Editor({
-  name,
-  editKey,
-  saved,
-  active,
-  readOnly,
-  notes,
-  firstCheck,
-}: Props) {
+export function Editor({ name, editKey, saved, active, readOnly, notes, firstCheck }: Props) {
   const text = useTexts(texts)
   const history = useHistories()[editKey]
   const opened = useMemo(() => ({ ...saved, taught: cropsOf(saved) }), [saved])

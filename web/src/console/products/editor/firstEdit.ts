@@ -11,7 +11,7 @@ import { setValue } from './yamlEdit.ts'
 /** By the first two bytes: the name of a file may be wrong. */
 const extensions: Record<number, string | undefined> = { 0x8950: 'png', 0xffd8: 'jpg' }
 
-async function opticsOf(id: string) {
+export async function opticsOf(id: string) {
   const { key, frame } = (await call('GET /v1/results/{id}', { path: { id } })).result
   const camera = [key.line, key.station, key.camera].join('/')
   return { camera, sensor: frame?.sensor ?? '', calibration: frame?.calibration ?? 0 }

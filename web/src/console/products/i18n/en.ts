@@ -56,7 +56,8 @@ export const en = {
     classes: 'Classes that are defects',
     reference: 'Template',
     dropReference: 'This model compares with a template. Drop the image of a good part here.',
-    referenceIs: (key: string) => `Enter ${key} as the camera’s “Side of the part”, so that it gets this template.`,
+    referenceIs: (key: string) =>
+      `Enter ${key} as the camera’s “Side of the part”, so that it gets this template.`,
     samples: 'Sample images',
     needsSamples:
       'First check the model on two or more images of good and bad parts, of up to 8 MB each.',

@@ -42,7 +42,7 @@ function ModelSettings({ tool, path }: ToolFormProps) {
         onChosen={(chosen) => changeText((yaml) => setValue(yaml, [...path, 'model'], chosen))}
       />
       {!name && (
-        <a className="button-secondary" href="#versions?upload=1">
+        <a className="button-secondary" href="#products?upload=1">
           {text.upload}
         </a>
       )}
