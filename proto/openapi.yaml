@@ -9468,6 +9468,20 @@ components:
     CancelTeachingResponse:
       type: object
       properties: {}
+    CapacityState:
+      description: |-
+        How close a station is to what the nodes can judge in time.
+
+        - `CAPACITY_STATE_MEASURING`: There is no estimate yet. It takes 30 frames.
+        - `CAPACITY_STATE_NEAR_LIMIT`: The load is at least 0.8, or the frames use at least 0.9 of their budget.
+        - `CAPACITY_STATE_LATE`: Clearly more than 1 % of the frames are late already.
+      enum:
+        - CAPACITY_STATE_UNSPECIFIED
+        - CAPACITY_STATE_MEASURING
+        - CAPACITY_STATE_OK
+        - CAPACITY_STATE_NEAR_LIMIT
+        - CAPACITY_STATE_LATE
+      type: string
     Certificate:
       type: object
       properties:
@@ -11660,6 +11674,11 @@ components:
           allOf:
             - $ref: '#/components/schemas/Memory'
           nullable: true
+        capacity:
+          type: array
+          items:
+            $ref: '#/components/schemas/StationCapacity'
+          description: The stations whose cameras sent frames to this node within the last hour, by line and name.
       required:
         - node
         - version
@@ -11681,6 +11700,7 @@ components:
         - holders
         - devices
         - memory
+        - capacity
     GetTeachingProgressResponse:
       type: object
       properties:
@@ -16634,6 +16654,66 @@ components:
         - views
         - recipe
         - fault
+    StationCapacity:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        state:
+          $ref: '#/components/schemas/CapacityState'
+        simulated:
+          type: boolean
+          description: The frames are from setup mode or a load test.
+        frames:
+          type: integer
+          description: 'The frames behind these figures: at most 1,000, since the node started or the recipe changed.'
+          format: int64
+        lateFrames:
+          type: integer
+          description: Those that were not judged and recorded within their budget.
+          format: int64
+        budget:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The median of their budgets.
+          example: 1.5s
+          nullable: true
+        budgetUsed:
+          type: number
+          description: The share of the budget within which 99 % of the frames were judged, 0 to 1. It is 1 if more than 1 % were late.
+          format: double
+        partsPerMinute:
+          type: number
+          description: 'The present rate. A part has a frame for each of its recipe''s views. 0: the station has stopped.'
+          format: double
+        maxPartsPerMinute:
+          type: number
+          description: 'An estimate of the highest even rate with 99 % in time, while all other stations keep their rates. 0: none can be stated.'
+          format: double
+        load:
+          type: number
+          description: 'The work of all stations, over the most at which this station stays in time. It can exceed 1. 0: not known.'
+          format: double
+        nodes:
+          type: integer
+          description: The nodes that can judge its frames in time, including this one.
+          format: int64
+      description: What a station uses and could use, from its latest frames at one node.
+      required:
+        - line
+        - station
+        - state
+        - simulated
+        - frames
+        - lateFrames
+        - budget
+        - budgetUsed
+        - partsPerMinute
+        - maxPartsPerMinute
+        - load
+        - nodes
     StationHolder:
       type: object
       properties:

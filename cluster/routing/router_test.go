@@ -474,3 +474,20 @@ func TestRouterSurvivesPanicInPeerCall(t *testing.T) {
 		}
 	})
 }
+
+func TestSupplyCountsPeersThatCouldBeInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		local := newFake("local", 2, 10*ms)
+		f := newFakeCluster(local, newFake("half", 2, 20*ms), newFake("slow", 2, 200*ms), newFake("draining", 2, ms))
+		defer f.shutdown(t)
+		f.members[0].Load = inspection.Load{InFlight: 1, Threads: 2}
+		f.members[2].Draining = true
+		f.inspect(t, job(0)) // asks for the quotes
+		j := job(100 * ms)
+		j.Received = time.Now()
+		nodes, speed, busy := f.Supply(j, local.Forecast(j), inspection.Load{InFlight: 9, Threads: 2})
+		if nodes != 2 || speed != 1.5 || busy != 1.25 {
+			t.Errorf("got %d nodes with a speed of %v, of which %v is busy; want 2, 1.5 and 1.25", nodes, speed, busy)
+		}
+	})
+}

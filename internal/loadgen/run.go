@@ -34,6 +34,7 @@ type Options struct {
 
 // Outcome is the result of one frame. Times count from the start of the run.
 type Outcome struct {
+	Stream     int // as its Arrival has it
 	FrameIndex int
 	Budget     time.Duration // 0: none of its own
 	Due        time.Duration
@@ -146,6 +147,7 @@ func (r *run) addRequest(a Arrival, lag time.Duration) {
 		arrival: a,
 		due:     r.start.Add(a.At),
 		outcome: &Outcome{
+			Stream:     a.Stream,
 			FrameIndex: a.FrameIndex % len(r.options.Frames),
 			Budget:     budget,
 			Due:        a.At,

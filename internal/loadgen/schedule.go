@@ -124,6 +124,28 @@ func Cameras(cameras int, perSecond float64, together bool, length time.Duration
 	return s, nil
 }
 
+// conveyorJitter is how far a part may be from its place on a conveyor, in either direction, as a share of the period.
+const conveyorJitter = 0.1
+
+// Periodic returns the arrivals of a conveyor with rate parts per second. Each is up to a tenth of the period early or
+// late, uniformly distributed, and the jitter does not accumulate.
+func Periodic(rate float64, length time.Duration, seed uint64) (Schedule, error) {
+	if !(rate > 0) || math.IsInf(rate, 0) || length <= 0 {
+		return nil, fmt.Errorf("%w: a rate of %v frames/s for %v: give a rate and a length above 0",
+			inspection.ErrInvalid, rate, length)
+	}
+	r := newRand(seed)
+	period := float64(time.Second) / rate
+	var s Schedule
+	for i := 0; ; i++ {
+		at := time.Duration((float64(i) + 2*conveyorJitter*r.Float64()) * period)
+		if at >= length {
+			return s, nil
+		}
+		s = append(s, Arrival{At: at, Stream: -1, FrameIndex: i})
+	}
+}
+
 // AssignBudgets gives a share of the frames, drawn from seed, the budget tight and all others loose.
 func (s Schedule) AssignBudgets(share float64, tight, loose time.Duration, seed uint64) {
 	r := newRand(seed)

@@ -131,3 +131,18 @@ func TestInvalidSchedulesAreRejected(t *testing.T) {
 }
 
 func second(_ Schedule, err error) error { return err }
+
+func TestPeriodicArrivalsJitterWithoutDrift(t *testing.T) {
+	s, err := Periodic(100, 10*time.Second, 1)
+	if err != nil || len(s) != 1000 {
+		t.Fatalf("got %d arrivals, %v; want 1000", len(s), err)
+	}
+	var largest time.Duration
+	for i, a := range s {
+		place := time.Duration(10*i+1) * time.Millisecond
+		largest = max(largest, (a.At - place).Abs())
+	}
+	if largest < 900*time.Microsecond || largest > time.Millisecond {
+		t.Errorf("a part is up to %v from its place, want nearly 1ms", largest)
+	}
+}

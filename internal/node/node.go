@@ -24,6 +24,7 @@ import (
 	"github.com/assay-vision/assay/internal/addressfile"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/capacity"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
 	"github.com/assay-vision/assay/internal/plant/binding"
@@ -68,6 +69,7 @@ type Node struct {
 	runtime      *ort.Runtime
 	engine       *inference.Engine
 	pipeline     *pipeline.Coordinator
+	capacity     *capacity.Meter
 	models       *registry.Registry
 	versions     *catalog.Versions
 	catalog      *catalog.Catalog
@@ -241,6 +243,8 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
 	cfg.Now = n.store.WallClock
 	cfg.Recorded = n.liveFrames.Recorded
+	n.capacity = n.newCapacityMeter()
+	cfg.Answered = n.capacity.Observe
 	cfg.Challenges = n.store
 	cfg.InSetup = n.store.InSetup
 	cfg.CutOff = n.cutOff.refusal

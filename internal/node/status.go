@@ -26,6 +26,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 		Libraries: map[string]string{"onnxruntime": n.runtime.Version()},
 		Devices:   n.engine.Devices(),
 		Memory:    n.memoryStatus(),
+		Capacity:  n.capacity.Stations(),
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
 	s.Notes = append(s.Notes, n.catalog.Notes()...)
@@ -85,6 +86,7 @@ func (n *Node) Status(ctx context.Context) api.NodeStatus {
 	s.Warnings = slices.Concat(s.Warnings, n.unvalidatedModelWarnings(ctx), n.goldenSetWarnings())
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
+	s.Warnings = append(s.Warnings, capacityWarnings(s.Capacity)...)
 	stopped, due := n.challengeStatus()
 	s.Warnings = append(s.Warnings, stopped...)
 	s.Notes = append(s.Notes, due...)

@@ -15,6 +15,8 @@ type Config struct {
 	// Recorded, if set, is called once for each frame that this node has recorded, after its reply was sent. r has
 	// the frame, its judgements and Received, but no ID. It must not block, or keep its arguments after it returns.
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
+	// Answered, if set, is called just before each answer is returned. It must not block, or keep the image.
+	Answered func(inspection.Job, inspection.Answer)
 	// Challenges knows master parts and stopped stations. nil: there are none.
 	Challenges Challenges
 	// InSetup reports whether a station is in setup mode now. Every frame asks it, so it must not wait. nil: none is.

@@ -60,6 +60,9 @@ func (c *Coordinator) cacheAnnouncements(key inspection.FrameKey, as ...inspecti
 
 // observeAnswer updates the metrics for one answer.
 func (c *Coordinator) observeAnswer(job inspection.Job, a inspection.Answer) {
+	if c.cfg.Answered != nil {
+		c.cfg.Answered(job, a)
+	}
 	if !a.Recorded {
 		c.metrics.unrecorded.WithLabelValues(string(a.Effect.Reason)).Inc()
 	}

@@ -3897,6 +3897,15 @@ export interface components {
             job?: string;
         };
         CancelTeachingResponse: Record<string, never>;
+        /**
+         * @description How close a station is to what the nodes can judge in time.
+         *
+         *     - `CAPACITY_STATE_MEASURING`: There is no estimate yet. It takes 30 frames.
+         *     - `CAPACITY_STATE_NEAR_LIMIT`: The load is at least 0.8, or the frames use at least 0.9 of their budget.
+         *     - `CAPACITY_STATE_LATE`: Clearly more than 1 % of the frames are late already.
+         * @enum {string}
+         */
+        CapacityState: "CAPACITY_STATE_UNSPECIFIED" | "CAPACITY_STATE_MEASURING" | "CAPACITY_STATE_OK" | "CAPACITY_STATE_NEAR_LIMIT" | "CAPACITY_STATE_LATE";
         /** @description Certificate describes the holder and scope of an issued certificate. */
         Certificate: {
             name: string;
@@ -5035,6 +5044,8 @@ export interface components {
             /** @description The CPU and each device that models.providers selects. They do not affect ready. */
             devices: components["schemas"]["Device"][];
             memory: components["schemas"]["Memory"] | null;
+            /** @description The stations whose cameras sent frames to this node within the last hour, by line and name. */
+            capacity: components["schemas"]["StationCapacity"][];
         };
         GetTeachingProgressResponse: {
             /** @description Those that are finished. */
@@ -7718,6 +7729,54 @@ export interface components {
             /** @description Why it cannot take images now. Empty: it can. */
             fault: string;
         };
+        /** @description What a station uses and could use, from its latest frames at one node. */
+        StationCapacity: {
+            line: string;
+            station: string;
+            state: components["schemas"]["CapacityState"];
+            /** @description The frames are from setup mode or a load test. */
+            simulated: boolean;
+            /**
+             * Format: int64
+             * @description The frames behind these figures: at most 1,000, since the node started or the recipe changed.
+             */
+            frames: number;
+            /**
+             * Format: int64
+             * @description Those that were not judged and recorded within their budget.
+             */
+            lateFrames: number;
+            /**
+             * @description The median of their budgets.
+             * @example 1.5s
+             */
+            budget: string | null;
+            /**
+             * Format: double
+             * @description The share of the budget within which 99 % of the frames were judged, 0 to 1. It is 1 if more than 1 % were late.
+             */
+            budgetUsed: number;
+            /**
+             * Format: double
+             * @description The present rate. A part has a frame for each of its recipe's views. 0: the station has stopped.
+             */
+            partsPerMinute: number;
+            /**
+             * Format: double
+             * @description An estimate of the highest even rate with 99 % in time, while all other stations keep their rates. 0: none can be stated.
+             */
+            maxPartsPerMinute: number;
+            /**
+             * Format: double
+             * @description The work of all stations, over the most at which this station stays in time. It can exceed 1. 0: not known.
+             */
+            load: number;
+            /**
+             * Format: int64
+             * @description The nodes that can judge its frames in time, including this one.
+             */
+            nodes: number;
+        };
         /** @description The node that matches images to the requests of an armed station, as the answering node knows it. */
         StationHolder: {
             line: string;
@@ -8767,6 +8826,7 @@ export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
 export type CancelTeachingRequest = components['schemas']['CancelTeachingRequest'];
 export type CancelTeachingResponse = components['schemas']['CancelTeachingResponse'];
+export type CapacityState = components['schemas']['CapacityState'];
 export type Certificate = components['schemas']['Certificate'];
 export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
@@ -9078,6 +9138,7 @@ export type StartReplayRequest = components['schemas']['StartReplayRequest'];
 export type StartReplayResponse = components['schemas']['StartReplayResponse'];
 export type Station = components['schemas']['Station'];
 export type StationCamera = components['schemas']['StationCamera'];
+export type StationCapacity = components['schemas']['StationCapacity'];
 export type StationHolder = components['schemas']['StationHolder'];
 export type StationMode = components['schemas']['StationMode'];
 export type StationStatus = components['schemas']['StationStatus'];

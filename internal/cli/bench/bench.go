@@ -76,7 +76,8 @@ func Command(a *cli.App) *cobra.Command {
 	f.Float64SliceVar(&sweep.loads, "sweep", nil,
 		"loads to test, as fractions of the maximum throughput, such as 0.1,0.5,0.8,0.9,1.0")
 	f.StringVar(&sweep.pattern, "pattern", "",
-		"arrival pattern, with --rate or --sweep: poisson, cameras, together or bursts (default of --sweep: poisson)")
+		"arrival pattern, with --rate or --sweep: poisson, periodic, cameras, together or bursts "+
+			"(default of --sweep: poisson)")
 	f.StringVar(&sweep.plot, "plot", "", "with --sweep: write an HTML plot of p50 and p99 against load to this file")
 	f.Uint64Var(&sweep.seed, "seed", 1, "random seed of the arrival schedule")
 	return cmd

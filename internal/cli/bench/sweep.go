@@ -75,6 +75,12 @@ func patterns() map[string]pattern {
 				return loadgen.Poisson(rate, duration, seed)
 			},
 		},
+		"periodic": {
+			"one after the other with a little jitter, as on a conveyor",
+			func(rate float64, _ int, duration time.Duration, seed uint64) (loadgen.Schedule, error) {
+				return loadgen.Periodic(rate, duration, seed)
+			},
+		},
 		"cameras":  {"each camera with a period and a phase of its own", each(false)},
 		"together": {"all cameras triggered at once, with one period", each(true)},
 		"bursts": {

@@ -24,7 +24,7 @@ func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the node's readiness, storage and frame counts",
-		Long: "Show the node's readiness, alarms, warnings, devices, storage and frame counts.\n\n" +
+		Long: "Show the node's readiness, alarms, warnings, devices, storage, frame counts and each station's capacity.\n\n" +
 			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
 		Example: "  assay status\n" +
 			"  assay status --wait 1m\n" +
@@ -122,6 +122,29 @@ func printMemory(w io.Writer, m *assayv1.Memory) {
 	}
 }
 
+// describeCapacity says what a station could take, and then what it uses.
+func describeCapacity(c *assayv1.StationCapacity) string {
+	var most string
+	switch {
+	case c.GetState() == assayv1.CapacityState_CAPACITY_STATE_MEASURING:
+		most = "too few frames for an estimate"
+	case c.GetMaxPartsPerMinute() == 0:
+		most = "no rate with 99 % in time can be stated"
+	default:
+		most = fmt.Sprintf("about %.0f parts a minute with 99 %% in time", c.GetMaxPartsPerMinute())
+		if c.GetNodes() > 1 {
+			most += fmt.Sprintf(" on %d nodes", c.GetNodes())
+		}
+	}
+	frames := "frames"
+	if c.GetSimulated() {
+		frames = "test frames"
+	}
+	return fmt.Sprintf("%s, now %.0f a minute; %s use %.0f %% of their %v (%d of %d late)",
+		most, c.GetPartsPerMinute(), frames, 100*c.GetBudgetUsed(), c.GetBudget().AsDuration().Round(time.Millisecond),
+		c.GetLateFrames(), c.GetFrames())
+}
+
 func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 	ready := "yes"
 	if !s.GetReady() {
@@ -160,6 +183,9 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 			state = "NOT READY: " + st.GetReason()
 		}
 		fmt.Fprintf(a.Out, "STATION %s/%s: %s\n", st.GetLine(), st.GetStation(), state)
+	}
+	for _, c := range s.GetCapacity() {
+		fmt.Fprintf(a.Out, "CAPACITY of %s/%s: %s\n", c.GetLine(), c.GetStation(), describeCapacity(c))
 	}
 	for _, h := range s.GetHolders() {
 		holder := "node " + h.GetNode()

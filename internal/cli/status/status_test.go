@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/clitest"
@@ -31,5 +33,26 @@ func TestStatusListsDevices(t *testing.T) {
 		"device     cuda:0 LOST since "+cli.FormatTime(since)+", RTX A2000, NVIDIA 590.44\n",
 		"device     webgpu:0 HUNG, llvmpipe, a software adapter\n",
 		"device     cuda:1 UNUSABLE\n",
+	)
+}
+
+func TestStatusShowsCapacity(t *testing.T) {
+	s := &assayv1.GetStatusResponse{Capacity: []*assayv1.StationCapacity{
+		{
+			Line: "l", Station: "a", Nodes: 2, Frames: 500, LateFrames: 1, PartsPerMinute: 120, MaxPartsPerMinute: 900,
+			Budget: durationpb.New(50 * time.Millisecond), BudgetUsed: 0.4,
+		},
+		{Line: "l", Station: "b", State: assayv1.CapacityState_CAPACITY_STATE_MEASURING},
+		{Line: "l", Station: "c", State: assayv1.CapacityState_CAPACITY_STATE_LATE},
+	}}
+	var out strings.Builder
+	if err := printStatus(&cli.App{Out: &out}, s); err != nil {
+		t.Fatal(err)
+	}
+	clitest.Contains(t, out.String(),
+		"l/a: about 900 parts a minute with 99 % in time on 2 nodes, now 120 a minute; ",
+		"frames use 40 % of their 50ms (1 of 500 late)",
+		"l/b: too few frames",
+		"l/c: no rate",
 	)
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/capacity"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -74,6 +76,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Waiting:  s.Readiness.waiting.list(access.Caller(ctx)),
 		Stations: s.Readiness.readyFlags(ctx),
 		Holders:  visibleHolders(ctx, s.Stations),
+		Capacity: visibleCapacity(ctx, fromCapacity(st.Capacity)),
 	}, nil
 }
 
@@ -84,4 +87,37 @@ func fromMemory(m inspection.MemoryStatus) *assayv1.Memory {
 		out.Loaded[name] = &assayv1.MemoryCost{OwnBytes: uint64(cost.Own), SharedBytes: uint64(cost.Shared)}
 	}
 	return out
+}
+
+func fromCapacity(stations []capacity.Station) (out []*assayv1.StationCapacity) {
+	states := map[capacity.State]assayv1.CapacityState{
+		capacity.Measuring: assayv1.CapacityState_CAPACITY_STATE_MEASURING,
+		capacity.OK:        assayv1.CapacityState_CAPACITY_STATE_OK,
+		capacity.NearLimit: assayv1.CapacityState_CAPACITY_STATE_NEAR_LIMIT,
+		capacity.Late:      assayv1.CapacityState_CAPACITY_STATE_LATE,
+	}
+	for _, s := range stations {
+		out = append(out, &assayv1.StationCapacity{
+			Line:              s.Line,
+			Station:           s.Station,
+			State:             states[s.State],
+			Simulated:         s.Simulated,
+			Frames:            uint32(s.Frames),
+			LateFrames:        uint32(s.LateFrames),
+			Budget:            durationpb.New(s.Budget),
+			BudgetUsed:        s.BudgetUsed,
+			PartsPerMinute:    s.PartsPerMinute,
+			MaxPartsPerMinute: s.MaxPartsPerMinute,
+			Load:              s.Load,
+			Nodes:             uint32(s.Nodes),
+		})
+	}
+	return out
+}
+
+// visibleCapacity removes the stations of lines that the caller may not see.
+func visibleCapacity(ctx context.Context, all []*assayv1.StationCapacity) []*assayv1.StationCapacity {
+	return slices.DeleteFunc(all, func(s *assayv1.StationCapacity) bool {
+		return !access.Caller(ctx).CanAccessLine(s.GetLine())
+	})
 }

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/capacity"
+)
 
 // NodeStatus is the node's current state. The server adds name, uptime, streams and frames in flight.
 type NodeStatus struct {
@@ -16,6 +19,7 @@ type NodeStatus struct {
 	JudgedBy       map[string]uint64 // the frames of its cameras since start, by node; nil without a cluster
 	Libraries      map[string]string // version by name
 	Devices        []inspection.DeviceStatus
+	Capacity       []capacity.Station
 }
 
 // StorageStatus describes the data directory. Sizes are in bytes.

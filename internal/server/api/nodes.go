@@ -55,8 +55,8 @@ func (s *NodeService) ListNodes(ctx context.Context, _ *assayv1.ListNodesRequest
 	return resp, nil
 }
 
-// statusOf returns a member's status without what concerns single lines: another node answers with this node's rights,
-// and not with the caller's.
+// statusOf returns a member's status without what concerns single lines, apart from the capacity of the caller's
+// stations. Another node answers with this node's rights, and not with the caller's.
 func (s *NodeService) statusOf(ctx context.Context, node string) (st *assayv1.GetStatusResponse, err error) {
 	if node == s.Node {
 		st, err = s.GetStatus(ctx, nil)
@@ -84,5 +84,6 @@ func (s *NodeService) askPeer(ctx context.Context, node string) (*assayv1.GetSta
 		return nil, err
 	}
 	st.Warnings = visibleWarnings(ctx, st.GetWarnings())
+	st.Capacity = visibleCapacity(ctx, st.GetCapacity())
 	return st, nil
 }

@@ -23,6 +23,65 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// How close a station is to what the nodes can judge in time.
+type CapacityState int32
+
+const (
+	CapacityState_CAPACITY_STATE_UNSPECIFIED CapacityState = 0
+	// There is no estimate yet. It takes 30 frames.
+	CapacityState_CAPACITY_STATE_MEASURING CapacityState = 1
+	CapacityState_CAPACITY_STATE_OK        CapacityState = 2
+	// The load is at least 0.8, or the frames use at least 0.9 of their budget.
+	CapacityState_CAPACITY_STATE_NEAR_LIMIT CapacityState = 3
+	// Clearly more than 1 % of the frames are late already.
+	CapacityState_CAPACITY_STATE_LATE CapacityState = 4
+)
+
+// Enum value maps for CapacityState.
+var (
+	CapacityState_name = map[int32]string{
+		0: "CAPACITY_STATE_UNSPECIFIED",
+		1: "CAPACITY_STATE_MEASURING",
+		2: "CAPACITY_STATE_OK",
+		3: "CAPACITY_STATE_NEAR_LIMIT",
+		4: "CAPACITY_STATE_LATE",
+	}
+	CapacityState_value = map[string]int32{
+		"CAPACITY_STATE_UNSPECIFIED": 0,
+		"CAPACITY_STATE_MEASURING":   1,
+		"CAPACITY_STATE_OK":          2,
+		"CAPACITY_STATE_NEAR_LIMIT":  3,
+		"CAPACITY_STATE_LATE":        4,
+	}
+)
+
+func (x CapacityState) Enum() *CapacityState {
+	p := new(CapacityState)
+	*p = x
+	return p
+}
+
+func (x CapacityState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CapacityState) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_node_proto_enumTypes[0].Descriptor()
+}
+
+func (CapacityState) Type() protoreflect.EnumType {
+	return &file_assay_v1_node_proto_enumTypes[0]
+}
+
+func (x CapacityState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CapacityState.Descriptor instead.
+func (CapacityState) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{0}
+}
+
 type ListNodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -252,8 +311,10 @@ type GetStatusResponse struct {
 	// The armed stations of a cluster, by line and name.
 	Holders []*StationHolder `protobuf:"bytes,31,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The CPU and each device that models.providers selects. They do not affect ready.
-	Devices       []*Device `protobuf:"bytes,13,rep,name=devices,proto3" json:"devices,omitempty"`
-	Memory        *Memory   `protobuf:"bytes,15,opt,name=memory,proto3" json:"memory,omitempty"`
+	Devices []*Device `protobuf:"bytes,13,rep,name=devices,proto3" json:"devices,omitempty"`
+	Memory  *Memory   `protobuf:"bytes,15,opt,name=memory,proto3" json:"memory,omitempty"`
+	// The stations whose cameras sent frames to this node within the last hour, by line and name.
+	Capacity      []*StationCapacity `protobuf:"bytes,40,rep,name=capacity,proto3" json:"capacity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -428,6 +489,155 @@ func (x *GetStatusResponse) GetMemory() *Memory {
 	return nil
 }
 
+func (x *GetStatusResponse) GetCapacity() []*StationCapacity {
+	if x != nil {
+		return x.Capacity
+	}
+	return nil
+}
+
+// What a station uses and could use, from its latest frames at one node.
+type StationCapacity struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	State   CapacityState          `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.CapacityState" json:"state,omitempty"`
+	// The frames are from setup mode or a load test.
+	Simulated bool `protobuf:"varint,4,opt,name=simulated,proto3" json:"simulated,omitempty"`
+	// The frames behind these figures: at most 1,000, since the node started or the recipe changed.
+	Frames uint32 `protobuf:"varint,5,opt,name=frames,proto3" json:"frames,omitempty"`
+	// Those that were not judged and recorded within their budget.
+	LateFrames uint32 `protobuf:"varint,6,opt,name=late_frames,json=lateFrames,proto3" json:"late_frames,omitempty"`
+	// The median of their budgets.
+	Budget *durationpb.Duration `protobuf:"bytes,7,opt,name=budget,proto3" json:"budget,omitempty"`
+	// The share of the budget within which 99 % of the frames were judged, 0 to 1. It is 1 if more than 1 % were late.
+	BudgetUsed float64 `protobuf:"fixed64,8,opt,name=budget_used,json=budgetUsed,proto3" json:"budget_used,omitempty"`
+	// The present rate. A part has a frame for each of its recipe's views. 0: the station has stopped.
+	PartsPerMinute float64 `protobuf:"fixed64,9,opt,name=parts_per_minute,json=partsPerMinute,proto3" json:"parts_per_minute,omitempty"`
+	// An estimate of the highest even rate with 99 % in time, while all other stations keep their rates. 0: none can be stated.
+	MaxPartsPerMinute float64 `protobuf:"fixed64,10,opt,name=max_parts_per_minute,json=maxPartsPerMinute,proto3" json:"max_parts_per_minute,omitempty"`
+	// The work of all stations, over the most at which this station stays in time. It can exceed 1. 0: not known.
+	Load float64 `protobuf:"fixed64,11,opt,name=load,proto3" json:"load,omitempty"`
+	// The nodes that can judge its frames in time, including this one.
+	Nodes         uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StationCapacity) Reset() {
+	*x = StationCapacity{}
+	mi := &file_assay_v1_node_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StationCapacity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StationCapacity) ProtoMessage() {}
+
+func (x *StationCapacity) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StationCapacity.ProtoReflect.Descriptor instead.
+func (*StationCapacity) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *StationCapacity) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *StationCapacity) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *StationCapacity) GetState() CapacityState {
+	if x != nil {
+		return x.State
+	}
+	return CapacityState_CAPACITY_STATE_UNSPECIFIED
+}
+
+func (x *StationCapacity) GetSimulated() bool {
+	if x != nil {
+		return x.Simulated
+	}
+	return false
+}
+
+func (x *StationCapacity) GetFrames() uint32 {
+	if x != nil {
+		return x.Frames
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetLateFrames() uint32 {
+	if x != nil {
+		return x.LateFrames
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetBudget() *durationpb.Duration {
+	if x != nil {
+		return x.Budget
+	}
+	return nil
+}
+
+func (x *StationCapacity) GetBudgetUsed() float64 {
+	if x != nil {
+		return x.BudgetUsed
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetPartsPerMinute() float64 {
+	if x != nil {
+		return x.PartsPerMinute
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetMaxPartsPerMinute() float64 {
+	if x != nil {
+		return x.MaxPartsPerMinute
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetLoad() float64 {
+	if x != nil {
+		return x.Load
+	}
+	return 0
+}
+
+func (x *StationCapacity) GetNodes() uint32 {
+	if x != nil {
+		return x.Nodes
+	}
+	return 0
+}
+
 // The node's main memory.
 type Memory struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -444,7 +654,7 @@ type Memory struct {
 
 func (x *Memory) Reset() {
 	*x = Memory{}
-	mi := &file_assay_v1_node_proto_msgTypes[5]
+	mi := &file_assay_v1_node_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +666,7 @@ func (x *Memory) String() string {
 func (*Memory) ProtoMessage() {}
 
 func (x *Memory) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[5]
+	mi := &file_assay_v1_node_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +679,7 @@ func (x *Memory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Memory.ProtoReflect.Descriptor instead.
 func (*Memory) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Memory) GetResidentBytes() uint64 {
@@ -512,7 +722,7 @@ type MemoryCost struct {
 
 func (x *MemoryCost) Reset() {
 	*x = MemoryCost{}
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +734,7 @@ func (x *MemoryCost) String() string {
 func (*MemoryCost) ProtoMessage() {}
 
 func (x *MemoryCost) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[6]
+	mi := &file_assay_v1_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +747,7 @@ func (x *MemoryCost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryCost.ProtoReflect.Descriptor instead.
 func (*MemoryCost) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MemoryCost) GetOwnBytes() uint64 {
@@ -573,7 +783,7 @@ type StationStatus struct {
 
 func (x *StationStatus) Reset() {
 	*x = StationStatus{}
-	mi := &file_assay_v1_node_proto_msgTypes[7]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +795,7 @@ func (x *StationStatus) String() string {
 func (*StationStatus) ProtoMessage() {}
 
 func (x *StationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[7]
+	mi := &file_assay_v1_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +808,7 @@ func (x *StationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationStatus.ProtoReflect.Descriptor instead.
 func (*StationStatus) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StationStatus) GetLine() string {
@@ -667,7 +877,7 @@ type Storage struct {
 
 func (x *Storage) Reset() {
 	*x = Storage{}
-	mi := &file_assay_v1_node_proto_msgTypes[8]
+	mi := &file_assay_v1_node_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +889,7 @@ func (x *Storage) String() string {
 func (*Storage) ProtoMessage() {}
 
 func (x *Storage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[8]
+	mi := &file_assay_v1_node_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +902,7 @@ func (x *Storage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Storage.ProtoReflect.Descriptor instead.
 func (*Storage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Storage) GetDirectory() string {
@@ -780,7 +990,7 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x06member\x18\x02 \x01(\v2\x10.assay.v1.MemberR\x06member\x123\n" +
 	"\x06status\x18\x03 \x01(\v2\x1b.assay.v1.GetStatusResponseR\x06status\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\"\x12\n" +
-	"\x10GetStatusRequest\"\x85\b\n" +
+	"\x10GetStatusRequest\"\xbc\b\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -802,7 +1012,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x121\n" +
 	"\aholders\x18\x1f \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12*\n" +
 	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x12(\n" +
-	"\x06memory\x18\x0f \x01(\v2\x10.assay.v1.MemoryR\x06memory\x1a9\n" +
+	"\x06memory\x18\x0f \x01(\v2\x10.assay.v1.MemoryR\x06memory\x125\n" +
+	"\bcapacity\x18( \x03(\v2\x19.assay.v1.StationCapacityR\bcapacity\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
@@ -811,7 +1022,23 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf3\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9e\x03\n" +
+	"\x0fStationCapacity\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12-\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x17.assay.v1.CapacityStateR\x05state\x12\x1c\n" +
+	"\tsimulated\x18\x04 \x01(\bR\tsimulated\x12\x16\n" +
+	"\x06frames\x18\x05 \x01(\rR\x06frames\x12\x1f\n" +
+	"\vlate_frames\x18\x06 \x01(\rR\n" +
+	"lateFrames\x121\n" +
+	"\x06budget\x18\a \x01(\v2\x19.google.protobuf.DurationR\x06budget\x12\x1f\n" +
+	"\vbudget_used\x18\b \x01(\x01R\n" +
+	"budgetUsed\x12(\n" +
+	"\x10parts_per_minute\x18\t \x01(\x01R\x0epartsPerMinute\x12/\n" +
+	"\x14max_parts_per_minute\x18\n" +
+	" \x01(\x01R\x11maxPartsPerMinute\x12\x12\n" +
+	"\x04load\x18\v \x01(\x01R\x04load\x12\x14\n" +
+	"\x05nodes\x18\f \x01(\rR\x05nodes\"\xf3\x01\n" +
 	"\x06Memory\x12%\n" +
 	"\x0eresident_bytes\x18\x01 \x01(\x04R\rresidentBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
@@ -851,7 +1078,13 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\f\n" +
 	"\n" +
-	"_days_left2\xd0\x01\n" +
+	"_days_left*\x9c\x01\n" +
+	"\rCapacityState\x12\x1e\n" +
+	"\x1aCAPACITY_STATE_UNSPECIFIED\x10\x00\x12\x1c\n" +
+	"\x18CAPACITY_STATE_MEASURING\x10\x01\x12\x15\n" +
+	"\x11CAPACITY_STATE_OK\x10\x02\x12\x1d\n" +
+	"\x19CAPACITY_STATE_NEAR_LIMIT\x10\x03\x12\x17\n" +
+	"\x13CAPACITY_STATE_LATE\x10\x042\xd0\x01\n" +
 	"\vNodeService\x12`\n" +
 	"\tGetStatus\x12\x1a.assay.v1.GetStatusRequest\x1a\x1b.assay.v1.GetStatusResponse\"\x1a\x8a\xb5\x18\x04\b\x03\x10\x02\x82\xd3\xe4\x93\x02\f\x12\n" +
 	"/v1/status\x12_\n" +
@@ -869,58 +1102,64 @@ func file_assay_v1_node_proto_rawDescGZIP() []byte {
 	return file_assay_v1_node_proto_rawDescData
 }
 
-var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_assay_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_node_proto_goTypes = []any{
-	(*ListNodesRequest)(nil),    // 0: assay.v1.ListNodesRequest
-	(*ListNodesResponse)(nil),   // 1: assay.v1.ListNodesResponse
-	(*NodeReport)(nil),          // 2: assay.v1.NodeReport
-	(*GetStatusRequest)(nil),    // 3: assay.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),   // 4: assay.v1.GetStatusResponse
-	(*Memory)(nil),              // 5: assay.v1.Memory
-	(*MemoryCost)(nil),          // 6: assay.v1.MemoryCost
-	(*StationStatus)(nil),       // 7: assay.v1.StationStatus
-	(*Storage)(nil),             // 8: assay.v1.Storage
-	nil,                         // 9: assay.v1.GetStatusResponse.FramesEntry
-	nil,                         // 10: assay.v1.GetStatusResponse.JudgedByEntry
-	nil,                         // 11: assay.v1.GetStatusResponse.LibrariesEntry
-	nil,                         // 12: assay.v1.Memory.LoadedEntry
-	nil,                         // 13: assay.v1.Storage.ImagesEntry
-	(*Member)(nil),              // 14: assay.v1.Member
-	(*durationpb.Duration)(nil), // 15: google.protobuf.Duration
-	(*Alarm)(nil),               // 16: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 17: assay.v1.WaitingBoard
-	(*StationHolder)(nil),       // 18: assay.v1.StationHolder
-	(*Device)(nil),              // 19: assay.v1.Device
-	(*Problem)(nil),             // 20: assay.v1.Problem
+	(CapacityState)(0),          // 0: assay.v1.CapacityState
+	(*ListNodesRequest)(nil),    // 1: assay.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),   // 2: assay.v1.ListNodesResponse
+	(*NodeReport)(nil),          // 3: assay.v1.NodeReport
+	(*GetStatusRequest)(nil),    // 4: assay.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),   // 5: assay.v1.GetStatusResponse
+	(*StationCapacity)(nil),     // 6: assay.v1.StationCapacity
+	(*Memory)(nil),              // 7: assay.v1.Memory
+	(*MemoryCost)(nil),          // 8: assay.v1.MemoryCost
+	(*StationStatus)(nil),       // 9: assay.v1.StationStatus
+	(*Storage)(nil),             // 10: assay.v1.Storage
+	nil,                         // 11: assay.v1.GetStatusResponse.FramesEntry
+	nil,                         // 12: assay.v1.GetStatusResponse.JudgedByEntry
+	nil,                         // 13: assay.v1.GetStatusResponse.LibrariesEntry
+	nil,                         // 14: assay.v1.Memory.LoadedEntry
+	nil,                         // 15: assay.v1.Storage.ImagesEntry
+	(*Member)(nil),              // 16: assay.v1.Member
+	(*durationpb.Duration)(nil), // 17: google.protobuf.Duration
+	(*Alarm)(nil),               // 18: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 19: assay.v1.WaitingBoard
+	(*StationHolder)(nil),       // 20: assay.v1.StationHolder
+	(*Device)(nil),              // 21: assay.v1.Device
+	(*Problem)(nil),             // 22: assay.v1.Problem
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
-	2,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
-	14, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
-	4,  // 2: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
-	15, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	8,  // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	9,  // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	10, // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
-	16, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	17, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	11, // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	7,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	18, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
-	19, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	5,  // 13: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
-	12, // 14: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
-	20, // 15: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
-	13, // 16: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	6,  // 17: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
-	3,  // 18: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	0,  // 19: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
-	4,  // 20: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	1,  // 21: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
-	20, // [20:22] is the sub-list for method output_type
-	18, // [18:20] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	3,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
+	16, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
+	5,  // 2: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
+	17, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	10, // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	11, // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	12, // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
+	18, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	19, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	13, // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	9,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	20, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	21, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	7,  // 13: assay.v1.GetStatusResponse.memory:type_name -> assay.v1.Memory
+	6,  // 14: assay.v1.GetStatusResponse.capacity:type_name -> assay.v1.StationCapacity
+	0,  // 15: assay.v1.StationCapacity.state:type_name -> assay.v1.CapacityState
+	17, // 16: assay.v1.StationCapacity.budget:type_name -> google.protobuf.Duration
+	14, // 17: assay.v1.Memory.loaded:type_name -> assay.v1.Memory.LoadedEntry
+	22, // 18: assay.v1.StationStatus.problem:type_name -> assay.v1.Problem
+	15, // 19: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	8,  // 20: assay.v1.Memory.LoadedEntry.value:type_name -> assay.v1.MemoryCost
+	4,  // 21: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1,  // 22: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	5,  // 23: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	2,  // 24: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	23, // [23:25] is the sub-list for method output_type
+	21, // [21:23] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -934,19 +1173,20 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_members_proto_init()
 	file_assay_v1_options_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_node_proto_msgTypes[8].OneofWrappers = []any{}
+	file_assay_v1_node_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_node_proto_rawDesc), len(file_assay_v1_node_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   14,
+			NumEnums:      1,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_assay_v1_node_proto_goTypes,
 		DependencyIndexes: file_assay_v1_node_proto_depIdxs,
+		EnumInfos:         file_assay_v1_node_proto_enumTypes,
 		MessageInfos:      file_assay_v1_node_proto_msgTypes,
 	}.Build()
 	File_assay_v1_node_proto = out.File

@@ -6,7 +6,7 @@ import { path } from '../../app/route.ts'
 import { formatDateTime, formatProblem } from '../../i18n/index.ts'
 import { RunScreen } from '../../run/RunScreen.tsx'
 import { EngineerDetails } from '../../ui/EngineerDetails.tsx'
-import type { Station } from '../../wire.gen.ts'
+import type { Station, StationCapacity } from '../../wire.gen.ts'
 import { CameraPanel, useCameras } from '../cameras/index.ts'
 import { Calibrations } from '../gauging/Calibrations.tsx'
 import { KnownPart } from '../gauging/KnownPart.tsx'
@@ -17,6 +17,7 @@ import { Unproven } from '../ui/Unproven.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { inSetup, nameOf, recipesOf, stationQuery, titleOf, type StationName } from './api.ts'
+import { Capacity, CapacityWarning } from './Capacity.tsx'
 import { Checks } from './Checks.tsx'
 import { RemoveStation, SwitchMode } from './dialogs.tsx'
 import { Handshake } from './Handshake.tsx'
@@ -28,6 +29,7 @@ import { StationState } from './StationState.tsx'
 
 interface Props {
   name: StationName
+  capacity?: StationCapacity
   side: ReactNode
   canTeach: boolean
   isAdmin: boolean
@@ -35,7 +37,7 @@ interface Props {
 }
 
 /** One station: its mode, recipe and lot, cameras, setup frames and PLC. */
-export function StationPage({ name, side, canTeach, isAdmin, onChanged }: Props) {
+export function StationPage({ name, capacity, side, canTeach, isAdmin, onChanged }: Props) {
   const { t, isEngineer } = useApp()
   const text = useTexts(texts)
   const details = useResource(apiURL('/v1/stations', { query: stationQuery(name) }), 1500)
@@ -82,6 +84,7 @@ export function StationPage({ name, side, canTeach, isAdmin, onChanged }: Props)
         {({ stations: [station] }) => (
           <>
             <Notes station={station} />
+            {capacity && <CapacityWarning capacity={capacity} />}
             <KnownPart station={station} />
             {!inSetup(station) && <RunScreen {...nameOf(station)} />}
             <Unproven recipes={recipesOf(station)} />
@@ -102,6 +105,7 @@ export function StationPage({ name, side, canTeach, isAdmin, onChanged }: Props)
                 <Handshake station={station} />
               </div>
             </div>
+            {capacity && <Capacity capacity={capacity} />}
             <Calibrations station={station} />
             <Studies station={station} />
           </>

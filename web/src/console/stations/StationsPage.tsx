@@ -4,13 +4,14 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
-import type { Station } from '../../wire.gen.ts'
+import type { Station, StationCapacity } from '../../wire.gen.ts'
 import { StudyPage } from '../gauging/StudyPage.tsx'
 import { Card, Loaded, Page, SideList } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { linkTo, recipeOf, titleOf } from './api.ts'
+import { Pace, percent, useCapacity } from './Capacity.tsx'
 import { NewStation } from './dialogs.tsx'
 import { texts } from './i18n/index.ts'
 import { StationPage } from './StationPage.tsx'
@@ -22,6 +23,7 @@ export default function StationsPage({ route, identity }: ViewProps) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
   const list = useResource(apiURL('/v1/stations'), 3000)
+  const capacityOf = useCapacity()
   const [creating, setCreating] = useState(false)
   const stations = list.value?.stations ?? []
 
@@ -42,6 +44,7 @@ export default function StationsPage({ route, identity }: ViewProps) {
       <StationPage
         key={route.path}
         name={shown}
+        capacity={capacityOf(shown)}
         canTeach={canChangeRecipes(identity)}
         isAdmin={identity.role === 'admin'}
         side={<SideList label={text.title} links={[all, ...links]} />}
@@ -60,7 +63,7 @@ export default function StationsPage({ route, identity }: ViewProps) {
       <Loaded from={list}>
         {() => (
           <Card title={text.all}>
-            <Overview stations={stations} />
+            <Overview stations={stations.map((s) => ({ ...s, capacity: capacityOf(s) }))} />
           </Card>
         )}
       </Loaded>
@@ -71,12 +74,14 @@ export default function StationsPage({ route, identity }: ViewProps) {
   )
 }
 
-function Overview({ stations }: { stations: Station[] }) {
+type Row = Station & { capacity?: StationCapacity }
+
+function Overview({ stations }: { stations: Row[] }) {
   const { isEngineer } = useApp()
   const text = useTexts(texts)
   const camerasOf = ({ cameras }: Station) => [...new Set(cameras.map(({ name }) => name))]
   return (
-    <Table<Station>
+    <Table<Row>
       label={text.title}
       rows={stations}
       keyOf={linkTo}
@@ -94,6 +99,14 @@ function Overview({ stations }: { stations: Station[] }) {
         { title: text.job.recipe, cell: (station) => recipeOf(station) || '–' },
         { title: text.job.lot, cell: ({ job }) => job?.lot || '–' },
         { title: text.cameras.title, cell: (station) => camerasOf(station).join(', ') || '–' },
+        {
+          title: text.capacity.pace,
+          cell: ({ capacity }) => (capacity ? <Pace capacity={capacity} /> : '–'),
+        },
+        {
+          title: text.capacity.budgetUsed,
+          cell: ({ capacity }) => (capacity ? percent(capacity.budgetUsed) : '–'),
+        },
         { title: text.plc.column, cell: ({ armed }) => (armed ? text.plc.announces : '–') },
       ]}
     />

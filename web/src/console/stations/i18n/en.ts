@@ -1,5 +1,5 @@
 // The English texts of the Stations page.
-import { byValue } from '../../../i18n/helpers.ts'
+import { byValue, count } from '../../../i18n/helpers.ts'
 
 export const en = {
   title: 'Stations',
@@ -23,6 +23,30 @@ export const en = {
     RECIPE: 'No part passes until the recipe is ready.',
     NODE: 'No part passes until the node can record.',
   }),
+  capacity: {
+    title: 'Capacity',
+    pace: 'Parts a minute',
+    now: 'Parts a minute now',
+    most: (nodes: number): string =>
+      nodes > 1 ? `Possible on ${nodes} computers` : 'Possible on this computer',
+    budgetUsed: 'Time budget used',
+    load: 'Load of all stations',
+    about: (most: string) => `about ${most}`,
+    ofAbout: (now: string, most: string) => `${now} of about ${most}`,
+    shareOf: (share: string, budget: string) => `${share} of ${budget}`,
+    measuring: 'Needs 30 images',
+    none: 'No safe rate',
+    nearLimit: 'Near the limit',
+    late: 'Late',
+    isNearLimit: 'Answers may soon come too late.',
+    isLate: 'Some images were not inspected in time, so their parts did not pass.',
+    remedies:
+      'Use a smaller model or fewer regions, give the product a longer time budget, or add another computer.',
+    basis: (images: number, late: number) =>
+      `Based on ${count(images, 'recent image')}, with ${late} late.`,
+    meaning:
+      'The possible rate is an estimate for 99 % in time, if parts come evenly and the other stations keep their pace.',
+  },
   create: {
     title: 'New station',
     action: 'Create station',

@@ -1,0 +1,192 @@
+package capacity
+
+import (
+	"math"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const ms = time.Millisecond
+
+// line is a conveyor. Each of its frames occupies a node with two cores for 10 ms, which makes 6,000 frames a minute.
+type line struct {
+	job       inspection.Job
+	answer    inspection.Answer
+	supply    Supply
+	perMinute int
+	length    time.Duration
+	budget    time.Duration
+	lateEvery int // 0: no frame is refused
+	beside    int // parts a minute of another station
+}
+
+func newLine() *line {
+	l := &line{supply: Supply{Each: 9 * ms, Nodes: 1, Speed: 1}, perMinute: 600, length: 70 * time.Second, budget: time.Second}
+	l.job.Frame.Key = inspection.FrameKey{Line: "l", Station: "a"}
+	l.job.Recipe = &inspection.Recipe{Digest: "1", Views: []string{"top"}}
+	l.answer.Judgement.Source = inspection.SourceModel
+	return l
+}
+
+func (l *line) newMeter() *Meter { return NewMeter(2, func(inspection.Job) Supply { return l.supply }) }
+
+// run answers each frame after 20 ms, and returns the first station. It needs the clock of synctest.
+func (l *line) run(m *Meter) (s Station) {
+	var other sync.WaitGroup
+	if l.beside > 0 {
+		b := newLine()
+		b.job.Frame.Key.Station = "b"
+		b.perMinute = l.beside
+		other.Go(func() { b.run(m) })
+	}
+	period := time.Minute / time.Duration(l.perMinute)
+	for part := range int(l.length / period) {
+		time.Sleep(period)
+		answer := l.answer
+		if l.lateEvery > 0 && part%l.lateEvery == 0 {
+			answer.Judgement = inspection.Judgement{Source: inspection.SourceFallback, Reason: inspection.ReasonDeadline}
+		}
+		for _, l.job.Frame.View = range l.job.Recipe.Views {
+			l.job.Received = time.Now().Add(-20 * ms)
+			l.job.Deadline = l.job.Received.Add(l.budget)
+			m.Observe(l.job, answer)
+		}
+	}
+	other.Wait()
+	if all := m.Stations(); len(all) > 0 {
+		return all[0]
+	}
+	return s
+}
+
+func TestEstimate(t *testing.T) {
+	// full is the rate that is stated where the budget does not matter.
+	const full = 6000 * headroom
+	overload := func(l *line) { l.perMinute = 7500 }
+	for _, c := range []struct {
+		name    string
+		change  func(*line)
+		most    float64 // parts a minute, within 5 %
+		state   State
+		warning string
+	}{
+		{name: "a long budget", change: func(*line) {}, most: full, state: OK},
+		{name: "a short budget", change: func(l *line) { l.budget = 35 * ms }, most: 0.72 * full, state: OK},
+		{
+			name: "no time to queue", change: func(l *line) { l.budget = 21 * ms },
+			most: full / 2, state: NearLimit, warning: "95 % of their budget",
+		},
+		{name: "three views of a slow line", change: func(l *line) {
+			l.job.Recipe.Views = []string{"a", "b", "c"}
+			l.perMinute = 12
+		}, most: full / 3, state: OK},
+		{name: "another station", change: func(l *line) { l.beside = 1500 }, most: full - 1500, state: OK},
+		{
+			name: "another station fills the node", change: func(l *line) { l.beside = 6000 },
+			state: NearLimit, warning: "another node",
+		},
+		{name: "two idle peers", change: func(l *line) { l.supply.Speed = 3 }, most: 3 * full, state: OK},
+		{name: "one of them is busy", change: func(l *line) {
+			l.supply.Speed = 3
+			l.supply.Busy = 1.1
+		}, most: 3*full - 6000, state: OK},
+		{name: "peers do not record", change: func(l *line) { l.supply.Speed = 50 }, most: 10 * full, state: OK},
+		{name: "two batches must fit the budget", change: func(l *line) {
+			l.answer.Judgement.Device = "cuda:0"
+			l.budget = 100 * ms
+		}, most: 0.6 * full, state: OK},
+		{
+			name: "near the limit", change: func(l *line) { l.perMinute = 0.85 * full },
+			most: full, state: NearLimit, warning: "a smaller model",
+		},
+		{name: "overloaded", change: func(l *line) {
+			overload(l)
+			l.lateEvery = 5
+		}, most: full, state: Late, warning: "200 of its last 1000"},
+		{name: "late on an idle node", change: func(l *line) { l.lateEvery = 10 }, state: Late, warning: "is late"},
+		{name: "all late", change: func(l *line) { l.lateEvery = 1 }, state: Late, warning: "a longer budget"},
+		{name: "a slow first frame", change: func(l *line) {
+			l.lateEvery = 1000
+			l.length = 3 * time.Second
+		}, most: full, state: OK},
+		{name: "few frames", change: func(l *line) { l.length = 2 * time.Second }, state: Measuring},
+		{name: "no forecast", change: func(l *line) { l.supply.Each = 0 }, state: Measuring},
+		{name: "a burst gives no warning", change: func(l *line) {
+			overload(l)
+			l.length = 30 * time.Second
+		}, most: full, state: NearLimit},
+		{name: "a load test gives no warning", change: func(l *line) {
+			overload(l)
+			l.job.Frame.Simulated = true
+		}, most: full, state: NearLimit},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLine()
+				c.change(l)
+				got := l.run(l.newMeter())
+				near := func(got, want float64) bool { return math.Abs(got-want) <= 0.05*want }
+				if !near(got.MaxPartsPerMinute, c.most) || !near(got.PartsPerMinute, float64(l.perMinute)) || got.State != c.state {
+					t.Errorf("got %+v, want %d of %.0f parts a minute in state %d", got, l.perMinute, c.most, c.state)
+				}
+				if w := got.Warning(); (w == "") != (c.warning == "") || !strings.Contains(w, c.warning) {
+					t.Errorf("got the warning %q, want %q", w, c.warning)
+				}
+			})
+		})
+	}
+}
+
+func TestFiguresFollowTheStation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLine()
+		m := l.newMeter()
+		l.lateEvery = 2
+		l.run(m)
+		time.Sleep(pause)
+		if s := m.Stations()[0]; s.PartsPerMinute != 0 || s.Warning() != "" || s.State != Late {
+			t.Errorf("after a stop: got %+v, want its figures without a rate or a warning", s)
+		}
+		l.lateEvery = 0
+		l.job.Recipe.Digest = "2"
+		if s := l.run(m); s.State != OK || s.Frames != 700 || s.BudgetUsed != 0.02 {
+			t.Errorf("after an edit: got %+v, want only the new recipe's frames", s)
+		}
+		time.Sleep(forgetAfter + time.Second)
+		if all := m.Stations(); len(all) > 0 {
+			t.Errorf("after an hour: got %+v, want nothing", all)
+		}
+	})
+}
+
+func TestSomeAnswersSayNothingAboutSpeed(t *testing.T) {
+	for name, change := range map[string]func(*line){
+		"a backlog":    func(l *line) { l.budget = 1 },
+		"a redelivery": func(l *line) { l.answer.Repeated = true },
+		"a bad image":  func(l *line) { l.answer.Judgement = inspection.Judgement{Reason: inspection.ReasonImage} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLine()
+			change(l)
+			if s := l.run(l.newMeter()); s.Frames > 0 {
+				t.Errorf("%s: got %+v, want no frame counted", name, s)
+			}
+		})
+	}
+}
+
+func BenchmarkObserve(b *testing.B) {
+	l := newLine()
+	m := l.newMeter()
+	l.job.Received = time.Now()
+	l.job.Deadline = l.job.Received.Add(time.Hour)
+	b.ReportAllocs()
+	for b.Loop() {
+		m.Observe(l.job, l.answer)
+	}
+}

@@ -1,0 +1,66 @@
+package capacity
+
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// State says how close a station is to what the nodes can judge in time.
+type State int
+
+// The states.
+const (
+	Measuring State = iota // there are too few frames for an estimate
+	OK
+	NearLimit
+	Late // clearly more than 1 % of the frames are late already
+)
+
+const (
+	// A station is near its limit from this Load on, or from this BudgetUsed.
+	nearLimit  = 0.8
+	nearBudget = 0.9
+	// A warning takes this long a run, and this many frames. A folder of images that is sent at once is no line.
+	warnAfter       = time.Minute
+	warnAfterFrames = 100
+)
+
+// Station is the figures of one station, from its latest frames at this node. See StationCapacity in node.proto.
+type Station struct {
+	Line, Station      string
+	State              State
+	Simulated          bool // the frames are from setup mode or a load test
+	Frames, LateFrames int
+	Budget             time.Duration // the median
+	BudgetUsed         float64       // the share of the budget within which 99 % of the frames were judged; 1 if more were late
+	PartsPerMinute     float64       // now; 0 if the station has stopped
+	MaxPartsPerMinute  float64       // with 99 % in time, while the other stations keep their rates; 0: none can be stated
+	Load               float64       // the work of all stations, over the most at which this one stays in time
+	Nodes              int           // that can judge its frames
+
+	running time.Duration // for how long frames have come without a pause
+}
+
+// isLate reports whether the late frames exceed lateShare by three standard deviations, so one stall does not count.
+func (s Station) isLate() bool {
+	allowed := lateShare * float64(s.Frames)
+	return float64(s.LateFrames) > allowed+3*math.Sqrt(allowed)
+}
+
+// Warning names the reason and the remedies if a station in production is near its limit or late. Otherwise it is "".
+func (s Station) Warning() string {
+	isLine := !s.Simulated && s.PartsPerMinute > 0 && s.running >= warnAfter && s.Frames >= warnAfterFrames
+	if !isLine || s.State < NearLimit {
+		return ""
+	}
+	reason := fmt.Sprintf("is near its limit: it runs %.0f parts a minute of about %.0f that can be judged in time, "+
+		"all stations use %.0f %% of the capacity, and its frames use %.0f %% of their budget",
+		s.PartsPerMinute, s.MaxPartsPerMinute, 100*s.Load, 100*s.BudgetUsed)
+	if s.State == Late {
+		reason = fmt.Sprintf("is late: %d of its last %d frames were not judged in time, at %.0f parts a minute",
+			s.LateFrames, s.Frames, s.PartsPerMinute)
+	}
+	return fmt.Sprintf("station %s/%s %s; use a smaller model or fewer regions, give the recipe a longer budget, "+
+		"or add another node", s.Line, s.Station, reason)
+}
