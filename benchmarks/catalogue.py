@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measure many taught products on one node, grade fine in int8, and reduced images (`make bench BENCH=catalogue`).
 
-With --before, an older assayd gets the same products in the same run, and the exit status is 1 if a bar is missed.
+With --before, an older assayd gets the same products in the same run, and the exit status is 1 if a guard is broken.
 benchmarks/catalogue.md explains the table. Needs numpy and Pillow.
 """
 
@@ -223,7 +223,7 @@ def print_row(name, figures, sign, bar):
     before = figures[1] if len(figures) > 1 else np.nan
     missed = {"<=": now / before > (bar or 0), ">=": now / before < (bar or 0), "at most": now > (bar or 0)}.get(sign)
     cells = ["" if np.isnan(v) else f"{v:.0f}" if v >= 100 else f"{v:.3g}" for v in (now, before, now / before)]
-    print(f"| {name} | {' | '.join(cells)} | {sign} {bar}{': MISSED' if missed else ''} |", flush=True)
+    print(f"| {name} | {' | '.join(cells)} | {sign} {bar}{': WORSE' if missed else ''} |", flush=True)
     return missed
 
 
@@ -236,7 +236,7 @@ def main():
     args.programs = [ASSAYD, args.before] if args.before else [ASSAYD]
     if not (args.out / "covers").exists():
         run(ROOT / "bin/assay", "render", "--covers", args.out / "covers")
-    print("| | now | before | ratio | bar |\n|---|---|---|---|---|")
+    print("| | now | before | ratio | guard |\n|---|---|---|---|---|")
     missed = []
     for case in args.cases or CASES:
         with contextlib.ExitStack() as args.stack:

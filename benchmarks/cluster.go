@@ -124,7 +124,7 @@ func clusterScaling(ctx context.Context, s *suite) error {
 	row := newRow(
 		idClusterScaling,
 		"4 nodes, all frames enter at one / 4 x one node, all busy",
-		Bar{Limit: 0.97},
+		Bar{Guard: 0.97},
 		"",
 		j,
 	)

@@ -23,8 +23,8 @@ const (
 	// readerCommits is how many commits the open reader has outlasted.
 	readerCommits = 400_000
 	farRoundTrip  = 100 * time.Millisecond
-	// costPairs bounds the pairs of a figure whose runs are long.
-	costPairs = 3
+	// costPairs bounds the pairs of a figure whose runs are long. Five are the fewest that give an interval.
+	costPairs = 5
 )
 
 // idleStatements counts the statements/s of 16 nodes without cameras.
@@ -34,9 +34,10 @@ func idleStatements(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	row := newRow(idIdleStatements, "statements/s of 16 idle nodes", Bar{Limit: idleBar, AtMost: true}, "",
+	row := newRow(idIdleStatements, "statements/s of 16 idle nodes", Bar{Guard: idleBar, AtMost: true}, "",
 		summarize([]pair{{figure: rate, before: 1, after: 1}}, figureOnly))
 	row.Raw = "-"
+	row.counted = true
 	row.note("over %v; PostgreSQL used %.1f %% of a core", length, 100*cpu)
 	s.add(row)
 	return nil
@@ -170,7 +171,7 @@ func openReader(ctx context.Context, s *suite) error {
 		pairs = append(pairs, pair{figure: cpu, before: usual, after: usual})
 	}
 	row := newRow(idOpenReader, "PostgreSQL's CPU for a part, a reader open for 400,000 commits / no reader",
-		Bar{Limit: 2, AtMost: true}, "", summarize(pairs, ratio))
+		Bar{Guard: 2, AtMost: true}, "", summarize(pairs, ratio))
 	row.Raw = fmt.Sprintf("%.2f ms", usual)
 	s.add(row)
 	return nil
@@ -282,7 +283,7 @@ func farNodeRow(runs []twoLines) Row {
 	}
 	j := summarize(pairs, ratio)
 	row := newRow(idFarNode, "a line's p90 answer time, another line's node 100 ms from the database / near it",
-		Bar{Limit: 1.2, AtMost: true}, "", j)
+		Bar{Guard: 1.2, AtMost: true}, "", j)
 	row.Raw = fmt.Sprintf("%.1f ms", j.raw.Median)
 	row.note("p99 %.1f ms instead of %.1f; p50 of the far line %.0f ms",
 		spreadOf(farP99).Median, spreadOf(nearP99).Median, spreadOf(farP50).Median)

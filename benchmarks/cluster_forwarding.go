@@ -127,7 +127,7 @@ func (s *suite) forwardingRow(
 	}
 	j := summarize(pairs, ratio)
 	row := newRow(idForwardingLatency, "p50 more when another node judges / a bare gRPC call with the same 49 kB",
-		Bar{Limit: 2.5, AtMost: true}, "", j)
+		Bar{Guard: 2.5, AtMost: true}, "", j)
 	row.Raw = fmt.Sprintf("%.2f ms", j.raw.Median)
 	row.note("p50 more: %.2f ms", spreadOf(added).Median)
 	s.add(row)
@@ -139,7 +139,7 @@ func (s *suite) forwardingRow(
 func (s *suite) bareCalls(
 	ctx context.Context,
 ) (bare func(length time.Duration, perSecond int) (time.Duration, error), end func(), err error) {
-	if s.Receiver == "" {
+	if s.Helper == "" {
 		return nil, nil, errors.New("there is no program that receives")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -148,11 +148,11 @@ func (s *suite) bareCalls(
 	}
 	address := l.Addr().String()
 	_ = l.Close()
-	receiver := exec.CommandContext(ctx, s.Receiver, "-receive", address)
+	receiver := exec.CommandContext(ctx, s.Helper, "-receive", address)
 	receiver.Stderr = os.Stderr
 	receiver.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := receiver.Start(); err != nil {
-		return nil, nil, fmt.Errorf("start %s: %w", s.Receiver, err)
+		return nil, nil, fmt.Errorf("start %s: %w", s.Helper, err)
 	}
 	conn, err := proto.Connect(address, proto.DialOptions()...)
 	end = func() {

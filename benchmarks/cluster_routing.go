@@ -60,7 +60,7 @@ func unequalNodes(ctx context.Context, s *suite) error {
 		fault = later
 	}
 	row := newRow(idUnequalNodes, "speeds 1:2:4, load 0.9: judged in time / the same by round robin",
-		Bar{Limit: 1.1}, "", summarize(pairs, ratio))
+		Bar{Guard: 1.1}, "", summarize(pairs, ratio))
 	row.Raw = fmt.Sprintf("%.3f in time", spreadOf(turns).Median)
 	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*sampleDelay)
 	s.add(row)
@@ -136,7 +136,7 @@ func slowNode(ctx context.Context, s *suite) error {
 	}
 	row := newRow(idSlowNode,
 		"one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do",
-		Bar{Limit: 1.2, AtMost: true}, "", summarize(pairs, ratio))
+		Bar{Guard: 1.2, AtMost: true}, "", summarize(pairs, ratio))
 	row.Raw = fmt.Sprintf("%.1f frames/s", capacity)
 	s.add(row)
 	return nil

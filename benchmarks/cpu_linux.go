@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
+
+	"github.com/assay-vision/assay/inference/imaging"
 )
 
 // processCPU reads the CPU clock of a process, user and system time of all its threads in nanoseconds: what getrusage
@@ -105,4 +107,34 @@ func memoryOf(pids []int) (sum int64) {
 		sum += kB << 10
 	}
 	return sum
+}
+
+// threadsOf returns the threads of an idle node by their IDs. It needs no help from the node, so that it treats every
+// commit alike. The inference workers have their own nice value. ONNX Runtime's pool threads are the only ones that
+// sleep in a shared library, because Go makes its system calls from the program itself.
+func threadsOf(pid int) map[int]threadUse {
+	const lowestLibraryAddress = 1 << 32
+	usual, _ := syscall.Getpriority(syscall.PRIO_PROCESS, 0)
+	threads := map[int]threadUse{}
+	tasks, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
+	for _, task := range tasks {
+		var use threadUse
+		if _, err := fmt.Sscan(firstLine(task+"/schedstat"), &use.cpu); err != nil {
+			continue // it has ended
+		}
+		id, _ := strconv.Atoi(filepath.Base(task))
+		priority, _ := syscall.Getpriority(syscall.PRIO_PROCESS, id)
+		call := firstLine(task + "/syscall") // ends with the program counter
+		address, _ := strconv.ParseUint(call[strings.LastIndexByte(call, ' ')+1:], 0, 64)
+		use.runsNetwork = priority == usual-imaging.NiceIncrement || address >= lowestLibraryAddress
+		threads[id] = use
+	}
+	return threads
+}
+
+// residentBytes is the resident memory of a process, or 0 if it has ended.
+func residentBytes(pid int) int64 {
+	var size, pages int64
+	_, _ = fmt.Sscan(firstLine(fmt.Sprintf("/proc/%d/statm", pid)), &size, &pages)
+	return pages * int64(os.Getpagesize())
 }

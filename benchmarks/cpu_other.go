@@ -18,3 +18,7 @@ func contextSwitches(int) int { return 0 }
 func processTree(root int) []int { return []int{root} }
 
 func memoryOf([]int) int64 { return 0 }
+
+func threadsOf(int) map[int]threadUse { return nil }
+
+func residentBytes(int) int64 { return 0 }

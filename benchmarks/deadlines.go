@@ -1,13 +1,11 @@
 package benchmarks
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
+	"slices"
 	"time"
 
-	"github.com/assay-vision/assay/benchmarks/raw"
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
@@ -18,220 +16,171 @@ const (
 	loose      = 150 * time.Millisecond
 )
 
-// mixedDeadlines measures goodput over that of the best textbook policy, simulated on the same schedule with as many
-// servers as there are cores, each as fast as the raw loop.
-func mixedDeadlines(ctx context.Context, s *suite) error {
-	w, n, c, err := s.deadlineNode(ctx)
+// cameraRate is the frames/s of each camera in camera-count.
+const cameraRate = 10
+
+// arrivalsFunc draws the frames of one turn, at rate frames/s.
+type arrivalsFunc func(rate float64, length time.Duration, seed uint64) (loadgen.Schedule, error)
+
+// scenario is a pattern of arrivals at one load.
+type scenario struct {
+	id, name string
+	load     float64 // frame rate over that of ONNX Runtime alone
+	arrivals arrivalsFunc
+	// figures are compared with the earlier commit. Each is guarded to be no worse.
+	figures    []figure
+	mosecGoal  float64 // frames in time, over mosec's
+	competitor bool    // another program takes a third of the machine
+	brief      bool    // its turns have half the length
+}
+
+func scenarios() []scenario {
+	poisson := func(name string, load float64, figures ...figure) scenario {
+		return scenario{id: idGoodput, name: name, load: load, arrivals: loadgen.Poisson, figures: figures}
+	}
+	brief := func(id, name string, load float64, arrivals arrivalsFunc, figures ...figure) scenario {
+		figures = append([]figure{inTime(0)}, figures...)
+		return scenario{id: id, name: name, load: load, arrivals: arrivals, figures: figures, brief: true}
+	}
+	nearLimit := poisson("load-0.8", 0.8, inTime(0), late(0.7), overhead(0.8))
+	nearLimit.mosecGoal = 0.97
+	contended := poisson("competitor", 0.6, inTime(1.5))
+	contended.competitor = true
+	return []scenario{
+		poisson("load-0.5", 0.5, inTime(0), late(0.5)),
+		nearLimit,
+		brief(idGoodput, "periodic-0.8", 0.8, loadgen.Periodic),
+		brief(idGoodput, "load-1.25", 1.25, loadgen.Poisson),
+		poisson("load-2", 2, inTime(1.4), unanswered(0.025)),
+		contended,
+		brief(idMixedDeadlines, "poisson-0.9", 0.9, mixedBursts(1), tightInTime()),
+		brief(idMixedDeadlines, "poisson-1.1", 1.1, mixedBursts(1), tightInTime()),
+		brief(idMixedDeadlines, "bursts-0.9", 0.9, mixedBursts(6), tightInTime()),
+		brief(idMixedDeadlines, "bursts-1.1", 1.1, mixedBursts(6), tightInTime()),
+		brief(idCameraCount, "random-phase", 0.8, cameraArrivals(false), worstCamera()),
+		// Frames that come together can use only the 50 ms of their budget, which is half of the cameras' period.
+		brief(idCameraCount, "together", 0.5, cameraArrivals(true), worstCamera()),
+	}
+}
+
+func mixedBursts(size int) arrivalsFunc {
+	return func(rate float64, length time.Duration, seed uint64) (loadgen.Schedule, error) {
+		s, err := loadgen.Bursts(rate, size, length, seed)
+		s.AssignBudgets(tightShare, tight, loose, seed+1)
+		return s, err
+	}
+}
+
+func cameraArrivals(together bool) arrivalsFunc {
+	return func(rate float64, length time.Duration, seed uint64) (loadgen.Schedule, error) {
+		return loadgen.Cameras(max(1, int(rate/cameraRate)), cameraRate, together, length, seed)
+	}
+}
+
+// run measures the scenario, and adds its rows.
+func (c scenario) run(ctx context.Context, s *suite) error {
+	a, err := s.openArena(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()
-	before, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
+	full, err := a.fullRate(ctx, s.Turn/2)
 	if err != nil {
 		return err
 	}
-	for _, pattern := range []struct {
-		name  string
-		burst int
-		load  float64
-	}{{"Poisson 0.9", 1, 0.9}, {"Poisson 1.1", 1, 1.1}, {"bursts of 6 0.9", 6, 0.9}, {"bursts of 6 1.1", 6, 1.1}} {
-		var m mixedResults
-		for i := range max(1, s.Pairs/2) {
-			seed := uint64(400 + i)
-			table := func(capacity float64) (loadgen.Schedule, error) {
-				t, err := loadgen.Bursts(pattern.load*capacity, pattern.burst, 2*s.Unit, seed)
-				t.AssignBudgets(tightShare, tight, loose, seed+1)
-				return t, err
-			}
-			if before, err = s.mixedPair(ctx, w, n, c, before, table, &m); err != nil {
-				return err
-			}
+	from, err := a.servers[0].tallyImages(ctx)
+	if err != nil {
+		return err
+	}
+	var other competitor
+	defer other.stop()
+	if c.competitor {
+		if err := other.start(ctx, s.Helper); err != nil {
+			return err
 		}
-		m.rows(s, pattern.name, pattern.load)
 	}
+	turns, err := c.playRounds(ctx, s.Config, a.servers, c.load*full)
+	if err != nil {
+		return err
+	}
+	rows := c.rows(a.servers, turns)
+	rows[0].note("load 1 is %.0f frames/s", full)
+	if c.competitor {
+		rows[0].note("the other program took %.2f of the machine", other.share())
+	}
+	to, err := a.servers[0].tallyImages(ctx)
+	if err != nil {
+		return err
+	}
+	s.add(append(rows, imagesRow(c.id, c.name, from, to))...)
 	return nil
 }
 
-// mixedResults is what the pairs of one case of mixed-deadlines measured: all frames, and the tight class alone.
-type mixedResults struct {
-	all, tightClass []pair
-	frames          int
-	best            string // policy of the last pair
-	last            runResult
-}
-
-// rows adds the case's lines to the table.
-func (m *mixedResults) rows(s *suite, name string, load float64) {
-	row := newRow(idMixedDeadlines, name, Bar{Limit: 0.95}, "", summarize(m.all, figureOnly))
-	row.Raw = "best of six: " + m.best
-	row.Frames = m.frames
-	row.note("%d frames; last run: %s", m.frames, describeRun(m.last))
-	s.add(row)
-	bar := Bar{}
-	if load == 0.9 {
-		bar.Limit = 0.93
-	}
-	row = newRow(idMixedDeadlines, name+" tight class", bar, "", summarize(m.tightClass, figureOnly))
-	row.Raw = "1"
-	row.Frames = m.frames
-	s.add(row)
-}
-
-// mixedPair runs a schedule through the node, and returns the raw loop's figures after it.
-func (s *suite) mixedPair(
+// playRounds returns the turns of each server by its name. The order is reversed after each round and rotated after
+// every second one, so that each server gets every place.
+func (c scenario) playRounds(
 	ctx context.Context,
-	w *workload,
-	n *nodeProcess,
-	c *loadgen.Client,
-	before raw.Figures,
-	table func(float64) (loadgen.Schedule, error),
-	m *mixedResults,
-) (raw.Figures, error) {
-	t, err := table(before.Rate)
-	if err != nil {
-		return raw.Figures{}, err
+	config Config,
+	servers []*server,
+	rate float64,
+) (map[string][]turn, error) {
+	length := config.Turn
+	if c.brief {
+		length /= 2
 	}
-	var out []loadgen.Outcome
-	r, err := measure(ctx, n, t.Length(), func() ([]loadgen.Outcome, error) {
-		var err error
-		out, err = c.RunOpenLoop(ctx, t, w.options())
-		return out, err
-	})
-	if err != nil {
-		return raw.Figures{}, err
+	turns := map[string][]turn{}
+	order := slices.Clone(servers)
+	for round := range config.Rounds {
+		arrivals, err := c.arrivals(rate, length, uint64(700+2*round))
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range order {
+			t, err := s.play(ctx, arrivals)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", s.name, err)
+			}
+			if wrong := loadgen.NewReport(t.outcomes).Wrong; wrong > 0 {
+				return nil, fmt.Errorf("%s judged %d of %d frames wrong", s.name, wrong, len(arrivals))
+			}
+			turns[s.name] = append(turns[s.name], t)
+		}
+		slices.Reverse(order)
+		if round%2 == 1 {
+			order = append(order[1:], order[0])
+		}
 	}
-	r.dropsLate = true
-	after, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
-	if err != nil {
-		return raw.Figures{}, err
-	}
-	best, share := bestPolicy(t, cores(), time.Duration(float64(cores())/before.Rate*float64(time.Second)))
-	m.best = fmt.Sprintf("%s, simulated %.3f", best.name, share)
-	m.last = r
-	m.frames += r.report.Frames
-	m.all = append(m.all, r.pair(r.report.Goodput()/share, before.Rate, after.Rate))
-	m.tightClass = append(m.tightClass, r.pair(goodputOf(out, tight), before.Rate, after.Rate))
-	return after, nil
+	return turns, nil
 }
 
-// goodputOf is the goodput of the frames with one budget.
-func goodputOf(out []loadgen.Outcome, budget time.Duration) float64 {
-	n, good := 0, 0
-	for _, o := range out {
-		if o.Budget != budget {
-			continue
-		}
-		n++
-		if o.Good() {
-			good++
-		}
-	}
-	return float64(good) / float64(n)
-}
-
-// requiredGoodput is the share of frames that camera-count requires in time.
-const requiredGoodput = 0.999
-
-// cameraCount measures how many cameras of 10 frames/s get 99.9 % in time, as a share of the theoretical limit.
-func cameraCount(ctx context.Context, s *suite) error {
-	w, err := s.load(ctx, "conv9")
-	if err != nil {
-		return err
-	}
-	n, err := s.node(ctx)
-	if err != nil {
-		return err
-	}
-	for _, together := range []bool{false, true} {
-		before, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
-		if err != nil {
-			return err
-		}
-		name := "random phase"
-		limit := before.Rate / 10
-		if together {
-			name = "all together"
-			limit = min(before.Rate/10, before.Rate*deadline.Seconds())
-		}
-		most, notes, fault, err := s.mostCameras(
-			together,
-			limit,
-			func(count int, t loadgen.Schedule) (float64, string, string, error) {
-				return s.serveCameras(ctx, w, n, count, t)
-			},
-		)
-		if err != nil {
-			return err
-		}
-		after, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
-		if err != nil {
-			return err
-		}
-		// Cameras are whole numbers, so the limit is rounded down.
-		p := pair{
-			figure: float64(most) / max(1, math.Floor(limit)),
-			before: before.Rate,
-			after:  after.Rate,
-			fault:  fault,
-		}
-		row := newRow(idCameraCount, name, Bar{Limit: 0.85}, "", summarize([]pair{p}, figureOnly))
-		row.Raw = fmt.Sprintf("limit %.1f cameras, served %d", limit, most)
-		row.note("%s", notes)
-		s.add(row)
-	}
-	return nil
-}
-
-// mostCameras bisects for the largest number of cameras that get enough frames in time. try returns that share,
-// a note, and why the run is void.
-func (s *suite) mostCameras(
-	together bool,
-	limit float64,
-	try func(count int, t loadgen.Schedule) (share float64, note, fault string, err error),
-) (most int, notes, fault string, err error) {
-	// low is served, high is not
-	low := 0
-	high := int(math.Ceil(1.05*limit)) + 1
-	for count := max(1, int(0.85*limit)); high-low > 1; count = (low + high) / 2 {
-		t, err := loadgen.Cameras(count, 10, together, 2*s.Unit, uint64(600+count))
-		if err != nil {
-			return 0, "", "", err
-		}
-		share, note, voidReason, err := try(count, t)
-		if err != nil {
-			return 0, "", "", err
-		}
-		if voidReason != "" {
-			fault = fmt.Sprintf("%d cameras: %s", count, voidReason)
-		}
-		notes += fmt.Sprintf("%d: %.4f of %d%s, ", count, share, len(t), note)
-		if share >= requiredGoodput {
-			low = count
-		} else {
-			high = count
+// rows has our own value of each figure, and its ratio to each other server.
+func (c scenario) rows(servers []*server, turns map[string][]turn) (rows []Row) {
+	for i, f := range c.figures {
+		name := c.name + ": " + f.name
+		ours := f.values(turns[ourColumn])
+		rows = append(rows, rowOf(c.id, name, Bar{Goal: f.ownGoal, AtMost: f.atMost}, f.unit, ours...))
+		for _, other := range servers[1:] {
+			var bar Bar
+			switch {
+			case other.name == beforeColumn:
+				bar = Bar{Guard: 1, Goal: f.goal, AtMost: f.atMost}
+			case other.name == mosecColumn && f.nodesOnly:
+				continue
+			case other.name == mosecColumn && i == 0:
+				bar.Goal = c.mosecGoal
+			}
+			theirs := f.values(turns[other.name])
+			rows = append(rows, ratioRow(c.id, name+", over "+other.name, bar, ours, theirs, shareFloor))
 		}
 	}
-	return low, notes, fault, nil
-}
-
-// serveCameras is the node's part of mostCameras.
-func (s *suite) serveCameras(
-	ctx context.Context,
-	w *workload,
-	n *nodeProcess,
-	count int,
-	t loadgen.Schedule,
-) (share float64, note, fault string, err error) {
-	c, err := n.dial(ctx, w.network, count)
-	if err != nil {
-		return 0, "", "", err
+	for _, s := range servers {
+		var all []loadgen.Outcome
+		for _, t := range turns[s.name] {
+			all = append(all, t.outcomes...)
+		}
+		r := loadgen.NewReport(all)
+		rows[0].Frames = r.Frames
+		rows[0].note("%s had %d of %d in time and judged %d too late, with the generator's p99 lag at %.1f ms",
+			s.name, r.Good, r.Frames, r.Judged-r.Good, ms(r.LagP99))
 	}
-	r, err := w.runSchedule(ctx, n, c, t, deadline)
-	_ = c.Close()
-	if err != nil {
-		return 0, "", "", err
-	}
-	note = fmt.Sprintf(" (%s; p99 %.1f max %.1f ms)",
-		cmp.Or(r.fallbackReasons, "all judged"), ms(r.report.P99), ms(r.report.Max))
-	return r.report.Goodput(), note, r.voidReason(), nil
+	return rows
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/internal/loadgen"
@@ -62,49 +63,89 @@ func writeGPUModel(from, to string) error {
 	return os.WriteFile(path, larger, 0o600)
 }
 
-func (s *suite) measureGPUNode(ctx context.Context, w *workload, dir string, threads int) error {
-	config := nodeConfig{
-		program:   s.FailpointProgram,
-		dir:       filepath.Join(dir, fmt.Sprint(threads)),
+// startGPUNode starts a node with a simulated GPU, and connects its cameras.
+func startGPUNode(ctx context.Context, w *workload, program, dir string, threads int) (*nodeTarget, error) {
+	home, err := os.MkdirTemp(dir, "")
+	if err != nil {
+		return nil, err
+	}
+	n, err := startNodeProcess(ctx, nodeConfig{
+		program:   program,
+		dir:       home,
 		recipes:   filepath.Join(dir, "recipes"),
 		models:    filepath.Join(dir, "models"),
 		env:       []string{fmt.Sprintf("ASSAY_FAILPOINT=gpu:%v+%v", gpuOverhead, gpuPerSample)},
 		overrides: []string{fmt.Sprint("inference.threads=", threads)},
-	}
-	if err := os.MkdirAll(config.dir, 0o750); err != nil {
-		return err
-	}
-	n, err := startNodeProcess(ctx, config)
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer n.Stop()
-	client, err := n.dial(ctx, gpuModel, 4*defaultStreams)
+	cameras, err := n.dial(ctx, gpuModel, 4*defaultStreams)
 	if err != nil {
-		return err
+		n.Stop()
+		return nil, err
 	}
-	defer func() { _ = client.Close() }()
+	return &nodeTarget{n, cameras, w.options()}, nil
+}
 
-	capacity := gpuLargestBatch / (gpuOverhead + gpuLargestBatch*gpuPerSample).Seconds()
-	for _, level := range []struct{ load, bar float64 }{{0.4, 0.99}, {0.8, 0.95}} {
-		schedule, err := loadgen.Poisson(level.load*capacity, 4*s.Unit, uint64(threads))
+// gpuLevel is a load of the simulated GPU, with the guard on its share in time.
+type gpuLevel struct{ load, guard float64 }
+
+func gpuLevels() []gpuLevel { return []gpuLevel{{0.4, 0.99}, {0.8, 0.95}} }
+
+// gpuCapacity is the frames/s of full batches.
+func gpuCapacity() float64 {
+	return gpuLargestBatch / (gpuOverhead + gpuLargestBatch*gpuPerSample).Seconds()
+}
+
+// measureGPUNode runs our node and that of the earlier commit at the same time, because both mostly sleep.
+func (s *suite) measureGPUNode(ctx context.Context, w *workload, dir string, threads int) error {
+	length := 4 * s.Unit
+	play := func(program string) (runs [][]loadgen.Outcome, _ error) {
+		n, err := startGPUNode(ctx, w, program, dir, threads)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		r, err := w.runSchedule(ctx, n, client, schedule, gpuBudget)
-		if err != nil {
-			return err
+		defer n.stop()
+		for _, level := range gpuLevels() {
+			schedule, err := loadgen.Poisson(level.load*gpuCapacity(), length, uint64(threads))
+			if err != nil {
+				return nil, err
+			}
+			outcomes, err := n.runOpenLoop(ctx, schedule, gpuBudget)
+			if err != nil {
+				return nil, err
+			}
+			runs = append(runs, outcomes)
 		}
-		// The device's speed does not depend on the machine, so there is no baseline that could void the run.
-		share := summarize([]pair{{figure: r.report.Goodput(), before: capacity, after: capacity}}, figureOnly)
+		return runs, checkRanOnGPU(ctx, n.nodeProcess)
+	}
+	var before [][]loadgen.Outcome
+	var beforeErr error
+	var work sync.WaitGroup
+	if s.BeforeFailpoints != "" {
+		work.Go(func() { before, beforeErr = play(s.BeforeFailpoints) })
+	}
+	ours, err := play(s.FailpointProgram)
+	work.Wait()
+	if err := errors.Join(err, beforeErr); err != nil {
+		return err
+	}
+	shares := func(run []loadgen.Outcome) []float64 { return inTime(0).values(split(run, length, longRunParts)) }
+	for i, level := range gpuLevels() {
+		r := runResult{report: loadgen.NewReport(ours[i]), fallbackReasons: reasons(ours[i])}
 		what := fmt.Sprintf("%d threads, load %g", threads, level.load)
-		row := newRow(idGPUDeadlines, what, Bar{Limit: level.bar}, "", share)
-		row.Raw = fmt.Sprintf("%.0f of %.0f frames/s", level.load*capacity, capacity)
+		row := rowOf(idGPUDeadlines, what, Bar{Guard: level.guard}, "", r.report.Goodput())
+		row.Raw = fmt.Sprintf("%.0f of %.0f frames/s", level.load*gpuCapacity(), gpuCapacity())
 		row.Frames = r.report.Frames
 		row.note("%s", describeRun(r))
 		s.add(row)
+		if before != nil {
+			bar := Bar{Guard: 1 - tolerance}
+			s.add(ratioRow(idGPUDeadlines, what+", over before", bar, shares(ours[i]), shares(before[i]), shareFloor))
+		}
 	}
-	return checkRanOnGPU(ctx, n)
+	return nil
 }
 
 // checkRanOnGPU fails if the CPU has judged frames, which would make the figures meaningless.

@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -83,15 +84,16 @@ func (p *httpLoadClient) runOpenLoop(
 		table.Play(ctx, start, func(a loadgen.Arrival, lag time.Duration) {
 			due <- loadgen.Outcome{
 				FrameIndex: a.FrameIndex % len(p.bodies),
+				Stream:     a.Stream,
 				Due:        a.At,
 				Lag:        lag,
-				Budget:     budget,
+				Budget:     cmp.Or(a.Budget, budget),
 			}
 		})
 	}()
 	return p.runConnections(func(add func(loadgen.Outcome, error)) {
 		for o := range due {
-			if time.Since(start) > o.Due+budget {
+			if time.Since(start) > o.Due+o.Budget {
 				o.Unsent = true
 				o.At = time.Since(start)
 				add(o, nil)

@@ -49,8 +49,9 @@ type peerProcess struct {
 	done chan struct{}
 }
 
-// startMosec starts mosec with a variant of the workload's graph and a setting, warms it up, and suspends it.
-func startMosec(ctx context.Context, w *peerWorkload, variant, setting string) (target, error) {
+// startMosec starts mosec with a variant of the workload's graph and a setting, warms it up, and suspends it. Its
+// client has up to window requests in flight.
+func startMosec(ctx context.Context, w *peerWorkload, variant, setting string, window int) (target, error) {
 	spec, err := w.peerSpec()
 	if err != nil {
 		return nil, err
@@ -64,7 +65,7 @@ func startMosec(ctx context.Context, w *peerWorkload, variant, setting string) (
 	if err != nil {
 		return nil, err
 	}
-	t := &peerTarget{s, s.newLoadClient(w, inFlight)}
+	t := &peerTarget{s, s.newLoadClient(w, window)}
 	if _, err := closedLoop(ctx, t, warmUp/2); err != nil {
 		t.stop()
 		return nil, err

@@ -19,13 +19,14 @@ import (
 const (
 	ourColumn       = "ours"
 	keepsNoneColumn = "ours, keeping no passed frame"
+	beforeColumn    = "before"
 	mosecColumn     = "mosec"
 	ourGraphColumn  = "mosec with our graph"
 	shortcutColumn  = "mosec with a cheaper filter"
 )
 
 const (
-	// minPeerRounds is how many rounds it takes to judge a bar. Five cannot show a difference of 10 %.
+	// minPeerRounds is how many rounds it takes to judge a goal. Five cannot show a difference of 10 %.
 	minPeerRounds = 16
 	// maxWrongShare is the share of a server's frames that may be wrong, refused or lost before its row fails.
 	maxWrongShare = 0.01
@@ -65,7 +66,8 @@ type PeerState string
 // The outcomes.
 const (
 	PeerMet         PeerState = "met"
-	PeerMissed      PeerState = "MISSED"
+	PeerMissed      PeerState = GoalMissed
+	PeerWorse       PeerState = Worse
 	PeerFailed      PeerState = "FAILED"
 	PeerNotJudged   PeerState = "too few rounds"
 	PeerNotMeasured PeerState = "NOT MEASURED"
@@ -75,9 +77,9 @@ const (
 type PeerRow struct {
 	Name       string       `json:"name"`
 	Title      string       `json:"title"`
-	Bar        float64      `json:"bar"`                   // frames/s, ours over mosec's
+	Goal       float64      `json:"goal,omitempty"`        // frames/s, ours over mosec's
 	KeepingBar float64      `json:"keeping_bar,omitempty"` // see peerCase
-	Guard      bool         `json:"guard,omitempty"`
+	Guard      float64      `json:"guard,omitempty"`       // on the same ratio as Goal
 	State      PeerState    `json:"state"`
 	Problem    string       `json:"problem,omitempty"` // why it failed or was not measured
 	Notes      []string     `json:"notes,omitempty"`
@@ -112,16 +114,23 @@ func (r *PeerRow) judge(err error) {
 		}
 	}
 	ratios := r.ratios(mosecColumn)
+	guard := func(column string, limit float64) string {
+		ours := r.column(ourColumn).Rates
+		return ratioRow(r.Name, column, Bar{Guard: limit}, ours, r.column(column).Rates, shareFloor).State
+	}
+	before := guard(beforeColumn, 1-tolerance)
 	switch {
 	case errors.As(err, &notMeasuredError{}):
 		r.State = PeerNotMeasured
 	case err != nil:
 		r.State = PeerFailed
+	case before == Worse, guard(mosecColumn, r.Guard) == Worse, guard(keepsNoneColumn, r.KeepingBar) == Worse:
+		r.State = PeerWorse
+	case len(ratios) == 0 && before == Pass: // a run without mosec has only this guard
+		r.State = PeerMet
 	case len(ratios) < minPeerRounds:
 		r.State = PeerNotJudged
-	case r.KeepingBar > 0 && spreadOf(r.ratios(keepsNoneColumn)).Median < r.KeepingBar:
-		r.State = PeerMissed
-	case spreadOf(ratios).Median >= r.Bar:
+	case spreadOf(ratios).Median >= r.Goal:
 		r.State = PeerMet
 	default:
 		r.State = PeerMissed
@@ -143,13 +152,18 @@ func (r *PeerRow) ratioCell(name string) string {
 
 // summary is the row's line of the summary table.
 func (r *PeerRow) summary() string {
-	bar := fmt.Sprintf("%.2f", r.Bar)
-	if r.Guard {
-		bar += ", a guard"
+	cells := []string{
+		r.Title,
+		median("%.0f", r.column(ourColumn).Rates),
+		median("%.0f", r.column(mosecColumn).Rates),
+		r.ratioCell(mosecColumn),
+		r.ratioCell(ourGraphColumn),
+		Bar{}.format(r.Guard),
+		Bar{}.format(r.Goal),
+		r.ratioCell(beforeColumn),
+		string(r.State),
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s: %s |", r.Title, median("%.0f", r.column(ourColumn).Rates),
-		median("%.0f", r.column(mosecColumn).Rates), r.ratioCell(mosecColumn), r.ratioCell(ourGraphColumn), bar,
-		r.State)
+	return "| " + strings.Join(cells, " | ") + " |"
 }
 
 // median is the median of what rounds gave, or a dash.
@@ -239,6 +253,7 @@ func (r *PeerRow) allNotes() []string {
 type PeerResults struct {
 	Date        string    `json:"date"`
 	Commit      string    `json:"commit"`
+	Before      string    `json:"before,omitempty"`
 	CPU         string    `json:"cpu"`
 	Cores       int       `json:"cores"`
 	Kernel      string    `json:"kernel"`
@@ -259,6 +274,7 @@ func newPeerResults(c PeersConfig) *PeerResults {
 		only:        c.Only,
 		Date:        time.Now().UTC().Format(time.RFC3339),
 		Commit:      c.Commit,
+		Before:      c.BeforeCommit,
 		CPU:         hostCPU(),
 		Cores:       cores(),
 		Kernel:      firstLine("/proc/sys/kernel/osrelease"),
@@ -277,11 +293,11 @@ func (r *PeerResults) add(row PeerRow) {
 	r.Took = time.Since(r.began).Round(time.Second).String()
 }
 
-// Err names the workloads that missed their bar or failed. It is nil if there is none.
+// Err names the workloads that broke a guard or failed. It is nil if there is none.
 func (r *PeerResults) Err() error {
 	var bad []string
 	for _, row := range r.Rows {
-		if row.State == PeerMissed || row.State == PeerFailed {
+		if row.State == PeerWorse || row.State == PeerFailed {
 			bad = append(bad, fmt.Sprintf("%s %s", row.Name, row.State))
 		}
 	}
@@ -306,9 +322,9 @@ func (r *PeerResults) Report(w io.Writer) {
 	}
 	fmt.Fprintf(w, "All workloads: medians of %d rounds, each turn %s; took %s\n\n%s\n",
 		r.Rounds, r.Unit, r.Took, peerMethod)
-	fmt.Fprintln(w,
-		"| workload | Assay, frames/s | mosec, frames/s | ratio (90 % interval) | if mosec gets our graph | bar |")
-	fmt.Fprintln(w, "|---|---|---|---|---|---|")
+	fmt.Fprintln(w, "| workload | Assay, frames/s | mosec, frames/s | ratio (90 % interval) "+
+		"| if mosec gets our graph | guard | goal | over before | state |")
+	fmt.Fprintln(w, "|---|---|---|---|---|---|---|---|---|")
 	for _, row := range r.Rows {
 		fmt.Fprintln(w, row.summary())
 	}
@@ -318,8 +334,8 @@ func (r *PeerResults) Report(w io.Writer) {
 				"\n%s: the ratio is %s if mosec only approximates the model's resize filter, which moves its scores.\n",
 				row.Name, row.ratioCell(shortcutColumn))
 		}
-		if row.KeepingBar > 0 {
-			fmt.Fprintf(w, "\n%s: %s of the frames/s of a node that keeps no passed frame; the bar is %.2f.\n",
+		if len(row.ratios(keepsNoneColumn)) > 0 {
+			fmt.Fprintf(w, "\n%s: %s of the frames/s of a node that keeps no passed frame; the guard is %.2f.\n",
 				row.Name, row.ratioCell(keepsNoneColumn), row.KeepingBar)
 		}
 		if row.Problem != "" {
@@ -333,6 +349,9 @@ func (r *PeerResults) text(w io.Writer) {
 	fmt.Fprintf(w, "pkg: github.com/assay-vision/assay/benchmarks\ncpu: %s\n", r.CPU)
 	fmt.Fprintf(w, "# %s, commit %s, ONNX Runtime %s, %d cores, kernel %s\n",
 		r.Date, r.Commit, r.Runtime, r.Cores, r.Kernel)
+	if r.Before != "" {
+		fmt.Fprintf(w, "# before is %s\n", r.Before)
+	}
 	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n#\n", r.LoadAverage[0], r.LoadAverage[1])
 	var report bytes.Buffer
 	r.Report(&report)

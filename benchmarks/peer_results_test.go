@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,22 +64,32 @@ func measuredRow(bar float64, rounds, refused int) PeerRow {
 		ours.record(observation{rate: 150, report: loadgen.Report{Frames: 150, Judged: 150}})
 		mosec.record(observation{rate: 100, report: loadgen.Report{Frames: 100, Answered: 100, Judged: 100 - refused}})
 	}
-	return PeerRow{Name: "w", Title: "work", Bar: bar, Columns: []PeerColumn{ours, mosec}}
+	return PeerRow{Name: "w", Title: "work", Goal: bar, Columns: []PeerColumn{ours, mosec}}
 }
 
 func TestPeerRowsAreJudgedByTheirBar(t *testing.T) {
+	beside := func(before float64) PeerRow {
+		row := measuredRow(1, 16, 0)
+		row.Columns = append(row.Columns, PeerColumn{Name: beforeColumn, Rates: slices.Repeat([]float64{before}, 16)})
+		return row
+	}
+	guarded := measuredRow(1, 16, 0)
+	guarded.Guard = 1.51
 	for name, c := range map[string]struct {
 		row   PeerRow
 		err   error
 		want  PeerState
 		fails bool
 	}{
-		"at the bar":     {measuredRow(1.5, 16, 0), nil, PeerMet, false},
-		"below":          {measuredRow(1.51, 16, 0), nil, PeerMissed, true},
-		"few rounds":     {measuredRow(1.51, 15, 0), nil, PeerNotJudged, false},
-		"frames refused": {measuredRow(1, 16, 2), nil, PeerFailed, true},
-		"an error":       {measuredRow(1, 16, 0), errors.New("it ended"), PeerFailed, true},
-		"no graph":       {PeerRow{}, notMeasuredError{"no graph"}, PeerNotMeasured, false},
+		"at the bar":      {measuredRow(1.5, 16, 0), nil, PeerMet, false},
+		"below":           {measuredRow(1.51, 16, 0), nil, PeerMissed, false},
+		"near before":     {beside(157), nil, PeerMet, false},
+		"behind before":   {beside(159), nil, PeerWorse, true},
+		"below its guard": {guarded, nil, PeerWorse, true},
+		"few rounds":      {measuredRow(1.51, 15, 0), nil, PeerNotJudged, false},
+		"frames refused":  {measuredRow(1, 16, 2), nil, PeerFailed, true},
+		"an error":        {measuredRow(1, 16, 0), errors.New("it ended"), PeerFailed, true},
+		"no graph":        {PeerRow{}, notMeasuredError{"no graph"}, PeerNotMeasured, false},
 	} {
 		c.row.judge(c.err)
 		results := PeerResults{Rows: []PeerRow{c.row}}
@@ -100,7 +111,7 @@ func TestPeerResultsHaveSummaryAndMissingPeers(t *testing.T) {
 	}
 	text, err := os.ReadFile(path)
 	for _, want := range []string{
-		"| work | 150 | 100 | 1.50 (1.50 to 1.50) | 1.25 | 1.20: met |",
+		"| work | 150 | 100 | 1.50 (1.50 to 1.50) | 1.25 | - | >= 1.2 | - | met |",
 		"gone has no figures: no such package",
 		"BenchmarkPeers/w/mosec 1 100 frames/s",
 	} {

@@ -18,24 +18,25 @@ import (
 
 // PeersConfig says what is compared with mosec, the fastest of the servers that a user could pick instead.
 type PeersConfig struct {
-	Program    string // assayd
-	CLI        string // assay, with an assayd beside it
-	Unrecorded string // assayd built with -tags assay_failpoint, which can leave out the record; used with Deadlines
-	Before     string // another assayd, to say how much faster this one is; empty: none
-	Source     string // the repository's root
-	Data       string // $INSPECTION_DATA; empty: none
-	Python     string // of an environment that has mosec
-	Mosec      string // its version, for the results
-	Dir        string // for data; a local disk like that of a node
-	Out        string // folder of the results, which are written after each workload
-	Commit     string // what is measured
-	Profiles   string // folder for CPU profiles of the node; empty: none
-	Rounds     int
-	Unit       time.Duration // length of one turn
-	Only       []string      // names of workloads; empty: all
-	Deadlines  bool          // adds the open loop and Unrecorded on the small JPEG
-	Quick      bool          // no trial: mosec's first setting
-	Progress   io.Writer     // what is being done, line by line
+	Program      string // assayd
+	CLI          string // assay, with an assayd beside it
+	Unrecorded   string // assayd built with -tags assay_failpoint, which can leave out the record; used with Deadlines
+	Before       string // the assayd of an earlier commit, which guards each workload; empty: none
+	Source       string // the repository's root
+	Data         string // $INSPECTION_DATA; empty: none
+	Python       string // of an environment that has mosec; empty: only Before is compared
+	Mosec        string // its version, for the results
+	Dir          string // for data; a local disk like that of a node
+	Out          string // folder of the results, which are written after each workload
+	Commit       string // what is measured
+	BeforeCommit string // what Before is
+	Profiles     string // folder for CPU profiles of the node; empty: none
+	Rounds       int
+	Unit         time.Duration // length of one turn
+	Only         []string      // names of workloads; empty: all
+	Deadlines    bool          // adds the open loop and Unrecorded on the small JPEG
+	Quick        bool          // no trial: mosec's first setting
+	Progress     io.Writer     // what is being done, line by line
 }
 
 // cases returns the workloads that c selects. The error wraps inspection.ErrInvalid.
@@ -78,7 +79,7 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 		result := PeerRow{
 			Name:       row.name,
 			Title:      row.title,
-			Bar:        row.bar,
+			Goal:       row.goal,
 			Guard:      row.guard,
 			KeepingBar: row.keepingBar,
 		}
@@ -178,11 +179,11 @@ func (r *comparison) startNodes(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if r.work.keepingBar > 0 {
+	if r.work.keepingBar > 0 && r.Python != "" {
 		err = startKeeping(keepsNoneColumn, r.Program, "none")
 	}
 	if r.Before != "" && err == nil {
-		_, err = r.startNode(ctx, "ours before", nodeConfig{program: r.Before})
+		_, err = r.startNode(ctx, beforeColumn, nodeConfig{program: r.Before})
 	}
 	return err
 }
@@ -204,7 +205,7 @@ func (r *comparison) startNode(ctx context.Context, name string, config nodeConf
 	}
 	s := &contender{PeerColumn: PeerColumn{Name: name}, target: node}
 	r.all = append(r.all, s)
-	_, err = closedLoop(ctx, node, warmUp)
+	_, err = closedLoop(ctx, node, min(warmUp, r.Unit))
 	if len(r.all) == 1 { // later nodes share libraries with this one, so PSS would count only a part
 		s.Memory = memoryOf(node.pids())
 	}
@@ -213,6 +214,9 @@ func (r *comparison) startNode(ctx context.Context, name string, config nodeConf
 
 // startPeers starts mosec with its best setting, and again for each further column.
 func (r *comparison) startPeers(ctx context.Context) error {
+	if r.Python == "" {
+		return nil
+	}
 	s := &contender{PeerColumn: PeerColumn{Name: mosecColumn, Version: r.Mosec}}
 	r.all = append(r.all, s)
 	if err := r.tunePeer(ctx, s); err != nil {
@@ -233,7 +237,7 @@ func (r *comparison) startAgain(ctx context.Context, name, variant, setting stri
 	s := &contender{PeerColumn: PeerColumn{Name: name}}
 	r.all = append(r.all, s)
 	var err error
-	if s.target, err = startMosec(ctx, r.work, variant, setting); err != nil {
+	if s.target, err = startMosec(ctx, r.work, variant, setting, inFlight); err != nil {
 		s.Missing = err.Error()
 	}
 }
@@ -270,7 +274,7 @@ func (r *comparison) tunePeer(ctx context.Context, s *contender) error {
 		}
 	}()
 	for _, setting := range settings {
-		one, err := startMosec(ctx, r.work, r.work.peerGraph, setting)
+		one, err := startMosec(ctx, r.work, r.work.peerGraph, setting, inFlight)
 		if err != nil {
 			failures = errors.Join(failures, err)
 			s.Tried = append(s.Tried, fmt.Sprintf("%s: %v", setting, err))

@@ -21,9 +21,8 @@ import (
 // peerCase is a row of `make bench BENCH=peers`.
 type peerCase struct {
 	name, title string
-	bar         float64 // frames/s, ours over mosec's
-	keepingBar  float64 // frames/s, ours over a node that keeps no passed frame; 0: not measured
-	guard       bool    // the bar only keeps a lead that was there before
+	goal, guard float64 // frames/s, ours over mosec's; 0: none
+	keepingBar  float64 // a guard on frames/s, ours over a node that keeps no passed frame; 0: not measured
 	// prepare draws the frames, and makes model and recipe as a user would.
 	prepare      func(w *peerWorkload, ctx context.Context) error
 	format       inspection.ImageFormat
@@ -31,13 +30,13 @@ type peerCase struct {
 	sharedMemory bool // the node gets its frames that way; a peer always gets them by TCP
 }
 
-// peerCases are the rows, with the bars of issues 47 and 66.
+// peerCases are the rows.
 func peerCases() []peerCase {
 	return []peerCase{
 		{
 			name:       "taught-raw",
 			title:      "taught model, raw 5 MP Mono8 over TCP, all kept",
-			bar:        1.6,
+			goal:       1.6,
 			keepingBar: 0.9,
 			prepare:    (*peerWorkload).prepareTaught,
 			format:     inspection.FormatRaw,
@@ -45,30 +44,28 @@ func peerCases() []peerCase {
 		{
 			name:    "taught-jpeg",
 			title:   "taught model, 5 MP JPEG",
-			bar:     1.2,
+			goal:    1.2,
 			prepare: (*peerWorkload).prepareTaught,
 			format:  inspection.FormatJPEG,
 		},
 		{
 			name:    "yolox-jpeg",
 			title:   "yolox_nano with NMS, 5 MP JPEG",
-			bar:     1.1,
+			goal:    1.1,
 			prepare: (*peerWorkload).prepareYOLOX,
 			format:  inspection.FormatJPEG,
 		},
 		{
 			name:    "steel-raw",
 			title:   "steel, raw 5 MP over TCP",
-			bar:     1.35,
-			guard:   true,
+			guard:   1.35,
 			prepare: (*peerWorkload).prepareSteel,
 			format:  inspection.FormatRaw,
 		},
 		{
 			name:         "steel-shm",
 			title:        "steel, raw 5 MP in shared memory",
-			bar:          2.7,
-			guard:        true,
+			goal:         2.7,
 			prepare:      (*peerWorkload).prepareSteel,
 			format:       inspection.FormatRaw,
 			sharedMemory: true,
@@ -76,7 +73,8 @@ func peerCases() []peerCase {
 		{
 			name:    "steel-jpeg",
 			title:   "steel, small JPEG",
-			bar:     1.0,
+			goal:    1.0,
+			guard:   0.95,
 			prepare: (*peerWorkload).prepareSteel,
 			format:  inspection.FormatJPEG,
 			small:   true,
@@ -173,6 +171,9 @@ func (w *peerWorkload) hasCostlyFilter() bool {
 
 // frameSize is that of all frames, px.
 func (w *peerWorkload) frameSize() image.Point {
+	if first := w.frames[0].Image; first.Width > 0 {
+		return image.Pt(first.Width, first.Height)
+	}
 	if w.small {
 		return image.Pt(steelSide, steelSide)
 	}

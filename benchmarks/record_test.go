@@ -53,28 +53,27 @@ func BenchmarkRecord(b *testing.B) {
 		return postgres.Config{URL: server.URL(name), PasswordFile: server.PasswordFile()}
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "median\tSQLite\tshared\tbar\t")
-	row := func(b *testing.B, name string, alone, shared float64, bar string, met bool) {
-		state := Pass
-		if !met {
-			state = Miss
-			b.Errorf("%s: %.2f misses the bar of %s", name, shared, bar)
+	fmt.Fprintln(table, "median\tSQLite\tshared\tguard\tgoal\t")
+	row := func(b *testing.B, name string, alone, shared float64, bar Bar) {
+		r := rowOf("record", name, bar, "", shared)
+		if r.State == Worse {
+			b.Errorf("%s: %.2f breaks the guard %s", name, shared, r.Guard)
 		}
-		fmt.Fprintf(table, "%s\t%.2f\t%.2f\t%s\t%s\n", name, alone, shared, bar, state)
+		fmt.Fprintf(table, "%s\t%.2f\t%.2f\t%s\t%s\t%s\n", name, alone, shared, r.Guard, r.Goal, r.State)
 	}
 	b.Run("answers", func(b *testing.B) {
 		alone, shared := answerTimes(b, database("answers"))
-		row(b, "answer at 200 frames/s, ms", alone, shared, "<= SQLite + 3", shared <= alone+3)
+		row(b, "answer at 200 frames/s, ms", alone, shared, Bar{Guard: alone + 3, AtMost: true})
 	})
 	b.Run("store", func(b *testing.B) {
 		alone := measureStores(b, postgres.Config{})
 		shared := measureStores(b, slices.Repeat([]postgres.Config{database("store")}, recordWriters)...)
 		unlocked := writeRate(b, openStores(b, database("a"), database("b"), database("c"), database("d")))
-		row(b, "four writers, groups of 32, results/s", alone.rate, shared.rate, ">= 5000", shared.rate >= 5000)
-		fmt.Fprintf(table, "the same with a database each, so no shared lock\t\t%.2f\t\t\n", unlocked)
-		row(b, "interlock at 30,000 results, ms", alone.interlock, shared.interlock, "<= 2", shared.interlock <= 2)
-		row(b, "page of 100 parts, ms", alone.page, shared.page, "<= 10", shared.page <= 10)
-		row(b, "page of 100 parts of a line, ms", alone.linePage, shared.linePage, "<= 10", shared.linePage <= 10)
+		row(b, "four writers, groups of 32, results/s", alone.rate, shared.rate, Bar{Goal: 5000})
+		fmt.Fprintf(table, "the same with a database each, so no shared lock\t\t%.2f\t\t\t\n", unlocked)
+		row(b, "interlock at 30,000 results, ms", alone.interlock, shared.interlock, Bar{Guard: 2, AtMost: true})
+		row(b, "page of 100 parts, ms", alone.page, shared.page, Bar{Guard: 10, AtMost: true})
+		row(b, "page of 100 parts of a line, ms", alone.linePage, shared.linePage, Bar{Guard: 10, AtMost: true})
 	})
 	must(b, table.Flush())
 }

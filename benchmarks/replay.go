@@ -141,7 +141,7 @@ func (b *replayBench) idle(ctx context.Context) error {
 	j := summarize(pairs, ratio)
 	b.liveRate = j.raw.Median
 	b.missing = last.GetMissing()
-	row := newRow(idReplayIdle, b.name, Bar{Limit: 0.8}, "", j)
+	row := newRow(idReplayIdle, b.name, Bar{Guard: 0.8}, "", j)
 	row.Raw = fmt.Sprintf("live %.1f frames/s", b.liveRate)
 	row.Frames = int(last.GetImages() - b.missing)
 	row.note("each replay judged %d images", row.Frames)
@@ -227,14 +227,14 @@ func (b *replayBench) beside(ctx context.Context) error {
 		before = after
 	}
 	j := summarize(inTime, ratio)
-	row := newRow(idReplayLine, b.name, Bar{Limit: 0.98}, "", j)
+	row := newRow(idReplayLine, b.name, Bar{Guard: 0.98}, "", j)
 	row.Raw = fmt.Sprintf("%.3f in time without a replay", j.raw.Median)
 	row.Frames = last.report.Frames
 	row.note("budget %.0f ms; last run with a replay: %s; without: %s",
 		ms(budget), describeRun(last), describeRun(before))
 	b.add(row)
-	// The issue sets no bar for it. This one only shows a replay that keeps the line in time by not running.
-	row = newRow(idReplayRate, b.name, Bar{Limit: 0.02}, "", summarize(rates, ratio))
+	// This guard only shows a replay that keeps the line in time by not running.
+	row = newRow(idReplayRate, b.name, Bar{Guard: 0.02}, "", summarize(rates, ratio))
 	row.Raw = fmt.Sprintf("live %.1f frames/s, of which the line leaves %.1f", b.liveRate, 1-replayLoad)
 	b.add(row)
 	return nil

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -22,37 +21,12 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// The states of a row.
-const (
-	Pass   = "pass"
-	Miss   = "MISS"
-	Void   = "VOID"
-	Failed = "FAILED" // the benchmark ended with an error
-	Info   = "-"      // there is no bar
-)
-
-// Bar is what a figure must reach. The zero value is no bar.
-type Bar struct {
-	Limit  float64
-	AtMost bool // else at least
-}
-
-// String is the bar with its comparison, such as ">= 0.93".
-func (b Bar) String() string {
-	switch {
-	case b == Bar{}:
-		return "-"
-	case b.AtMost:
-		return fmt.Sprintf("<= %g", b.Limit)
-	}
-	return fmt.Sprintf(">= %g", b.Limit)
-}
-
 // Row is one line of the table.
 type Row struct {
 	ID     string  `json:"id"`
 	Case   string  `json:"case"`
-	Bar    string  `json:"bar"`
+	Guard  string  `json:"guard"`
+	Goal   string  `json:"goal"`
 	Figure float64 `json:"figure"` // NaN is written as 0, with the state VOID
 	Min    float64 `json:"min"`
 	Max    float64 `json:"max"`
@@ -66,38 +40,12 @@ type Row struct {
 	Values []float64 `json:"values,omitempty"`
 	// CPU is the node's CPU time for a frame in milliseconds, where it was looked at.
 	CPU float64 `json:"node_cpu_ms_per_frame,omitempty"`
-}
+	// Interval is the 90 % confidence interval of the median, where the figure is a ratio of at least five rounds.
+	Interval []float64 `json:"interval,omitempty"`
 
-// newRow judges a spread by a bar.
-func newRow(id, what string, bar Bar, unit string, j pairSummary) Row {
-	r := Row{
-		ID:     id,
-		Case:   what,
-		Bar:    bar.String(),
-		Unit:   unit,
-		Figure: j.figure.Median,
-		Min:    j.figure.Min,
-		Max:    j.figure.Max,
-		N:      len(j.valid),
-		Values: j.valid,
-		Note:   strings.Join(j.voids, "; "),
-		State:  Info,
-	}
-	switch {
-	case len(j.valid) == 0 || math.IsNaN(r.Figure):
-		// JSON has no NaN
-		r.State = Void
-		r.Figure = 0
-		r.Min = 0
-		r.Max = 0
-		r.Values = nil
-	case bar == Bar{}:
-	case bar.AtMost && r.Figure <= bar.Limit, !bar.AtMost && r.Figure >= bar.Limit:
-		r.State = Pass
-	default:
-		r.State = Miss
-	}
-	return r
+	bar     Bar
+	all     []float64 // the figures of all pairs, void or not
+	counted bool      // the figure is a count that the machine's speed does not change, so one run is enough
 }
 
 // note adds a remark.
@@ -109,8 +57,11 @@ func (r *Row) note(format string, args ...any) {
 }
 
 func (r Row) figure() string {
-	if r.State == Void || r.State == Failed {
+	if r.N == 0 {
 		return "-"
+	}
+	if r.Interval != nil {
+		return strings.TrimSpace(fmt.Sprintf("%.3g (%.3g to %.3g) %s", r.Figure, r.Interval[0], r.Interval[1], r.Unit))
 	}
 	if r.N < 2 {
 		return strings.TrimSpace(fmt.Sprintf("%.4g %s", r.Figure, r.Unit))
@@ -120,7 +71,7 @@ func (r Row) figure() string {
 
 // String is the row in one line.
 func (r Row) String() string {
-	return fmt.Sprintf("%s %s: %s, bar %s, %s", r.ID, r.Case, r.figure(), r.Bar, r.State)
+	return fmt.Sprintf("%s %s: %s [%s] %s", r.ID, r.Case, r.figure(), r.Raw, r.State)
 }
 
 // Sweep is what the raw loop's settings measured.
@@ -139,6 +90,9 @@ type Results struct {
 	Runtime     string            `json:"onnxruntime"`
 	Commit      string            `json:"commit"`
 	LoadAverage [2]string         `json:"load_average_before_after"` // of the machine: who else was there
+	Before      string            `json:"before,omitempty"`
+	Rounds      int               `json:"rounds"`
+	Turn        string            `json:"turn"`
 	Pairs       int               `json:"pairs"`
 	Unit        string            `json:"unit"`
 	Took        string            `json:"took"`
@@ -147,6 +101,8 @@ type Results struct {
 	Notes       map[string]string `json:"notes"`
 	Sweeps      []Sweep           `json:"raw_sweeps"`
 	Rows        []Row             `json:"rows"`
+
+	name string // ends the names of the files
 }
 
 func newResults(cfg Config) *Results {
@@ -157,18 +113,23 @@ func newResults(cfg Config) *Results {
 		Kernel:      firstLine("/proc/sys/kernel/osrelease"),
 		Go:          runtime.Version(),
 		LoadAverage: [2]string{firstLine("/proc/loadavg")},
+		name:        cfg.Name,
+		Commit:      cfg.Commit,
+		Before:      cfg.BeforeCommit,
+		Rounds:      cfg.Rounds,
+		Turn:        cfg.Turn.String(),
 		Pairs:       cfg.Pairs,
 		Unit:        cfg.Unit.String(),
 		Notes: map[string]string{
 			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: " +
 				"{pass: none}); one of 16 conv images fails, and its image is kept",
 			"client": "internal/loadgen in the benchmark's process, on the same cores, " +
-				"over the node's Unix socket, unless the case says TCP",
+				"over TCP beside other servers, and else over the node's Unix socket unless the case says TCP",
 			"generator": generatorNote(),
 			"latency":   "from when a frame was due; the frame carries what is left of its budget, less 1 ms",
 			"void": "a pair is void when the comparison before and after it differs by more than 10 % of the " +
-				"smaller, a run when the generator's p99 lag is above 1 ms or, in throughput, " +
-				"an answer was not the model's right one",
+				"smaller, or, in throughput, when an answer was not the model's right one; rounds are never void",
+			"figures": "medians; (A to B) is the 90 % confidence interval, and (A-B) the range",
 			"answers": "each is compared with what the raw loop found in the same image; " +
 				"a wrong or missing one is a miss where frames have deadlines",
 		},
@@ -181,7 +142,7 @@ func generatorNote() string {
 		return "its thread has real-time priority, as a trigger from outside has"
 	}
 	return "its thread has no priority over the node (that takes root or CAP_SYS_NICE), " +
-		"so its lag is larger and more runs are void"
+		"so its lag is larger"
 }
 
 // isCluster reports whether these are results of several nodes alone.
@@ -192,14 +153,14 @@ func (r *Results) isCluster() bool {
 		})
 }
 
-// Err names each row that missed its bar or failed. A void row is no error: it says nothing about the node.
+// Err names each row that broke its guard or failed. A missed goal is no error, and neither is a void row.
 func (r *Results) Err() error {
 	var errs []error
 	for _, row := range r.Rows {
 		switch row.State {
-		case Miss:
+		case Worse:
 			errs = append(errs,
-				fmt.Errorf("%s (%s) missed its bar: %s, want %s", row.ID, row.Case, row.figure(), row.Bar))
+				fmt.Errorf("%s (%s) broke its guard: %s, want %s", row.ID, row.Case, row.figure(), row.Guard))
 		case Failed:
 			errs = append(errs, fmt.Errorf("%s failed: %s", row.ID, row.Note))
 		}
@@ -207,10 +168,18 @@ func (r *Results) Err() error {
 	return errors.Join(errs...)
 }
 
-// finish adds what is known at the end.
+// finish adds what the benchmarks have measured so far.
 func (r *Results) finish(ctx context.Context, s *suite) {
 	r.LoadAverage[1] = firstLine("/proc/loadavg")
 	r.Runtime = raw.Version()
+	r.Rows = s.rows
+	r.Sweeps = nil
+	for _, name := range slices.Sorted(maps.Keys(s.loads)) {
+		r.Sweeps = append(r.Sweeps, Sweep{s.loads[name].network, s.loads[name].sweep})
+	}
+	if s.arena != nil {
+		r.Notes["rounds"] = s.arena.describe()
+	}
 	if r.isCluster() {
 		r.Notes = clusterNotes()
 	}
@@ -237,14 +206,14 @@ func (r *Results) JSON(w io.Writer) error {
 // Table writes the rows for people.
 func (r *Results) Table(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "ID\tCASE\tBAR\tFIGURE\tN\tCOMPARED WITH\tNODE CPU/FRAME\tSTATE")
+	fmt.Fprintln(t, "ID\tCASE\tGUARD\tGOAL\tFIGURE\tN\tCOMPARED WITH\tNODE CPU/FRAME\tSTATE")
 	for _, row := range r.Rows {
 		cpu := "-"
 		if row.CPU > 0 {
 			cpu = fmt.Sprintf("%.2f ms", row.CPU)
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n", row.ID, row.Case, row.Bar, row.figure(), row.N, row.Raw, cpu,
-			row.State)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%s\t%s\t%s\n",
+			row.ID, row.Case, row.Guard, row.Goal, row.figure(), row.N, row.Raw, cpu, row.State)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -264,7 +233,11 @@ func (r *Results) Text(w io.Writer) error {
 	fmt.Fprintf(w, "# %s, commit %s, %s, ONNX Runtime %s, %d cores, kernel %s\n",
 		r.Date, r.Commit, r.Go, r.Runtime, r.Cores, r.Kernel)
 	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n", r.LoadAverage[0], r.LoadAverage[1])
-	fmt.Fprintf(w, "# at most %d pairs of %s a figure; took %s\n", r.Pairs, r.Unit, r.Took)
+	fmt.Fprintf(w, "# at most %d pairs of %s a figure, or %d rounds with turns of up to %s; took %s\n",
+		r.Pairs, r.Unit, r.Rounds, r.Turn, r.Took)
+	if r.Before != "" {
+		fmt.Fprintf(w, "# before is %s\n", r.Before)
+	}
 	var table strings.Builder
 	if err := r.Table(&table); err != nil {
 		return err
@@ -334,11 +307,8 @@ func (r *Results) Write(dir string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, r.Date[:len("2006-01-02")]+"-"+fileName(r.CPU))
-	if r.isCluster() {
-		path += "-cluster"
-	}
-	if len(r.Rows) > 0 && strings.HasPrefix(r.Rows[0].ID, "replay-") {
-		path += "-replay"
+	if r.name != "" {
+		path += "-" + fileName(r.name)
 	}
 	for _, f := range []struct {
 		ending string

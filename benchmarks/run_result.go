@@ -22,13 +22,17 @@ type runResult struct {
 	wakeUps   float64       // how often a thread of the node went to sleep and was woken, for each answered frame
 }
 
-// voidReason says why the run says nothing, or "": the generator was late, or answers that a figure is divided by were
-// not the model's right ones. A run that drops counts those in its figure.
+// voidReason says why the run says nothing, or returns "". A run without deadlines is void unless all answers were the
+// model's right ones. A late generator voids nothing: a frame counts from when it was due, and a node that starves the
+// generator would starve a camera's driver too.
 func (r runResult) voidReason() string {
-	if why := r.answerFaults(); why != "" && !r.dropsLate {
-		return why
+	switch {
+	case r.report.Frames == 0:
+		return "no frame was due"
+	case r.dropsLate:
+		return ""
 	}
-	return r.report.InvalidReason()
+	return r.answerFaults()
 }
 
 // answerFaults says how many frames did not get the model's right answer, or "".
@@ -122,4 +126,28 @@ func reasons(out []loadgen.Outcome) string {
 		parts = append(parts, fmt.Sprintf("%s %d", reason, counts[reason]))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// describeRun is a report in half a line.
+func describeRun(s runResult) string {
+	r := s.report
+	fallbackReasons := s.fallbackReasons
+	if fallbackReasons == "" {
+		fallbackReasons = "none otherwise"
+	}
+	return fmt.Sprintf(
+		"%d due, p50 %.1f p99 %.1f p99.9 %.1f max %.1f ms, judged %d (%s), wrong %d, missing %d, unsent %d, "+
+			"lag p99 %.2f ms",
+		r.Frames,
+		ms(r.P50),
+		ms(r.P99),
+		ms(r.P999),
+		ms(r.Max),
+		r.Judged,
+		fallbackReasons,
+		r.Wrong,
+		r.Missing,
+		r.Unsent,
+		ms(r.LagP99),
+	)
 }

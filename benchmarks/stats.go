@@ -76,6 +76,7 @@ type pairSummary struct {
 	figure spread // of the pairs that are not void
 	raw    spread // of all
 	valid  []float64
+	all    []float64 // also of the void pairs, where they have a figure
 	voids  []string
 }
 
@@ -85,6 +86,9 @@ func summarize(pairs []pair, of func(figure, raw float64) float64) pairSummary {
 	var raws []float64
 	for i, p := range pairs {
 		raws = append(raws, p.raw())
+		if v := of(p.figure, p.raw()); !math.IsNaN(v) && !math.IsInf(v, 0) {
+			j.all = append(j.all, v)
+		}
 		if why := p.voidReason(); why != "" {
 			j.voids = append(j.voids,
 				fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why))

@@ -2,13 +2,11 @@ package benchmarks
 
 import (
 	"math"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -71,14 +69,15 @@ func TestRowsAreJudgedByTheirBar(t *testing.T) {
 		j    pairSummary
 		want string
 	}{
-		{Bar{Limit: 0.93}, of(0.93), Pass},
-		{Bar{Limit: 0.93}, of(0.92), Miss},
-		{Bar{0.8, true}, of(0.8), Pass},
-		{Bar{0.8, true}, of(0.9), Miss},
+		{Bar{Goal: 0.93}, of(0.93), Pass},
+		{Bar{Goal: 0.93}, of(0.92), GoalMissed},
+		{Bar{Guard: 0.93, Goal: 1}, of(0.92), Worse},
+		{Bar{Guard: 0.8, AtMost: true}, of(0.8), Pass},
+		{Bar{Guard: 0.8, AtMost: true}, of(0.9), Worse},
 		{Bar{}, of(0.1), Info},
-		{Bar{Limit: 0.93}, of(), Void},
-		{Bar{0.8, true}, of(), Void},
-		{Bar{0.8, true}, of(math.NaN()), Void},
+		{Bar{Goal: 0.93}, of(), Void},
+		{Bar{Guard: 0.8, AtMost: true}, of(), Void},
+		{Bar{Guard: 0.8, AtMost: true}, of(math.NaN()), Void},
 	} {
 		if got := newRow(idThroughput, "x", tc.bar, "", tc.j).State; got != tc.want {
 			t.Errorf("%+v against %v: %s, want %s", tc.j.figure, tc.bar, got, tc.want)
@@ -93,7 +92,7 @@ func TestThroughputOverTCPHasTheBarOfTheSocket(t *testing.T) {
 			cases[c.tcp] = c
 		}
 	}
-	if tcp, socket := cases[true], cases[false]; socket.bar != (Bar{Limit: 0.93}) || tcp.bar != socket.bar ||
+	if tcp, socket := cases[true], cases[false]; socket.bar != (Bar{Goal: 0.93}) || tcp.bar != socket.bar ||
 		tcp.pairs != socket.pairs {
 		t.Errorf("over TCP %+v, over the socket %+v: want the bar of 0.93 and as many pairs for both", tcp, socket)
 	}
@@ -103,10 +102,10 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 	r := &Results{
 		CPU: "a CPU",
 		Rows: []Row{
-			newRow(idThroughput, "conv9", Bar{Limit: 0.93}, "",
+			newRow(idThroughput, "conv9", Bar{Goal: 0.93}, "",
 				summarize([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio)),
 			newRow(idSlowNode, "150 kB",
-				Bar{0.8, true}, "ms", summarize([]pair{{figure: 1, before: 9, after: 5}}, ratio)),
+				Bar{Guard: 0.8, AtMost: true}, "ms", summarize([]pair{{figure: 1, before: 9, after: 5}}, ratio)),
 		},
 	}
 	r.Rows[0].Raw = "raw 100 frames/s"
@@ -116,8 +115,8 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"# throughput  conv9   >= 0.93  0.955 (0.95-0.96)  2  raw 100 frames/s  -               pass\n",
-		"# slow-node   150 kB  <= 0.8   -                  0                    -               VOID\n",
+		"# throughput  conv9   -       >= 0.93  0.955 (0.95-0.96)  2  raw 100 frames/s  -               pass\n",
+		"# slow-node   150 kB  <= 0.8  -        -                  0                    -               VOID\n",
 		"# slow-node 150 kB: pair 1 of 1 void (it said 0.1429): the comparison moved by 80.0 %\n",
 		"BenchmarkNode/throughput/conv9 1234 0.95 ratio\nBenchmarkNode/throughput/conv9 1234 0.96 ratio\n", "cpu: a CPU\n",
 	} {
@@ -160,56 +159,6 @@ func TestNetworkFamilyCoversItsTimeRange(t *testing.T) {
 	}
 	if why := networkFamilies()["tiny"].rangeNote(time.Hour); why != "" {
 		t.Errorf("a network without a range: %s", why)
-	}
-}
-
-func TestSimulatedPolicies(t *testing.T) {
-	const ms = time.Millisecond
-	// One server of 10 ms. A loose frame runs; a loose and a tight one wait; one more loose.
-	s := loadgen.Schedule{
-		{
-			At:     0,
-			Budget: 100 * ms,
-		},
-		{At: 1 * ms, Budget: 35 * ms},
-		{At: 2 * ms, Budget: 18 * ms},
-		{At: 3 * ms, Budget: 100 * ms},
-	}
-	want := map[string][]bool{
-		"FIFO":       {true, true, false, true},
-		"FIFO+drop":  {true, true, false, true},
-		"priorities": {true, true, true, true},
-		"EDF":        {true, true, true, true},
-	}
-	for _, p := range policies() {
-		if w := want[p.name]; w != nil {
-			if got := p.simulate(s, 1, 10*ms); !slices.Equal(got, w) {
-				t.Errorf("%s: in time %v, want %v", p.name, got, w)
-			}
-		}
-	}
-	if best, share := bestPolicy(s, 1, 10*ms); share != 1 || best.name == "FIFO" {
-		t.Errorf("best is %s with %v, want one with all in time", best.name, share)
-	}
-	// Far above capacity only dropping helps.
-	var flood loadgen.Schedule
-	for i := range 200 {
-		flood = append(flood, loadgen.Arrival{At: time.Duration(i) * 5 * ms, Budget: 30 * ms})
-	}
-	good := map[string]int{}
-	for _, p := range policies() {
-		for _, ok := range p.simulate(flood, 1, 10*ms) {
-			if ok {
-				good[p.name]++
-			}
-		}
-	}
-	if good["FIFO"] > 10 || good["FIFO+drop"] < 95 || good["EDF+drop"] < 95 {
-		t.Errorf(
-			"in time of 200 frames at twice the capacity: %v, want next to none by FIFO and 100 where late frames "+
-				"are dropped",
-			good,
-		)
 	}
 }
 
@@ -299,13 +248,5 @@ func TestMedianIntervalNarrowsWithMoreValues(t *testing.T) {
 		if ok != (rank > 0) || ok && (low != float64(rank) || high != float64(n+1-rank)) {
 			t.Errorf("1 to %d: got %v to %v, %v; want rank %d from each end", n, low, high, ok, rank)
 		}
-	}
-}
-
-func TestComparisonRowPairsTheRoundsOfTwoPrograms(t *testing.T) {
-	// The ratios are 0.5, 0.5 and 2. The ratio of the medians would be 0.8.
-	row := comparisonRow("load 0.8, in time", "", [2][]float64{{0.25, 0.4, 1}, {0.5, 0.8, 0.5}})
-	if row.Figure != 0.5 || !strings.HasPrefix(row.Raw, "0.400, before 0.500") {
-		t.Errorf("got %+v, want a median of 0.5, from 0.400 and 0.500 before", row)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -19,19 +20,28 @@ import (
 // Config says what to run and for how long.
 type Config struct {
 	Program string // assayd
-	Before  string // another assayd; deadlines-before needs it
+	Before  string // the assayd of an earlier commit; empty: no row is compared with one
 	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster and GPU benchmarks need it.
 	FailpointProgram string
-	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
-	Receiver string
-	Models   string        // folder of the benchmarks' networks
-	Dir      string        // for data; a local disk like that of a node
-	Only     []string      // ids to run, such as throughput; empty: all of one node
-	Pairs    int           // A B pairs of one figure
-	Unit     time.Duration // length of one run; some take several
+	BeforeFailpoints string   // the same of the earlier commit
+	Variants         []string // further assayd that take turns in the rounds, for experiments
+	Python           string   // of an environment that has mosec; empty: the rounds leave mosec out
+	// a program that calls Receive when it is given -receive and an address, and Compete when it is given -compete
+	Helper string
+	Models string        // folder of the benchmarks' networks
+	Dir    string        // for data; a local disk like that of a node
+	Only   []string      // ids to run, such as throughput or deadline-goodput/load-2; empty: all of one node
+	Pairs  int           // A B pairs of one figure
+	Unit   time.Duration // length of one run; some take several
+	Rounds int           // in each of which every server has a turn
+	Turn   time.Duration // length of one turn
 	// folder for a CPU profile of the node in each benchmark, which costs it some speed; empty: none
 	Profiles string
 	Progress io.Writer // what is being done, line by line
+
+	Out                  string // folder of the results, which are written after each scenario; empty: none
+	Name                 string // ends the names of their files
+	Commit, BeforeCommit string // what is measured
 }
 
 // Validate names the field that cannot work.
@@ -44,7 +54,7 @@ func (c Config) Validate() error {
 			inspection.ErrInvalid, c.Pairs, c.Unit)
 	}
 	for _, id := range c.Only {
-		hasID := func(b benchmark) bool { return strings.EqualFold(b.id, id) }
+		hasID := func(b benchmark) bool { return b.isNamed(id) }
 		if !slices.ContainsFunc(benchmarks(), hasID) {
 			return fmt.Errorf("%w: there is no benchmark %q", inspection.ErrInvalid, id)
 		}
@@ -54,10 +64,18 @@ func (c Config) Validate() error {
 
 // benchmark measures one row or a few that belong together.
 type benchmark struct {
-	id      string
-	run     func(context.Context, *suite) error
-	cluster bool // of several nodes: runs only where it is asked for
-	apart   bool // runs only where it is asked for
+	id       string
+	scenario string // empty if the id has only one
+	run      func(context.Context, *suite) error
+	cluster  bool // of several nodes: runs only where it is asked for
+	apart    bool // runs only where it is asked for
+	repeated bool // is run again with the earlier commit, as all of the cluster are
+}
+
+func (b benchmark) name() string { return path.Join(b.id, b.scenario) }
+
+func (b benchmark) isNamed(name string) bool {
+	return strings.EqualFold(b.id, name) || strings.EqualFold(b.name(), name)
 }
 
 // The names of the benchmarks, as Config.Only and the rows have them.
@@ -68,7 +86,8 @@ const (
 	idMixedDeadlines    = "mixed-deadlines"
 	idCameraCount       = "camera-count"
 	idGPUDeadlines      = "gpu-deadlines"
-	idDeadlinesBefore   = "deadlines-before"
+	idOverload          = "lasting-overload"
+	idCapacity          = "stated-capacity"
 	idReplayLine        = "replay-beside-line"
 	idReplayRate        = "replay-rate-beside-line" // further rows of replay-beside-line
 	idReplayIdle        = "replay-idle"
@@ -82,13 +101,14 @@ const (
 )
 
 func benchmarks() []benchmark {
-	return []benchmark{
-		{id: idThroughput, run: throughput},
-		{id: idGoodput, run: deadlineGoodput},
-		{id: idMixedDeadlines, run: mixedDeadlines},
-		{id: idCameraCount, run: cameraCount},
+	all := []benchmark{{id: idThroughput, run: throughput, repeated: true}}
+	for _, c := range scenarios() {
+		all = append(all, benchmark{id: c.id, scenario: c.name, run: c.run})
+	}
+	return append(all, []benchmark{
+		{id: idOverload, run: lastingOverload},
+		{id: idCapacity, run: statedCapacity},
 		{id: idGPUDeadlines, run: gpuDeadlines},
-		{id: idDeadlinesBefore, run: deadlinesBefore, apart: true},
 		{id: idReplayLine, run: replayBesideLine, apart: true},
 		{id: idClusterScaling, run: clusterScaling, cluster: true},
 		{
@@ -101,7 +121,7 @@ func benchmarks() []benchmark {
 		{id: idIdleStatements, run: idleStatements, cluster: true},
 		{id: idOpenReader, run: openReader, cluster: true},
 		{id: idFarNode, run: farNode, cluster: true},
-	}
+	}...)
 }
 
 // selected reports whether a benchmark is to run.
@@ -110,7 +130,7 @@ func (c Config) selected(b benchmark) bool {
 		return !b.cluster && !b.apart
 	}
 	return slices.ContainsFunc(c.Only, func(id string) bool {
-		return strings.EqualFold(b.id, id)
+		return b.isNamed(id)
 	})
 }
 
@@ -126,6 +146,7 @@ type suite struct {
 	Config
 	series  *synthetic.Series
 	running *nodeProcess // nil until node starts it
+	arena   *arena       // nil until openArena starts it
 	loads   map[string]*workload
 	rows    []Row
 	id      string // of the running benchmark
@@ -155,28 +176,38 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 		if !cfg.selected(b) {
 			continue
 		}
-		s.logf("%s ...", b.id)
-		s.id = b.id
-		from := time.Now()
-		if err := b.run(ctx, s); err != nil {
-			if ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			s.rows = append(s.rows, Row{ID: b.id, State: Failed, Note: err.Error()})
-			s.logf("%s failed: %v", b.id, err)
+		s.run(ctx, b)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
 		}
-		s.logf("%s took %v", b.id, time.Since(from).Round(time.Second))
+		results.Took = time.Since(began).Round(time.Second).String()
+		results.finish(ctx, s)
+		if cfg.Out == "" {
+			continue
+		}
+		if _, err := results.Write(cfg.Out); err != nil {
+			return nil, err
+		}
 	}
-	results.Rows = s.rows
-	results.Took = time.Since(began).Round(time.Second).String()
-	for _, w := range s.loads {
-		results.Sweeps = append(results.Sweeps, Sweep{w.network, w.sweep})
-	}
-	slices.SortFunc(results.Sweeps, func(a, b Sweep) int {
-		return strings.Compare(a.Model, b.Model)
-	})
-	results.finish(ctx, s)
 	return results, nil
+}
+
+// run adds the rows of one benchmark, or a row with its error.
+func (s *suite) run(ctx context.Context, b benchmark) {
+	s.logf("%s ...", b.name())
+	s.id = b.id
+	began := time.Now()
+	first := len(s.rows)
+	err := b.run(ctx, s)
+	canRepeat := b.repeated && s.Before != "" || b.cluster && s.BeforeFailpoints != ""
+	if err == nil && canRepeat {
+		err = s.repeatBefore(ctx, b, s.rows[first:])
+	}
+	if err != nil {
+		s.rows = append(s.rows, Row{ID: b.id, Case: b.scenario, State: Failed, Note: err.Error()})
+		s.logf("%s failed: %v", b.name(), err)
+	}
+	s.logf("%s took %v", b.name(), time.Since(began).Round(time.Second))
 }
 
 func (s *suite) logf(format string, args ...any) {
@@ -185,14 +216,19 @@ func (s *suite) logf(format string, args ...any) {
 	}
 }
 
-func (s *suite) add(r Row) {
-	s.rows = append(s.rows, r)
-	s.logf("  %s", r)
+func (s *suite) add(rows ...Row) {
+	s.rows = append(s.rows, rows...)
+	for _, r := range rows {
+		s.logf("  %s", r)
+	}
 }
 
 func (s *suite) close() {
 	if s.running != nil {
 		s.running.Stop()
+	}
+	if s.arena != nil {
+		s.arena.stop()
 	}
 }
 

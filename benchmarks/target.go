@@ -116,8 +116,8 @@ func (o *nodeTarget) pids() []int { return []int{o.PID()} }
 // suspend waits until the node has written its images and is idle, for at most five seconds: that work must not fall
 // into a peer's turn. A signal is not needed, and the node would log the pause.
 func (o *nodeTarget) suspend(ctx context.Context) {
-	const tick = 50 * time.Millisecond
-	for range 100 {
+	const tick = 20 * time.Millisecond
+	for range 5 * time.Second / tick {
 		before := cpuOf(o.pids())
 		select {
 		case <-time.After(tick):

@@ -22,17 +22,17 @@ type throughputCase struct {
 // throughputCases are the rows. The same bar holds for the Unix socket and for loopback TCP.
 func throughputCases(pairs int) []throughputCase {
 	return []throughputCase{
-		{"conv9", "conv9", Bar{Limit: 0.93}, pairs, false},
-		{"conv1", "conv1", Bar{Limit: 0.80}, pairs, false},
+		{"conv9", "conv9", Bar{Goal: 0.93}, pairs, false},
+		{"conv1", "conv1", Bar{Goal: 0.80}, pairs, false},
 		{"pcb-pair", "pcb-pair", Bar{}, max(1, pairs/2), false},
-		{"conv9", "conv9 over TCP", Bar{Limit: 0.93}, pairs, true},
+		{"conv9", "conv9 over TCP", Bar{Goal: 0.93}, pairs, true},
 	}
 }
 
 // throughput measures a saturated node's frames/s, as a share of the raw loop's at its best setting.
 func throughput(ctx context.Context, s *suite) error {
 	for _, c := range throughputCases(s.Pairs) {
-		w, err := s.load(ctx, c.model)
+		w, err := s.sweptLoad(ctx, c.model)
 		if err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ func TestRunIsVoidAfterWrongOrFallbackAnswers(t *testing.T) {
 			r.report.Judged = 97
 			r.fallbackReasons = "DEADLINE 3"
 		}), "3 answered by a fallback (DEADLINE 3)", ""},
-		{"late generator", with(late), "late", "late"},
+		{"late generator", with(late), "", ""},
 		{"nothing sent", runResult{}, "no frame", "no frame"},
 	} {
 		for dropsLate, want := range map[bool]string{false: tc.want, true: tc.dropsLate} {
@@ -49,10 +49,10 @@ func TestRunIsVoidAfterWrongOrFallbackAnswers(t *testing.T) {
 	}
 	rate := func(r runResult) float64 { return float64(r.report.Answered) }
 	right := runResult{report: good}
-	lagging := with(late)
-	for _, p := range []pair{lagging.pairWith(right, right, rate), right.pairWith(lagging, right, rate), right.pairWith(right, lagging, rate)} {
-		if !strings.Contains(p.voidReason(), "late") {
-			t.Errorf("%+v counts although one of its three runs was late", p)
+	wrong := with(func(r *runResult) { r.report.Wrong = 1 })
+	for _, p := range []pair{wrong.pairWith(right, right, rate), right.pairWith(wrong, right, rate), right.pairWith(right, wrong, rate)} {
+		if !strings.Contains(p.voidReason(), "wrong") {
+			t.Errorf("%+v counts although one of its three runs had a wrong answer", p)
 		}
 	}
 	if p := right.pairWith(right, right, rate); p.voidReason() != "" || p.figure != 100 || p.raw() != 100 {

@@ -58,7 +58,17 @@ func networkFamilies() map[string]networkFamily {
 	}
 }
 
-// load returns a model with its images, made and swept when it is first asked for.
+// sweptLoad is load, with the raw loop measured at each of its settings.
+func (s *suite) sweptLoad(ctx context.Context, name string) (*workload, error) {
+	w, err := s.load(ctx, name)
+	if err != nil || w.sweep != nil {
+		return w, err
+	}
+	w.sweep, err = w.model.Sweep(ctx, w.samples, min(s.Unit/4, time.Second))
+	return w, err
+}
+
+// load returns a model with its images, which are made when it is first asked for.
 func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if w := s.loads[name]; w != nil {
 		return w, nil
@@ -84,11 +94,7 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if w, err = s.selectNetwork(ctx, *w, of, templates); err != nil {
 		return nil, err
 	}
-	if w.sweep, err = w.model.Sweep(ctx, w.samples, min(s.Unit/4, time.Second)); err != nil {
-		return nil, err
-	}
-	s.logf("  %s is network %s (%.2f ms): best %s, one at a time %s",
-		name, w.network, ms(w.frameTime), raw.HighestThroughput(w.sweep), raw.LowestLatency(w.sweep))
+	s.logf("  %s is network %s (%.2f ms)", name, w.network, ms(w.frameTime))
 	s.loads[name] = w
 	return w, nil
 }
@@ -106,7 +112,7 @@ func (s *suite) selectNetwork(
 		if c.model, err = raw.Open(s.Models, network); err != nil {
 			return nil, err
 		}
-		if c.frameTime, err = c.selectFastestGraph(ctx, templates, min(s.Unit, time.Second)); err != nil {
+		if c.frameTime, err = c.selectFastestGraph(ctx, templates, min(s.Unit, time.Second/3)); err != nil {
 			return nil, err
 		}
 		if best == nil || of.distance(c.frameTime) < of.distance(best.frameTime) {
@@ -183,21 +189,4 @@ func (w *workload) saturate(
 	return measure(ctx, n, length, func() ([]loadgen.Outcome, error) {
 		return c.RunClosedLoop(ctx, length, o)
 	})
-}
-
-// runSchedule sends by a schedule. A budget of 0 is the recipe's, which is so long that nothing may be refused for it.
-func (w *workload) runSchedule(
-	ctx context.Context,
-	n *nodeProcess,
-	c *loadgen.Client,
-	s loadgen.Schedule,
-	budget time.Duration,
-) (runResult, error) {
-	o := w.options()
-	o.Budget = budget
-	r, err := measure(ctx, n, s.Length(), func() ([]loadgen.Outcome, error) {
-		return c.RunOpenLoop(ctx, s, o)
-	})
-	r.dropsLate = budget > 0
-	return r, err
 }

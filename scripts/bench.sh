@@ -1,25 +1,26 @@
 #!/usr/bin/env bash
-# Measures the node against ONNX Runtime alone (benchmarks/), prints the table and keeps the results in build/bench as
-# text for benchstat and as JSON. Exits with 1 if a bar is missed. The machine must be idle.
+# Measures the node beside ONNX Runtime alone, mosec and an earlier commit (benchmarks/README.md). It prints the table,
+# and keeps the results in build/bench as text for benchstat and as JSON. It exits with 1 if a guard is broken.
+# The machine must be idle. See bench-common.sh for BENCH_BEFORE and BENCH_MOSEC.
 #
-#   CASES=throughput,camera-count   only these
-#   BENCH_QUICK=1      one run of 1 s for each figure: that it works, not how fast it is
-#   BENCH_PAIRS=7  BENCH_UNIT=5s   A B pairs of a figure, length of one run
-#   BENCH_OUT=benchmarks/results   where a run that is to be committed goes
-#   BENCH_BEFORE=PROGRAM   another assayd, for CASES=deadlines-before
-#   BENCH_PROFILES=DIR CPU profiles of the node, for `go tool pprof`; they cost it some speed
+#   CASES=throughput,deadline-goodput/load-2   only these
+#   BENCH_QUICK=1                    one short run for each figure: that it works, not how fast it is
+#   BENCH_ROUNDS=16  BENCH_TURN=2s   rounds of a scenario, length of one turn
+#   BENCH_PAIRS=7  BENCH_UNIT=5s     pairs of any other figure, length of one run
+#   BENCH_VARIANTS=PROGRAM,PROGRAM   further assayd that take turns in the rounds
+#   BENCH_OUT=benchmarks/results     where a run that is to be committed goes
+#   BENCH_NAME=deadlines             ends the names of its files
+#   BENCH_PROFILES=DIR               CPU profiles of the node, for `go tool pprof`; they cost it some speed
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-. scripts/env.sh
+. scripts/bench-common.sh
 
-pairs=7 unit=5s
-[ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s; }
-mkdir -p build/bench
-go build -o build/bench/assayd ./cmd/assayd
-# The one with the failpoint can let its models sleep, for the cluster benchmarks.
-GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -o build/bench/assayd-failpoints ./cmd/assayd
-go build -o build/bench/bench ./benchmarks/cmd/bench
-commit=$(git describe --always --dirty 2>/dev/null || echo unversioned)
-exec build/bench/bench -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
-	-models benchmarks/models -only "${CASES:-}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
-	-profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" -commit "$commit" -before "${BENCH_BEFORE:-}"
+pairs=7 unit=5s rounds=16 turn=2s
+[ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s rounds=1 turn=500ms; }
+# The node with failpoints can let its models sleep, for the cluster and GPU benchmarks.
+build_node build/bench/assayd-failpoints assay_failpoint
+go build -ldflags -w -o build/bench/bench ./benchmarks/cmd/bench
+exec build/bench/bench "${common[@]}" -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
+  -before-failpoints "$before_failpoints" -variants "${BENCH_VARIANTS:-}" -name "${BENCH_NAME:-}" \
+  -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
+  -rounds "${BENCH_ROUNDS:-$rounds}" -turn "${BENCH_TURN:-$turn}"

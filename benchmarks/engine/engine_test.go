@@ -1,6 +1,6 @@
 //go:build gocv_specific_modules
 
-// Package engine holds the benchmarks of package inference that fail when they miss a bar on time or memory.
+// Package engine holds the benchmarks of package inference that fail when they break a guard on time or memory.
 package engine
 
 import (

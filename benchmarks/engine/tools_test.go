@@ -152,7 +152,7 @@ func BenchmarkTwelveRegions(b *testing.B) {
 			b.Errorf("the engine takes %.2f times the bare steps, want %g at most", ratio, maxRatio)
 		}
 	})
-	// Beside a network this cheap, turning the crops upright misses the bar. It is only reported: see misses.md.
+	// Beside a network this cheap, turning the crops upright costs more. Here the ratio is only a goal: see misses.md.
 	b.Run("steel", func(b *testing.B) {
 		costOverBareSteps(b, rt, shipped, twelveRegions(b, "steel"), frame)
 	})

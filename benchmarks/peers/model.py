@@ -22,7 +22,7 @@ WAIT_MS = int(os.environ.get("WAIT_MS", 1))
 SHORTCUT = "SHORTCUT" in os.environ
 SPEC = SimpleNamespace(**json.loads(os.environ["SPEC"]))
 
-FILTER = {"area": cv2.INTER_AREA, "linear": cv2.INTER_LINEAR}[SPEC.interpolation]
+FILTERS = {"area": cv2.INTER_AREA, "linear": cv2.INTER_LINEAR}
 
 cv2.setNumThreads(THREADS)
 
@@ -53,6 +53,8 @@ IMREAD_FLAG = imread_flag() | cv2.IMREAD_IGNORE_ORIENTATION
 def decode(body):
     """A request's image at its size within the input: uint8, [H,W] or [H,W,3] in BGR."""
     image = np.frombuffer(body, np.uint8)
+    if SPEC.decoder == "ssd":  # the benchmarks' own networks get raw RGB frames of their input's size
+        return image.reshape(HEIGHT, WIDTH, 3)
     if SPEC.frame_raw:
         image = image.reshape(SPEC.frame_height, SPEC.frame_width)
     else:
@@ -60,7 +62,7 @@ def decode(body):
     if SHORTCUT:
         image = cv2.resize(halve(image), (2 * WIDTH, 2 * HEIGHT), interpolation=cv2.INTER_LINEAR)
         return halve(image)
-    return cv2.resize(image, (WIDTH, HEIGHT), interpolation=FILTER)
+    return cv2.resize(image, (WIDTH, HEIGHT), interpolation=FILTERS[SPEC.interpolation])
 
 
 def halve(image):
@@ -86,6 +88,9 @@ class Network:
 
     def predict(self, images):
         """The answer for each image that decode returned."""
+        if SPEC.decoder == "ssd":
+            scores, boxes = self.session.run(["scores", "boxes"], {SPEC.input: np.stack(images)})
+            return [cells(*outputs) for outputs in zip(scores, boxes)]
         for slot, image in zip(self.planes, images):
             if image.ndim == 2:
                 slot[:] = image
@@ -102,6 +107,13 @@ def best_score(scores):
     best = int(scores.argmax())
     score = float(scores[best])
     return [best, score, 0, 0, SPEC.frame_width, SPEC.frame_height] if score >= SPEC.report_at else []
+
+
+def cells(scores, boxes):
+    """The cells of a network of ../models that reach the threshold. Cells do not overlap, so none is suppressed."""
+    rows, classes = np.nonzero(scores >= SPEC.report_at)
+    corners = boxes[rows].clip(0, 1) * (WIDTH, HEIGHT, WIDTH, HEIGHT)
+    return np.column_stack([classes, scores[rows, classes], corners]).ravel().tolist()
 
 
 class YOLOX:

@@ -6,12 +6,12 @@ run_once() { # PACKAGE PATTERN
   go test -vet=off "$1" -run '^$' -bench "$2" -benchtime 1x
 }
 
-choice_node() { # The default: throughput and deadlines against ONNX Runtime alone (CASES=throughput, BENCH_QUICK=1)
+choice_node() { # The default: throughput and deadlines beside mosec and an earlier commit (CASES=throughput, BENCH_QUICK=1)
   make -s setup
   scripts/bench.sh
 }
 
-choice_peers() { # A node beside mosec on six workloads (CASES=taught-raw, BENCH_QUICK=1); 15 minutes
+choice_peers() { # A node beside mosec on six workloads (CASES=taught-raw, BENCH_QUICK=1); over 20 minutes
   make -s setup
   scripts/bench-peers.sh
 }
@@ -24,7 +24,7 @@ choice_catalogue() { # Memory and start with many taught products, grade fine, r
   "$(scripts/venv.sh numpy pillow)" benchmarks/catalogue.py ${BENCH_BEFORE:+--before "$BENCH_BEFORE"} --cases "${cases[@]}"
 }
 
-choice_cluster() { # How nodes share their work, and what they cost the database (CASES=far-node); 10 minutes
+choice_cluster() { # How nodes share their work, and what they cost the database (CASES=far-node); 20 minutes
   scripts/setup.sh postgres
   scripts/bench-cluster.sh
 }
@@ -33,6 +33,7 @@ choice_replay() { # A line's frames in time beside a replay, and a replay's spee
   local pairs=3 unit=4s
   [ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s; }
   make -s setup
+  export BENCH_NAME=replay BENCH_MOSEC=none BENCH_BEFORE=none
   CASES=replay-beside-line BENCH_PAIRS=${BENCH_PAIRS:-$pairs} BENCH_UNIT=${BENCH_UNIT:-$unit} scripts/bench.sh
 }
 

@@ -1,4 +1,4 @@
-// Command bench measures nodes, prints the table and writes the results. It exits with 1 if a benchmark misses its bar
+// Command bench measures nodes, prints the table and writes the results. It exits with 1 if a benchmark breaks a guard
 // or fails. `make bench` and `make bench BENCH=cluster` build the nodes and run it.
 package main
 
@@ -23,11 +23,11 @@ import (
 type runFunc func(context.Context, benchmarks.Config) (*benchmarks.Results, error)
 
 type options struct {
-	config  benchmarks.Config
-	only    string
-	out     string
-	commit  string
-	receive string
+	config   benchmarks.Config
+	only     string
+	variants string
+	compete  bool
+	receive  string
 }
 
 func main() {
@@ -47,16 +47,24 @@ func parseFlags(args []string) options {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	flags.StringVar(&o.config.Program, "assayd", "bin/assayd", "the node to measure")
-	flags.StringVar(&o.config.Before, "before", "", "another assayd, for deadlines-before")
+	flags.StringVar(&o.config.Before, "before", "", "the assayd of an earlier commit")
+	flags.StringVar(&o.config.BeforeFailpoints, "before-failpoints", "", "the same with -tags assay_failpoint")
+	flags.StringVar(&o.config.BeforeCommit, "before-commit", "", "that commit, for the results")
+	flags.StringVar(&o.variants, "variants", "", "further assayd that take turns in the rounds, separated by commas")
+	flags.StringVar(&o.config.Python, "python", "", "Python of an environment that has mosec (default: no mosec)")
+	flags.IntVar(&o.config.Rounds, "rounds", 16, "rounds in which each server has its turn")
+	flags.DurationVar(&o.config.Turn, "turn", 2*time.Second, "length of one turn")
+	flags.StringVar(&o.config.Name, "name", "", "ends the names of the results' files")
 	flags.StringVar(&o.config.FailpointProgram, "failpoints", "", "assayd built with -tags assay_failpoint")
 	flags.StringVar(&o.config.Models, "models", "benchmarks/models", "the benchmarks' networks")
 	flags.IntVar(&o.config.Pairs, "pairs", 7, "A/B pairs for each figure")
 	flags.DurationVar(&o.config.Unit, "unit", 5*time.Second, "length of one run")
 	flags.StringVar(&o.config.Profiles, "profiles", "", "folder for CPU profiles of the node (default: none)")
-	flags.StringVar(&o.only, "only", "", "benchmarks to run, such as throughput,camera-count")
-	flags.StringVar(&o.out, "out", "build/bench", "folder of the results")
-	flags.StringVar(&o.commit, "commit", "unknown", "what is measured, for the results")
+	flags.StringVar(&o.only, "only", "", "benchmarks to run, such as throughput,deadline-goodput/load-2")
+	flags.StringVar(&o.config.Out, "out", "build/bench", "folder of the results")
+	flags.StringVar(&o.config.Commit, "commit", "unknown", "what is measured, for the results")
 	flags.StringVar(&o.receive, "receive", "", "internal: receive frames at this address and discard them")
+	flags.BoolVar(&o.compete, "compete", false, "internal: use a third of a core until the standard input ends")
 	_ = flags.Parse(args) // exits on an error
 	return o
 }
@@ -64,9 +72,12 @@ func parseFlags(args []string) options {
 // execute returns the exit status.
 func execute(ctx context.Context, o options, run runFunc, stdout, stderr io.Writer) int {
 	var err error
-	if o.receive != "" {
+	switch {
+	case o.compete:
+		err = benchmarks.Compete(os.Stdin)
+	case o.receive != "":
 		err = benchmarks.Receive(ctx, o.receive)
-	} else {
+	default:
 		o.config.Progress = stderr
 		err = measure(ctx, o, run, stdout)
 	}
@@ -77,7 +88,7 @@ func execute(ctx context.Context, o options, run runFunc, stdout, stderr io.Writ
 	return 0
 }
 
-// measure runs the benchmarks. It prints and writes the results before it reports a missed bar.
+// measure runs the benchmarks. It prints and writes the results before it reports a broken guard.
 func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) error {
 	cfg := o.config
 	if cfg.Profiles != "" {
@@ -88,7 +99,11 @@ func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) erro
 	if o.only != "" {
 		cfg.Only = strings.Split(o.only, ",")
 	}
-	for _, path := range []*string{&cfg.Program, &cfg.Before, &cfg.FailpointProgram, &cfg.Models} {
+	if o.variants != "" {
+		cfg.Variants = strings.Split(o.variants, ",")
+	}
+	paths := []*string{&cfg.Program, &cfg.Before, &cfg.FailpointProgram, &cfg.BeforeFailpoints, &cfg.Models}
+	for _, path := range paths {
 		if *path == "" {
 			continue
 		}
@@ -104,7 +119,7 @@ func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) erro
 	}
 	defer os.RemoveAll(dir)
 	cfg.Dir = dir
-	if cfg.Receiver, err = os.Executable(); err != nil {
+	if cfg.Helper, err = os.Executable(); err != nil {
 		return err
 	}
 
@@ -113,11 +128,10 @@ func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) erro
 		return err
 	}
 
-	results.Commit = o.commit
 	if err := results.Table(stdout); err != nil {
 		return err
 	}
-	path, err := results.Write(o.out)
+	path, err := results.Write(o.config.Out)
 	if err != nil {
 		return err
 	}

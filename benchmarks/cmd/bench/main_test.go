@@ -10,13 +10,15 @@ import (
 	"github.com/assay-vision/assay/benchmarks"
 )
 
-func TestExitStatusIsOneAfterAMissOrAFailure(t *testing.T) {
+func TestExitStatusIsOneAfterABrokenGuardOrAFailure(t *testing.T) {
 	for state, want := range map[string]int{
-		benchmarks.Pass:   0,
-		benchmarks.Info:   0,
-		benchmarks.Void:   0,
-		benchmarks.Miss:   1,
-		benchmarks.Failed: 1,
+		benchmarks.Pass:       0,
+		benchmarks.Info:       0,
+		benchmarks.Void:       0,
+		benchmarks.GoalMissed: 0,
+		benchmarks.NotJudged:  0,
+		benchmarks.Worse:      1,
+		benchmarks.Failed:     1,
 	} {
 		run := func(context.Context, benchmarks.Config) (*benchmarks.Results, error) {
 			rows := []benchmarks.Row{{ID: "cluster-scaling", State: state}, {ID: "slow-node", State: benchmarks.Pass}}

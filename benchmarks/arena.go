@@ -1,0 +1,236 @@
+package benchmarks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/benchmarks/raw"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/loadgen"
+)
+
+// deadline is a frame's budget, unless its scenario gives it another.
+const deadline = 50 * time.Millisecond
+
+// arena is the servers that get the same arrivals in alternating turns, so that a busy host slows all of them.
+type arena struct {
+	work    *workload
+	dir     string
+	servers []*server // ours first
+}
+
+// server is a node or mosec.
+type server struct {
+	target
+	name string
+	node *nodeTarget // nil for mosec
+	// owedImages counts the frames that a node has recorded without judging them. It must keep the image of each.
+	owedImages int
+}
+
+// tunedMosec has a worker for each core, and a queue so short that mosec refuses most frames that would be late. With
+// its default queue of 1,024, no frame is in time under overload.
+func tunedMosec() string { return fmt.Sprintf("WORKERS=%d MOSEC_CAPACITY=%d", cores(), 2*cores()) }
+
+// openArena returns the servers, and starts them at the first call.
+func (s *suite) openArena(ctx context.Context) (*arena, error) {
+	if s.arena != nil {
+		return s.arena, nil
+	}
+	a, err := s.newArena(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.startServers(ctx, s.Config); err != nil {
+		a.stop()
+		return nil, err
+	}
+	s.arena = a
+	return a, nil
+}
+
+// newArena returns an arena without servers.
+func (s *suite) newArena(ctx context.Context) (a *arena, err error) {
+	if s.Rounds < 1 || s.Turn <= 0 {
+		return nil, fmt.Errorf("%w: %d rounds of %v: give at least one, and a length above 0",
+			inspection.ErrInvalid, s.Rounds, s.Turn)
+	}
+	a = &arena{}
+	if a.work, err = s.load(ctx, "conv9"); err != nil {
+		return nil, err
+	}
+	if a.dir, err = os.MkdirTemp(s.Dir, ""); err != nil {
+		return nil, err
+	}
+	return a, writeRecipe(filepath.Join(a.dir, "recipes"), a.work.network)
+}
+
+// startServers starts one server after the other, because a node profiles its model on the idle machine.
+func (a *arena) startServers(ctx context.Context, c Config) error {
+	err := a.startNode(ctx, c, ourColumn, c.Program)
+	if c.Before != "" {
+		err = errors.Join(err, a.startNode(ctx, c, beforeColumn, c.Before))
+	}
+	for _, program := range c.Variants {
+		err = errors.Join(err, a.startNode(ctx, c, program, program))
+	}
+	if c.Python != "" {
+		err = errors.Join(err, a.startMosec(ctx, c))
+	}
+	if err != nil {
+		return err
+	}
+	warmUp, err := loadgen.Poisson(0.5*float64(cores())/a.work.frameTime.Seconds(), c.Turn/2, 1)
+	for _, s := range a.servers {
+		if err == nil {
+			_, err = s.play(ctx, warmUp)
+		}
+	}
+	return err
+}
+
+func (a *arena) startNode(ctx context.Context, c Config, name, program string) error {
+	config := nodeConfig{
+		program:     program,
+		dir:         filepath.Join(a.dir, fmt.Sprint(len(a.servers))),
+		recipes:     filepath.Join(a.dir, "recipes"),
+		models:      c.Models,
+		overrides:   []string{"images.budget=100GiB"}, // no image is evicted, so each that is missing was lost
+		benchmarkID: func() string { return "turn" },
+	}
+	if name == ourColumn {
+		config.profiles = c.Profiles
+	}
+	child, err := startNodeProcess(ctx, config)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	cameras, err := child.dialTCP(ctx, a.work.network, 8*cores())
+	if err != nil {
+		child.Stop()
+		return err
+	}
+	node := &nodeTarget{child, cameras, a.work.options()}
+	a.servers = append(a.servers, &server{target: node, name: name, node: node})
+	return nil
+}
+
+func (a *arena) startMosec(ctx context.Context, c Config) error {
+	prepare := func(w *peerWorkload, _ context.Context) error {
+		w.model = a.work.network
+		w.frames = a.work.frames
+		w.colour = true
+		return os.CopyFS(filepath.Join(w.models(), w.model), os.DirFS(filepath.Join(c.Models, w.model)))
+	}
+	config := PeersConfig{Python: c.Python, Dir: a.dir, Source: filepath.Join(c.Models, "..", "..")}
+	w, err := newPeerWorkload(ctx, config, peerCase{name: mosecColumn, prepare: prepare, format: inspection.FormatRaw})
+	if err != nil {
+		return err
+	}
+	// The client has more connections than mosec takes frames, so that no frame waits in the client.
+	mosec, err := startMosec(ctx, w, "", tunedMosec(), 16*cores())
+	if err == nil {
+		a.servers = append(a.servers, &server{target: mosec, name: mosecColumn})
+	}
+	return err
+}
+
+func (a *arena) stop() {
+	for _, s := range a.servers {
+		s.stop()
+	}
+}
+
+func (a *arena) describe() string {
+	text := fmt.Sprintf("the network %s takes %.1f ms on one core", a.work.network, ms(a.work.frameTime))
+	if len(a.nodes()) < len(a.servers) {
+		text += "; mosec runs with " + tunedMosec()
+	}
+	return text
+}
+
+// nodes returns the servers without mosec.
+func (a *arena) nodes() []*server {
+	return slices.DeleteFunc(slices.Clone(a.servers), func(s *server) bool { return s.node == nil })
+}
+
+// fullRate measures load 1: the frames/s of ONNX Runtime alone, with one frame on each core.
+func (a *arena) fullRate(ctx context.Context, length time.Duration) (float64, error) {
+	f, err := a.work.raw(ctx, raw.Setting{Callers: cores(), Threads: 1, Batch: 1}, length)
+	return f.Rate, err
+}
+
+// turn is what a server did with one schedule.
+type turn struct {
+	outcomes []loadgen.Outcome
+	overhead time.Duration // a node's CPU time outside the network, including the images that it wrote afterwards
+}
+
+// threadUse is the CPU time of a node's thread so far.
+type threadUse struct {
+	cpu         time.Duration
+	runsNetwork bool
+}
+
+// play gives the server its turn. It returns when the server is idle again, so each turn starts from an empty queue.
+func (s *server) play(ctx context.Context, arrivals loadgen.Schedule) (t turn, err error) {
+	if s.node == nil {
+		s.resume()
+		defer s.suspend(ctx)
+		t.outcomes, err = s.runOpenLoop(ctx, arrivals, deadline)
+		return t, err
+	}
+	profiled := s.node.startProfile(ctx, arrivals.Length())
+	threads := threadsOf(s.node.PID())
+	used := cpuOf(s.pids())
+	t.outcomes, err = s.runOpenLoop(ctx, arrivals, deadline)
+	s.suspend(ctx)
+	t.overhead = cpuOf(s.pids()) - used
+	for id, now := range threadsOf(s.node.PID()) {
+		if now.runsNetwork {
+			t.overhead -= now.cpu - threads[id].cpu
+		}
+	}
+	for _, o := range t.outcomes {
+		if o.Recorded && !o.Judged {
+			s.owedImages++
+		}
+	}
+	return t, errors.Join(err, profiled())
+}
+
+// imageTally counts a node's images since its start.
+type imageTally struct{ owed, kept, givenUp, pending float64 }
+
+func (s *server) tallyImages(ctx context.Context) (t imageTally, err error) {
+	text, err := s.node.getQuickly(ctx, "/metrics")
+	if err != nil {
+		return t, err
+	}
+	t.owed = float64(s.owedImages)
+	// A metric with labels is absent until it counts.
+	t.givenUp, _ = metricOf(text, "assay_images_given_up_total")
+	t.pending, _ = metricOf(text, `assay_images{state="pending"}`)
+	t.kept, err = metricOf(text, "assay_images_kept_total")
+	return t, err
+}
+
+// imagesRow guards that no image was lost between two tallies. It does not rely on the node's own count of losses.
+func imagesRow(id, name string, from, to imageTally) Row {
+	kept := to.kept - from.kept
+	owed := to.owed - from.owed
+	lost := max(to.givenUp-from.givenUp+to.pending, owed-kept)
+	row := rowOf(id, name+": images lost", Bar{}, "images", lost)
+	row.Raw = fmt.Sprintf("%.0f written; %.0f frames were refused", kept, owed)
+	row.Guard = "0"
+	row.State = Pass
+	if lost > 0 {
+		row.State = Worse
+	}
+	return row
+}

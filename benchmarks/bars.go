@@ -1,0 +1,102 @@
+package benchmarks
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// The states of a row. Only Worse and Failed make the command fail.
+const (
+	Pass       = "pass"
+	GoalMissed = "goal missed"
+	Worse      = "WORSE" // a guard is broken
+	NotJudged  = "too few rounds"
+	Void       = "VOID"
+	Failed     = "FAILED" // the benchmark ended with an error
+	Info       = "-"      // there is neither a guard nor a goal
+)
+
+// Bar is what a figure is held to. A limit of 0 is no limit.
+type Bar struct {
+	Guard  float64 // what we have reached; a figure beyond it means that we got worse
+	Goal   float64 // what we want to reach
+	AtMost bool    // smaller figures are better
+}
+
+// format returns a limit with its comparison, such as ">= 0.93".
+func (b Bar) format(limit float64) string {
+	switch {
+	case limit == 0:
+		return "-"
+	case b.AtMost:
+		return fmt.Sprintf("<= %.4g", limit)
+	}
+	return fmt.Sprintf(">= %.4g", limit)
+}
+
+func (b Bar) meets(figure, limit float64) bool {
+	return limit == 0 || b.AtMost && figure <= limit || !b.AtMost && figure >= limit
+}
+
+// judge returns the state of a median with its confidence interval. The median must meet the goal. The guard breaks
+// only if the whole interval is beyond it, so that noise does not fail a run.
+func (b Bar) judge(median, low, high float64) string {
+	switch {
+	case b.Guard == 0 && b.Goal == 0:
+		return Info
+	case !b.meets(low, b.Guard) && !b.meets(high, b.Guard):
+		return Worse
+	case !b.meets(median, b.Goal):
+		return GoalMissed
+	}
+	return Pass
+}
+
+// newRow judges the median of some pairs by a bar.
+func newRow(id, what string, bar Bar, unit string, j pairSummary) Row {
+	r := Row{
+		ID:    id,
+		Case:  what,
+		Guard: bar.format(bar.Guard),
+		Goal:  bar.format(bar.Goal),
+		Unit:  unit,
+		Note:  strings.Join(j.voids, "; "),
+		State: Void,
+		bar:   bar,
+		all:   j.all,
+	}
+	if len(j.valid) == 0 || math.IsNaN(j.figure.Median) {
+		return r
+	}
+	r.Figure = j.figure.Median
+	r.Min = j.figure.Min
+	r.Max = j.figure.Max
+	r.N = len(j.valid)
+	r.Values = j.valid
+	r.State = bar.judge(r.Figure, r.Figure, r.Figure)
+	return r
+}
+
+// rowOf judges the median of values, none of which is void.
+func rowOf(id, what string, bar Bar, unit string, values ...float64) Row {
+	return newRow(id, what, bar, unit, pairSummary{figure: spreadOf(values), valid: values, all: values})
+}
+
+// ratioRow is our figure over that of another server, round by round. Figures below floor, which must be positive,
+// count as floor. Two rounds without a late frame then have the ratio 1.
+func ratioRow(id, what string, bar Bar, ours, other []float64, floor float64) Row {
+	var ratios []float64
+	for round := range min(len(ours), len(other)) {
+		ratios = append(ratios, max(ours[round], floor)/max(other[round], floor))
+	}
+	row := rowOf(id, what, bar, "", ratios...)
+	row.Raw = fmt.Sprintf("ours %.4g, theirs %.4g", spreadOf(ours).Median, spreadOf(other).Median)
+	if low, high, ok := medianInterval(ratios); ok {
+		row.Interval = []float64{low, high}
+		row.State = bar.judge(row.Figure, low, high)
+	} else if row.State != Info && row.State != Void {
+		row.State = NotJudged
+	}
+	return row
+}
