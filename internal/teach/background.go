@@ -8,9 +8,12 @@ import (
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
+// minOnPart is the least share of a guess that lies on the part. A box around a chipped rim has less than half there.
+const minOnPart = 0.3
+
 // Background is what a model's training images show beside the parts. It is zero if the parts fill the images.
 type Background struct {
-	// Guesses names the defective images whose LearnedDefect.Guess has its centre beside the part.
+	// Guesses names the defective images whose LearnedDefect.Guess lies mostly beside the part.
 	Guesses []string
 	// Outline lies around all parts, in whole px of the commonest image size. It is nil unless the background varies.
 	Outline inspection.Polygon
@@ -30,8 +33,7 @@ func (m *Model) Background() (b Background) {
 	for _, d := range m.Defects {
 		s := taught.SilhouetteOf(d.Resized)
 		all = append(all, s)
-		centre := inspection.Point{X: (d.peak.X1 + d.peak.X2) / 2, Y: (d.peak.Y1 + d.peak.Y2) / 2}
-		if !(inspection.Area{Polygon: s.Hull}).Contains(centre) {
+		if s.Hull == nil || s.Hull.Clip(d.peak.Polygon()).Area() < minOnPart*d.peak.W()*d.peak.H() {
 			b.Guesses = append(b.Guesses, d.Name)
 		}
 	}

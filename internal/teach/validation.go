@@ -113,11 +113,11 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 	return v
 }
 
-// contradicted returns the images that are misjudged, and that score beyond the median of the other label. Any other
-// error is more likely a hard case than a wrong label. The doubt is the share of the other label's images that an image
-// surpasses.
+// contradicted returns the misjudged images whose score is clearly on the other side: beyond the median of the other
+// label, or among that label's scores and an outlier of its own label. Any other error is more likely a hard case than
+// a wrong label. The doubt is the share of the other label's images that an image surpasses.
 func contradicted(good, defective []HeldOutScore) (out []HeldOutScore) {
-	const minDoubt = 0.5
+	const beyondMedian, amongOthers = 0.5, 0.1
 	doubt := func(s HeldOutScore) float64 {
 		others := defective
 		if s.Defective {
@@ -131,13 +131,29 @@ func contradicted(good, defective []HeldOutScore) (out []HeldOutScore) {
 		}
 		return float64(surpassed) / float64(len(others))
 	}
-	for _, s := range slices.Concat(good, defective) {
-		if (s.Score >= ProposedScore) != s.Defective && doubt(s) >= minDoubt {
-			out = append(out, s)
+	for _, own := range [][]HeldOutScore{good, defective} {
+		low, high := tukeyFences(own)
+		for _, s := range own {
+			isOutlier := s.Score < low || s.Score > high
+			isMisjudged := (s.Score >= ProposedScore) != s.Defective
+			if isMisjudged && (doubt(s) >= beyondMedian || isOutlier && doubt(s) >= amongOthers) {
+				out = append(out, s)
+			}
 		}
 	}
 	slices.SortStableFunc(out, func(a, b HeldOutScore) int {
 		return cmp.Compare(doubt(b), doubt(a))
 	})
 	return out
+}
+
+// tukeyFences returns the scores that lie 1.5 interquartile ranges beyond the quartiles.
+func tukeyFences(images []HeldOutScore) (low, high float64) {
+	var scores []float64
+	for _, s := range images {
+		scores = append(scores, s.Score)
+	}
+	first := taught.Quantile(scores, 0.25)
+	third := taught.Quantile(scores, 0.75)
+	return first - 1.5*(third-first), third + 1.5*(third-first)
 }

@@ -2,9 +2,20 @@
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Result } from '../src/wire.gen.ts'
+import { auditConsole, axeViolations } from './support/audit.ts'
 import { dataDir, fineModelsDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
-import { clearQueue, dropImages, filesIn, setSpotChecks, submit } from './support/teaching.ts'
+import { openTab } from './support/journey.ts'
+import {
+  chooseGrade,
+  clearQueue,
+  dropImages,
+  filesIn,
+  markDefects,
+  setSpotChecks,
+  submit,
+  teachingHash,
+} from './support/teaching.ts'
 
 test.skip(!dataDir, 'set INSPECTION_DATA to the folder with teach/solar_mono')
 
@@ -49,15 +60,14 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await node.addUser('anna', '--role=reviewer')
   await engineer.open(node)
   await engineer.logIn('eve')
-  await page.getByRole('link', { name: 'Console' }).click()
-  await page.getByRole('link', { name: 'Products' }).click()
-  await page.getByLabel('Product name').fill('cell')
-  await page.getByLabel('Model grade').selectOption(fineModelsDir ? 'fine' : 'standard')
+  await expect(engineer.userButton).toBeVisible()
+  await page.goto(`${node.url}#${teachingHash('cell')}`)
+  await chooseGrade(engineer, fineModelsDir ? 'fine' : 'standard')
   // Only cells of the first modules are taught, so later modules give false calls.
   await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
   await submit(engineer, 'Teach')
-  await submit(engineer, /^Create (product|despite warnings)$/)
-  await page.getByRole('link', { name: 'Learning' }).click()
+  await submit(engineer, 'Create product')
+  await openTab(page, 'Model', 'Learning')
   await setSpotChecks(node, 'cell', 'none')
 
   const defective = await calledAmong(cells('test/defect', 0, 25))
@@ -86,4 +96,36 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   const manifest = readFileSync(node.modelPath('cell@2', 'model.yaml'), 'utf8')
   expect(manifest).toMatch(/by: eve.*operators: \[anna\]/s)
   expect(manifest.includes('grade fine')).toBe(Boolean(fineModelsDir))
+})
+
+test('castings on a table get an outline, and no guess on the table is accepted unseen', async ({
+  node,
+  page,
+  review,
+}) => {
+  const castings = (kind: string, count: number) =>
+    filesIn(dataDir!, 'labelled/casting/train', kind).slice(0, count)
+  const result = review.section('What the model finds')
+  await node.addUser('eve', '--role=engineer')
+  await page.setViewportSize({ width: 1280, height: 800 })
+  await review.open(node, { hash: teachingHash('impeller') })
+  await review.logIn('eve')
+  await chooseGrade(review, 'fast')
+  await dropImages(review, castings('good', 20))
+  await page.getByLabel('Images of bad parts').setInputFiles(castings('defect', 10))
+  await expect(page.getByText('30 of 30 chosen')).toBeVisible()
+  await submit(review, 'Teach')
+  expect(await markDefects(review)).toBeGreaterThan(0)
+
+  await expect(result).toContainText('The background differs')
+  await auditConsole(review, 'teach-outline', { findFaults: axeViolations })
+  await submit(review, 'Teach with this outline')
+  await result.getByRole('button', { name: 'What the model sees' }).click()
+  await review.screenshot('teach-as-seen')
+  await review.button('Close').click()
+  await submit(review, 'Create product')
+  expect(await node.cli(['recipes', 'impeller'])).toContain('background-4, kind: exclude')
+  expect(readFileSync(node.modelPath('impeller@1', 'model.yaml'), 'utf8')).toMatch(
+    /ignore: \[\[.*turns: 4/s,
+  )
 })

@@ -1,12 +1,21 @@
 // An engineer teaches a product on the page, and it learns from false calls.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { ListResultsResponse } from '../src/wire.gen.ts'
 import { auditConsole, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
+import { openTab } from './support/journey.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
-import { clearQueue, dropImages, filesIn, setSpotChecks, submit } from './support/teaching.ts'
+import {
+  chooseGrade,
+  clearQueue,
+  dropImages,
+  filesIn,
+  setSpotChecks,
+  submit,
+  teachingHash,
+} from './support/teaching.ts'
 
 test.use({
   nodeSetup: {
@@ -32,15 +41,14 @@ async function inspect(node: AssayNode, files: string[]): Promise<string[]> {
   return results.map((result) => result.judgements[0].verdict.replace('VERDICT_', ''))
 }
 
-async function fillProductForm({ page }: ReviewPage, name: string): Promise<void> {
-  await page.getByLabel('Product name').fill(name)
-  await page.getByLabel('Model grade').selectOption('fast')
-  await page.getByLabel('Station and camera').selectOption('L1 / covers / top')
+async function fillProductForm(review: ReviewPage): Promise<void> {
+  await chooseGrade(review, 'fast')
+  await review.page.getByLabel('Take images from').selectOption('L1 / covers / top')
 }
 
 /** Drags a region to ignore to the image's top left corner, from a point in shares of its width. */
 async function ignoreCorner(review: ReviewPage, shareX: number, shareY: number): Promise<void> {
-  const image = review.section('Regions to ignore').getByRole('img')
+  const image = review.section('Areas to ignore').getByRole('img')
   await image.scrollIntoViewIfNeeded()
   const { x, y, width } = (await image.boundingBox())!
   await review.drag({ x: x + shareX * width, y: y + shareY * width }, { x: x + 4, y: y + 4 })
@@ -59,9 +67,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await sendUnjudged(node, covers(node, 'empty'))
     await review.open(node, { hash: 'queue' })
     await review.press('KeyS')
-    await page.getByRole('link', { name: 'Console' }).click()
-    await page.getByRole('link', { name: 'Products' }).click()
-    await fillProductForm(review, 'Pump cover')
+    await page.goto(`${node.url}#${teachingHash('pump-cover')}`)
+    await fillProductForm(review)
     await page.getByLabel('Good parts to review').fill('5')
     await dropImages(review, [...covers(node, 'good'), ...covers(node, 'empty')])
     await ignoreCorner(review, 0.25, 0.15)
@@ -73,8 +80,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
     expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
     await auditConsole(review, 'new-product', { findFaults: axeViolations })
 
-    await submit(review, 'Create despite warnings')
-    await page.getByRole('link', { name: 'Learning' }).click()
+    await submit(review, 'Create product')
+    await openTab(page, 'Model', 'Learning')
     expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
     )
@@ -115,9 +122,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
   })
 
   await test.step('learn', async () => {
-    await page.getByRole('link', { name: 'Console' }).click()
-    await page.getByRole('link', { name: 'Products' }).click()
-    await page.getByRole('link', { name: 'Learning' }).click()
+    await page.goto(`${node.url}#products/pump-cover`)
+    await openTab(page, 'Model', 'Learning')
     await submit(review, 'Learn from today’s decisions')
     await expect(page.getByText('The new version is better')).toBeVisible()
     // The stamp is new to the model.
@@ -152,10 +158,10 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
 test('a product is taught from the next 20 frames of a camera', async ({ node, page, review }) => {
   const good = covers(node, 'good')
-  const captureButton = review.button('Take the next 20 frames')
+  const captureButton = review.button('Take the next 20 images')
   await sendUnjudged(node, covers(node, 'empty'))
-  await review.open(node, { hash: 'products?new' })
-  await fillProductForm(review, 'lid')
+  await review.open(node, { hash: teachingHash('lid') })
+  await fillProductForm(review)
   await captureButton.click()
   // The button is disabled until the page knows which frames are old.
   await expect(review.button('Stop (0 of 20)')).toBeEnabled()
@@ -181,7 +187,7 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   // A region over most of the part needs consent.
   await ignoreCorner(review, 0.8, 0.8)
   await submit(review, 'Check images')
-  await expect(page.getByText('The regions hide most of the part.')).toBeVisible()
+  await expect(page.getByText('The ignored areas hide most of the image.')).toBeVisible()
   await expect(review.button('Teach')).toBeDisabled()
   await auditConsole(review, 'hidden-part', { findFaults: axeViolations })
   await page.getByLabel('I accept that no defect is found there').check()
@@ -201,10 +207,9 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
   const good = covers(node, 'good').slice(4, 14)
   // Good covers stand for defects that the light does not show.
   const invisible = covers(node, 'good').slice(0, 4)
-  await review.open(node, { hash: 'products?new' })
-  await page.getByLabel('Product name').fill('lid')
-  await page.getByLabel('Model grade').selectOption('fast')
-  await page.getByLabel('Cycle time').fill('20')
+  await review.open(node, { hash: teachingHash('lid') })
+  await chooseGrade(review, 'fast')
+  await page.getByLabel('Seconds from one part').fill('20')
   await page.getByLabel('Good parts to review').fill('5')
   await dropImages(review, good)
   await page
@@ -233,20 +238,28 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
     )
     expect(offCentre).toBeLessThan(0.1 * image.width)
     await review.drag(at(0.4), at(0.6))
+    await review.drag(at(0.45), at(0.458)) // a speck
     await review.screenshot('teach-box-drawn')
     await page.keyboard.press('Enter')
     for (const _ of invisible) await review.button('No box').click()
   })
 
+  await test.step('leave the page while it teaches, and come back', async () => {
+    await expect(page.getByText('You can close this page').or(result)).toBeVisible()
+    await page.reload()
+    await expect(page.getByText('18 of 18 chosen')).toBeVisible()
+  })
+
   await test.step('look at the misses', async () => {
-    await expect(result).toContainText(/Found [456] of 8 bad parts, called [01] of 10 good ones/)
+    await expect(result).toContainText(/Found [456] of 8 bad parts.*flagged [01] of 10 good parts/)
     await expect(result.getByRole('listitem')).toHaveText([
       /^Light and optics/,
       /^Boxes/,
       /^More parts/,
       /^More time/,
     ])
-    await expect(result).toContainText(/Chosen256 × 256.*parts a second.*Boxes: 4/)
+    await expect(result).toContainText(/Chosen256 × 256.*parts a second.*Boxes: 5/)
+    await expect(result).toContainText(/covers 1.9 px.*less than three.*Show small defects \(1\)/)
     await auditConsole(review, 'teach-misses', { findFaults: axeViolations })
     await review.button(/^Show misses/).click()
     await expect(review.dialog).toContainText(/cover-00[0-3]\.jpg.*Missed/)
@@ -260,11 +273,25 @@ test('bad parts get boxes, and the engineer sees what is missed before the produ
       await tile.getByRole('button', { name: 'Good' }).click()
     }
     await submit(review, 'Teach again')
-    await expect(result).toContainText(/Found 4 of 4 bad parts, called [01] of 14 good ones/)
+    await expect(result).toContainText(
+      /Found 4 of 4 bad parts, so up to 6 in 10.*flagged [01] of 14 good.*too few bad parts.*17 in all/,
+    )
     await expect(result.getByRole('listitem')).toHaveCount(0)
     await submit(review, 'Create product')
     expect(await node.cli(['recipes', 'lid'])).toMatch(/review_share: 5%.*budget: 20s/s)
     const manifest = readFileSync(node.modelPath('lid@1', 'model.yaml'), 'utf8')
     expect(manifest.match(/defects: \[\[/g)).toHaveLength(4)
+    expect(manifest).toContain('held_out: {bad_parts: 4, found: 4, good_parts: 14')
+  })
+
+  await test.step('the images protect against a loosening, but prove no escape rate', async () => {
+    await node.cli(['recipes', 'export', 'lid'])
+    const recipe = node.path('lid.yaml')
+    writeFileSync(recipe, readFileSync(recipe, 'utf8').replace('review_at: 0.5', 'review_at: 0.99'))
+    await expect(node.cli(['recipes', 'apply', recipe, '--reason', 'looser'])).rejects.toThrow(
+      /4 confirmed/,
+    )
+    const { replays } = await (await page.request.get(`${node.url}v1/replays`)).json()
+    expect(replays[0].report.all.baseline.escapes.of).toBe(0)
   })
 })

@@ -191,6 +191,7 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 	}
 
 	req.DryRun = false
+	req.Job = "with boxes"
 	const reach = 300 // px: the box covers screw-1 too
 	req.Labels[0].Boxes = []*assayv1.Box{
 		{X1: hole.X - reach, Y1: hole.Y - reach, X2: hole.X + reach, Y2: hole.Y + reach},
@@ -203,5 +204,13 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 	}
 	if r := resp.GetReport(); r.GetBadParts() != 1 || r.GetFound() != 1 || r.GetBoxes() != 1 || r.GetGoodParts() != 5 {
 		l.t.Errorf("got %v, want 1 of 1 bad parts found, 1 box, and 5 good parts in 6 images", r)
+	}
+
+	taught := resp.GetModel().GetVersion()
+	req.AddToTestSet = true
+	check(l.postForm("/v1/recipes/teach", req, resp, files...))
+	set := must(assayv1.NewTestSetServiceClient(l.Conn()).GetTestSet(l.Context(), &assayv1.GetTestSetRequest{Name: "housing"}))
+	if resp.GetModel().GetVersion() != taught || len(set.GetItems()) != 7 {
+		l.t.Errorf("got %v and %v, want version %s again, and the 7 learned images", resp.GetModel(), set, taught)
 	}
 }

@@ -42,6 +42,34 @@ export async function submit(review: ReviewPage, button: string | RegExp): Promi
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
 }
 
+/** Answers "Where is the defect?" for each bad part, and returns how many guesses lay on the background. */
+export async function markDefects(review: ReviewPage): Promise<number> {
+  const dialog = review.page.getByRole('dialog', { name: 'Where is the defect?' })
+  const position = dialog.getByRole('status')
+  const total = Number((await position.innerText()).split(' of ')[1])
+  let onBackground = 0
+  for (let n = 1; n <= total; n++) {
+    await expect(position).toHaveText(`Image ${n} of ${total}`)
+    const isSuspect = await dialog.getByText('lie on the background').isVisible()
+    await review.page.keyboard.press('Enter')
+    if (isSuspect) {
+      await expect(position, 'Enter must not accept it').toHaveText(`Image ${n} of ${total}`)
+      await review.screenshot('teach-guess-on-background')
+      await review.button('No box').click()
+      onBackground++
+    }
+  }
+  return onBackground
+}
+
+/** The address of the form that teaches a new product. */
+export const teachingHash = (name: string) => `products?new&name=${name}&check=surface`
+
+export async function chooseGrade({ page }: ReviewPage, grade: string): Promise<void> {
+  await page.locator('.teach').getByText('Advanced', { exact: true }).click()
+  await page.getByLabel('Model grade').selectOption(grade)
+}
+
 /** Replaces a taught recipe's random spot checks, with which each run would learn other images. */
 export async function setSpotChecks(node: AssayNode, name: string, share: 'all' | 'none') {
   await node.cli(['recipes', 'export', name])

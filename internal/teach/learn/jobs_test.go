@@ -1,0 +1,61 @@
+package learn
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestAJobOutlivesItsRequestAndRunsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var js jobs
+		runs := 0
+		finish := make(chan struct{})
+		answers := make(chan error, 2)
+		send := func(req NewProduct) {
+			connection, disconnect := context.WithCancel(t.Context())
+			go func() {
+				_, err := js.do(req.Context(connection), req, func(ctx context.Context) (TaughtProduct, error) {
+					runs++
+					select {
+					case <-finish:
+					case <-ctx.Done():
+					}
+					return TaughtProduct{}, ctx.Err()
+				})
+				answers <- err
+			}()
+			synctest.Wait()
+			disconnect()
+			synctest.Wait()
+		}
+		want := func(step string, wantErr error, wantRuns int) {
+			t.Helper()
+			if err := <-answers; !errors.Is(err, wantErr) || runs != wantRuns {
+				t.Errorf("%s: got %v after %d runs, want %v after %d", step, err, runs, wantErr, wantRuns)
+			}
+		}
+		send(NewProduct{Name: "lid"})
+		want("without a job", context.Canceled, 1)
+
+		req := NewProduct{Name: "lid", Job: "a", Evaluate: true}
+		send(req)
+		js.cancel("lid", "a")
+		want("stopped", inspection.ErrRefused, 2)
+
+		send(req)
+		send(req)
+		js.cancel("lid", "another")
+		close(finish)
+		want("tried again", nil, 3)
+		want("joined", nil, 3)
+		send(req)
+		want("repeated after its end", nil, 3)
+
+		send(NewProduct{Name: "lid", Job: "a"})
+		want("created with the key of the evaluation", nil, 4)
+	})
+}
