@@ -185,6 +185,10 @@ type Region struct {
 	Unit    string // the unit of a multi-unit part (a board of a panel) that the region covers
 	Polygon []Point
 	Tool    string // the key in Recipe.Tools of what checks it; empty for an include or exclude region
+
+	// The parser turns a repeated region into one Region for each Cell. These fields are zero for other regions.
+	Offset  Point // from the first cell to this one, in px and not rounded
+	Divided bool  // the cells are pieces of one area, and so need not look alike
 }
 
 // NeverReject is a ClassRule.RejectAt that no score reaches: only a person can fail the part.

@@ -77,6 +77,7 @@ func FromDefect(d inspection.Defect) *assayv1.Defect {
 		Score:       d.Score,
 		Box:         FromBox(d.Box),
 		Region:      d.Region,
+		Cell:        cellOf(d.Region),
 		Unit:        d.Unit,
 		Called:      d.Called,
 		Verdict:     FromVerdict(d.Verdict),

@@ -9482,6 +9482,21 @@ components:
         - CAPACITY_STATE_NEAR_LIMIT
         - CAPACITY_STATE_LATE
       type: string
+    Cell:
+      type: object
+      properties:
+        row:
+          type: integer
+          description: From 1, at the top of the template.
+          format: int32
+        column:
+          type: integer
+          description: From 1, at the left of the template.
+          format: int32
+      description: A place in a region that repeats in rows and columns. The region's name says the same, as in pocket-r2c3.
+      required:
+        - row
+        - column
     Certificate:
       type: object
       properties:
@@ -10658,6 +10673,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/ToolValue'
           description: The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where the tool found that value, such as a burr, or the region's box if the value has no particular place.
+        cell:
+          allOf:
+            - $ref: '#/components/schemas/Cell'
+          description: Present if the region is a cell of a repeated region.
       description: A model's candidate after the recipe was applied.
       required:
         - id
@@ -14973,6 +14992,10 @@ components:
         warning:
           type: string
           description: 'A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does.'
+        cell:
+          allOf:
+            - $ref: '#/components/schemas/Cell'
+          description: Present if the region is a cell of a repeated region.
       description: What a tool found in one of its regions.
       required:
         - name
@@ -17452,6 +17475,10 @@ components:
           items:
             $ref: '#/components/schemas/Point'
           description: 'For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect only its inside, send the corners in the form''s field outline.'
+        thresholdRise:
+          allOf:
+            - $ref: '#/components/schemas/ThresholdRise'
+          description: Present if many regions have pushed the threshold far up, so that faint defects may pass.
       description: How a newly taught model does. Each part is scored by a model that has not seen it, and called from 0.5 on.
       required:
         - badParts
@@ -17763,6 +17790,21 @@ components:
         - saved
         - undecidedReleased
         - escapes
+    ThresholdRise:
+      type: object
+      properties:
+        regions:
+          type: integer
+          description: The regions and views of a part, each of which can cause a false call.
+          format: int32
+        factor:
+          type: number
+          description: A defect must stand out this many times as much from the median good image as with a single region.
+          format: double
+      description: How far the many regions or views of a part have pushed a model's threshold up.
+      required:
+        - regions
+        - factor
     Thresholds:
       type: object
       properties:

@@ -54,7 +54,17 @@ func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
 		Values:  MapSlice(g.Values, FromValue),
 		Edges:   MapSlice(g.Edges, fromEdge),
 		Warning: g.Warning,
+		Cell:    cellOf(g.Name),
 	}
+}
+
+// cellOf returns the cell that a region's name states, or nil.
+func cellOf(region string) *assayv1.Cell {
+	c := inspection.CellOf(region)
+	if c == (inspection.Cell{}) {
+		return nil
+	}
+	return &assayv1.Cell{Row: FromInt(c.Row), Column: FromInt(c.Column)}
 }
 
 func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {

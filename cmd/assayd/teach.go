@@ -147,6 +147,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	t.printResolution(out, model, 0)
 	printValidation(out, model)
 	t.warnAboutMissedDefects(out, model)
+	printThresholdRise(out, t.name, model)
 	printFallbacks(out, model.Choice)
 	t.printNextSteps(out, version)
 	if len(model.Defects) > 0 {

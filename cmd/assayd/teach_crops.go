@@ -147,7 +147,8 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 	for i, g := range regions {
 		name := file + "#" + g.Name
 		if to := s.cropsOf(g); class == "" {
-			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part, File: data})
+			to.good = append(to.good,
+				teach.GoodImage{Name: name, Image: images[i], Part: part, Cell: teach.CellOf(g), File: data})
 		} else {
 			to.defects = append(to.defects,
 				teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part, File: data})
@@ -178,6 +179,10 @@ func defectRegion(regions []inspection.Region, dir, file string) (inspection.Reg
 			return g, nil
 		}
 		names = append(names, g.Name)
+	}
+	const maxListed = 12
+	if len(names) > maxListed {
+		names = append(names[:maxListed-2], "...", names[len(names)-1])
 	}
 	return inspection.Region{}, fmt.Errorf(
 		"%w: %s does not say where its defect is: move it into %s, where REGION is one of %s",

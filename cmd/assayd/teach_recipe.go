@@ -39,7 +39,8 @@ func (t *teachFlags) registerRecipeFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&t.recipe, "recipe", "", "recipe file whose tools are taught, each from the crops of its regions")
 	f.StringVar(&t.tool, "tool", "", "with --recipe: teach only this tool")
-	cmd.Long += "\n\nWith --recipe, the folder holds good/, and CLASS/REGION/ for defects, such as missing/screw-2/."
+	cmd.Long += "\n\nWith --recipe, the folder holds good/, and CLASS/REGION/ for defects, such as missing/screw-2/.\n" +
+		"In a repeated region, name the cell: crack/pocket-r2c3/ is for row 2, column 3."
 	cmd.Example += "\n  assayd teach --recipe my-recipes/housing.yaml labelled-housings/"
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		forRecipe := []string{
@@ -166,6 +167,11 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 			}
 		}
 	}
+	for _, c := range set.byModel {
+		if err := teach.CheckCrops(set.frames, len(c.good)+len(c.defects)); err != nil {
+			return nil, err
+		}
+	}
 	return set, nil
 }
 
@@ -215,11 +221,20 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 			return err
 		}
 	}
+	for _, tool := range tools {
+		printThresholdRise(out, tool.name, tool.model)
+	}
 	printToolChoices(out, r, tools)
 	fmt.Fprintf(out, "\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
 		"A node that runs already takes each model with 'assay models push' and 'assay models activate'.\n",
 		os.Args[0], shellQuote(t.models), shellQuote(filepath.Dir(t.recipe)))
 	return nil
+}
+
+func printThresholdRise(out io.Writer, name string, model *teach.Model) {
+	if note := model.Rise.Note(); note != "" {
+		fmt.Fprintf(out, "\nWarning for %s: %s\n", name, note)
+	}
 }
 
 // printToolChoices gives the speed of a part as if all regions had the slowest model.

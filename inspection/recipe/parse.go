@@ -49,6 +49,8 @@ type recipeParser struct {
 	folder string // reference.folder, empty without one
 	root   object
 	ref    object // the reference mapping; its node is nil if there is none
+
+	cellsOf [][]inspection.Region // what each entry of the list of regions stands for
 }
 
 // finish returns the recipe, or all collected errors.
@@ -244,24 +246,37 @@ func (d *recipeParser) scale() {
 
 func (d *recipeParser) regions() {
 	seen := map[string]bool{}
+	claim := func(o object, name string) {
+		if name != "" && seen[name] {
+			d.fail(o.at("name"), o.name("name"), "give every region a name of its own", "%q appears twice", name)
+		}
+		seen[name] = true
+	}
 	for i, n := range d.root.list("regions") {
 		path := "regions[" + strconv.Itoa(i) + "]"
 		o := d.object(n, path, keysOf[regionKeys]()...)
 		g := inspection.Region{View: o.text("view"), Unit: o.text("unit")}
 		if o.require("name", "name the region; defects in it will say so") {
 			g.Name = o.text("name")
-			if g.Name != "" && seen[g.Name] {
-				d.fail(o.at("name"), o.name("name"), "give every region a name of its own", "%q appears twice", g.Name)
-			}
-			seen[g.Name] = true
+			claim(o, g.Name)
 		}
 		if g.View != "" {
 			d.checkView(o.at("view"), o.name("view"), g.View)
 		}
 		d.regionTool(o, &g)
 		g.Polygon = d.outline(o)
-		d.checkOnMask(o, g)
-		d.recipe.Regions = append(d.recipe.Regions, g)
+		cells := d.cells(o, g)
+		d.checkCells(cells, func(cell inspection.Region) {
+			if cell.Name != g.Name {
+				claim(o, cell.Name)
+			}
+			if cell.Divided { // the corner cells of a round part may lie beside it
+				cell = g
+			}
+			d.checkOnMask(o, cell)
+		})
+		d.cellsOf = append(d.cellsOf, cells)
+		d.recipe.Regions = append(d.recipe.Regions, cells...)
 	}
 }
 

@@ -171,6 +171,22 @@ type regionKeys struct {
 	// 3 to 1000 corners `[x, y]` in order around the region, origin top left. Edges must not cross. Values: px of the
 	// frame. Required without `box`.
 	Polygon [][]float64 `yaml:"polygon"`
+	// [Repeats the region](../how-to/recipes.md#repeat-a-region) in rows and columns. Each cell is a region of its own,
+	// with a name such as `pocket-r2c3` for row 2, column 3. Default: one region.
+	Repeat repeatKeys `yaml:"repeat"`
+}
+
+type repeatKeys struct {
+	// The number of rows. Row 1 is at the top. Values: 1 to 256. Default: 1.
+	Rows int `yaml:"rows"`
+	// The number of columns. Column 1 is at the left. Values: 1 to 256. Default: 1.
+	Columns int `yaml:"columns"`
+	// Copies the region, which is then the top left cell. The pitch is the distance from one column to the next, and from
+	// one row to the next. Values: `[x, y]` in px, also fractions. Required without `overlap_px`.
+	PitchPx []float64 `yaml:"pitch_px"`
+	// Divides the region's box into equal cells, of which neighbours share at least this much. Values: px, from 0 to half
+	// of a cell. Required without `pitch_px`.
+	OverlapPx int `yaml:"overlap_px"`
 }
 
 type classKeys struct {

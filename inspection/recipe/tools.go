@@ -127,11 +127,13 @@ func (d *recipeParser) checkCoverage() {
 		}
 	}
 	for i, n := range d.root.list("regions") {
-		d.checkRegion(n, "regions["+strconv.Itoa(i)+"]", r.Regions[i], checked)
+		d.checkCells(d.cellsOf[i], func(g inspection.Region) {
+			d.checkRegion(n, "regions["+strconv.Itoa(i)+"]", g, checked)
+		})
 	}
 	d.checkSerialReachesViews(checked)
 	if d.root.has("tiling") {
-		d.fail(d.root.at("tiling"), "tiling", "remove it, and divide a large area into several regions of one tool",
+		d.fail(d.root.at("tiling"), "tiling", "remove it, and divide a large region with repeat",
 			"the recipe has tools, whose regions are cut out instead of tiles")
 	}
 }

@@ -81,6 +81,8 @@ type trainingSet struct {
 	facts    []inspection.ImageFacts
 	fromBase []bool // whether each image comes from the base version
 	added    []bool // see GoodImage.Added
+
+	byCell map[string][]int // the indices of the images with a GoodImage.Cell
 }
 
 // wasAdded reports whether an image came after the first version.
@@ -93,7 +95,7 @@ func (s trainingSet) hasBase() bool { return slices.Contains(s.fromBase, true) }
 
 // loadImages resizes each image to the model's input. Unreadable, blank and duplicate images go to m.Skipped.
 func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {
-	var set trainingSet
+	set := trainingSet{byCell: map[string][]int{}}
 	for p, err := range images {
 		if ctx.Err() != nil {
 			return set, ctx.Err()
@@ -111,6 +113,9 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		if err != nil {
 			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
+		}
+		if p.Cell != "" {
+			set.byCell[p.Cell] = append(set.byCell[p.Cell], len(set.images))
 		}
 		set.fromBase = append(set.fromBase, p.FromBase)
 		set.added = append(set.added, p.Added)

@@ -35,6 +35,8 @@ type GoodImage struct {
 	Image inspection.Image
 	// Part, if not empty, names the part. Images of one part are held out together, such as the crops of one frame.
 	Part string
+	// Cell names the region that Image was cut from, if that is inspection.Region.Divided.
+	Cell string
 	// File has the bytes of the file that Image was cut from; nil: Image is the file.
 	File []byte
 	// FromBase marks a training image of the base version. It already has that version's input size, which is kept.
@@ -130,6 +132,8 @@ type Model struct {
 	Choice Choice
 	// Validation says how the model judges images that it has not learned.
 	Validation Validation
+	// Rise warns of a threshold that many regions have pushed up.
+	Rise ThresholdRise
 	// Classes lists the defect classes that the model names, sorted. It calls any other defect "anomaly".
 	Classes []string
 	// NearDuplicates counts the training images that seem to show the same part as another one.
@@ -234,6 +238,7 @@ func (m *Model) train(ctx context.Context, rt inference.Runtime, req Request, di
 		defects:     m.Defects,
 		independent: !set.hasBase() && !req.SelectedDefects,
 		share:       cmp.Or(req.ReviewShare, DefaultReviewShare) / float64(req.runs()),
+		runs:        req.runs(),
 		turns:       turnsFor(req.Turns, len(set.images)),
 	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
@@ -270,6 +275,9 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		return err
 	}
 	m.Threshold = scorer.Threshold
+	if m.Threshold <= t.capOf(e, scorer.Classifier, good) { // otherwise enough defects have shown that it is low enough
+		m.Rise = t.thresholdRise(e, scorer.Classifier, good)
+	}
 	m.Classes = scorer.Classes
 	m.Validation = t.validate(scorer, e, good)
 	m.facts = map[string]inspection.ImageFacts{}

@@ -35,6 +35,11 @@ func Threshold(good, independent []float64, share float64) float64 {
 	if share < DefaultReviewShare && share*float64(len(good)) < 1 {
 		limit = justAbove * slices.Max(good)
 	}
+	return Lift(limit, good, independent)
+}
+
+// Lift returns the threshold for a cap, which the independent defects may lift as Threshold describes.
+func Lift(limit float64, good, independent []float64) float64 {
 	if len(independent) < MinIndependentDefects {
 		return limit
 	}
@@ -54,11 +59,19 @@ func (t *trainer) setThreshold(s *taught.Scorer, e evidence, good []int) {
 		independent = t.lowestOfEachPart(t.heldOut(e, c, t.defective()))
 	}
 	first, _ := t.firstAndAdded(good)
-	s.Threshold = min(Threshold(t.heldOut(e, c, first), independent, t.share),
-		Threshold(t.heldOut(e, c, good), independent, t.share))
+	s.Threshold = min(Lift(t.capOf(e, c, first), t.heldOut(e, c, first), independent),
+		Lift(t.capOf(e, c, good), t.heldOut(e, c, good), independent))
 	if c != nil {
-		c.Floor = s.Threshold / (grossRatio * Threshold(t.heldOut(e, nil, good), nil, t.share))
+		c.Floor = s.Threshold / (grossRatio * t.capOf(e, nil, good))
 	}
+}
+
+// capOf returns the threshold that the review share gives for these good images. c may be nil.
+func (t *trainer) capOf(e evidence, c *taught.Classifier, good []int) float64 {
+	if t.runs > 1 {
+		return RegionCap(t.heldOut(e, c, good), pick(t.parts, good), t.share)
+	}
+	return Threshold(t.heldOut(e, c, good), nil, t.share)
 }
 
 // lowestOfEachPart reduces the values of the defective images to one for each part.

@@ -2,13 +2,11 @@ package teach
 
 import (
 	"context"
-	"fmt"
 	"image"
 	"slices"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/locate"
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
@@ -30,6 +28,7 @@ type trainer struct {
 	set         trainingSet
 	defects     []LearnedDefect
 	share       float64       // of the good images that may be called
+	runs        int           // see Request.RunsPerPart
 	independent bool          // no model has selected the defects
 	turns       int           // see Request; at least 1
 	parts       []int         // of each image
@@ -123,12 +122,11 @@ func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) 
 	return maps, err
 }
 
-// screen finds outliers among the good images, using the small backbone. When a base version is extended, outliers are
-// reported but not excluded.
-func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err error) {
+// screenAmong is screen for some of the good images, and returns a mark for each of them. It uses the small backbone.
+func (t *trainer) screenAmong(ctx context.Context, images []int) (excluded, outliers []bool, err error) {
 	f := t.maps[0]
-	n := len(t.set.images)
-	f.images = f.images[:n]
+	n := len(images)
+	f.images = pick(f.images, images)
 	excluded = make([]bool, n)
 	distances := make([]float64, n)
 	robust := make([]float64, n)
@@ -153,10 +151,6 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 	threshold := taught.Quantile(pick(distances, falseIndices(outliers)), 1-DefaultReviewShare)
 	for i, d := range distances {
 		excluded[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
-	}
-	if n := len(falseIndices(excluded)); n < minImages {
-		return nil, nil, fmt.Errorf("%w: only %d of the images are alike: give at least %d of one product and view",
-			inspection.ErrInvalid, n, minImages)
 	}
 	return excluded, outliers, nil
 }

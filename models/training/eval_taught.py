@@ -21,6 +21,7 @@ import tempfile
 import time
 
 import numpy as np
+from eval_grid import mosaic, unwarned_draws
 from eval_line import line
 from PIL import Image
 from scipy import ndimage
@@ -356,6 +357,9 @@ def check_bars(rows):
         ("20 good and 10 bad, standard: AUROC", mean(few, "standard"), ">=", 96),
         ("tiles, a kind left out, fine: AUROC minus no labels", unseen_loss, ">=", -2),
         ("four products, 20 good: AUROC", mean(NEW_PRODUCTS, "default"), ">=", 92.5),
+        ("module in a grid, standard: AUROC", mean(["module, grid"], "standard"), ">=", 98),
+        ("tray in a grid, fine: AUROC", mean(["tray, grid"], "fine"), ">=", 85),
+        ("grids that miss more than the whole image, without a warning", unwarned_draws(rows), "<=", 0),
         ("20 good: nodes that chose int8, %", 100 * mean(BEFORE["default"], "default", "int8"), ">=", 100),
         *((f"{p}: AUROC, int8 less float", mean([p], "default") - a, ">=", -0.5) for p, a in BEFORE["default"].items()),
         *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in BEFORE[g]),
@@ -382,6 +386,9 @@ SETS = {
     "doubtful": (doubtful, [f"{p}, right labels" for p in LINES], ["standard"]),
     "classes": (classes, ["tiles, classes"], STATED),
     "boards": (boards, ["boards"], ["fine"]),
+    "mosaics": (mosaic, ["module, whole image", "tray, whole image"], ["default"]),
+    "module": (mosaic, ["module, grid"], ["standard"]),
+    "tray": (mosaic, ["tray, grid"], ["fine"]),
 }
 
 

@@ -3906,6 +3906,19 @@ export interface components {
          * @enum {string}
          */
         CapacityState: "CAPACITY_STATE_UNSPECIFIED" | "CAPACITY_STATE_MEASURING" | "CAPACITY_STATE_OK" | "CAPACITY_STATE_NEAR_LIMIT" | "CAPACITY_STATE_LATE";
+        /** @description A place in a region that repeats in rows and columns. The region's name says the same, as in pocket-r2c3. */
+        Cell: {
+            /**
+             * Format: int32
+             * @description From 1, at the top of the template.
+             */
+            row: number;
+            /**
+             * Format: int32
+             * @description From 1, at the left of the template.
+             */
+            column: number;
+        };
         /** @description Certificate describes the holder and scope of an issued certificate. */
         Certificate: {
             name: string;
@@ -4519,6 +4532,8 @@ export interface components {
             polygon: components["schemas"]["Point"][];
             /** @description The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where the tool found that value, such as a burr, or the region's box if the value has no particular place. */
             value?: components["schemas"]["ToolValue"];
+            /** @description Present if the region is a cell of a repeated region. */
+            cell?: components["schemas"]["Cell"];
         };
         DefectChange: {
             before: components["schemas"]["DefectSample"] | null;
@@ -6798,6 +6813,8 @@ export interface components {
             edges: components["schemas"]["Edge"][];
             /** @description A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does. */
             warning: string;
+            /** @description Present if the region is a cell of a repeated region. */
+            cell?: components["schemas"]["Cell"];
         };
         /** @description What a tool has found in one region of a tried image. */
         RegionSketch: {
@@ -8224,6 +8241,8 @@ export interface components {
             backgroundVaries: boolean;
             /** @description For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect only its inside, send the corners in the form's field outline. */
             outline: components["schemas"]["Point"][];
+            /** @description Present if many regions have pushed the threshold far up, so that faint defects may pass. */
+            thresholdRise?: components["schemas"]["ThresholdRise"];
         };
         /** @description A template image. Consecutive ones of the same name are pieces of one file. */
         TemplateFile: {
@@ -8389,6 +8408,19 @@ export interface components {
             undecidedReleased: number;
             /** @description The share of the defective frames that is missed, from calls and weighted spot checks, without parts that the model has learned. Unknown without decided spot checks. */
             escapes: components["schemas"]["Rate"];
+        };
+        /** @description How far the many regions or views of a part have pushed a model's threshold up. */
+        ThresholdRise: {
+            /**
+             * Format: int32
+             * @description The regions and views of a part, each of which can cause a false call.
+             */
+            regions: number;
+            /**
+             * Format: double
+             * @description A defect must stand out this many times as much from the median good image as with a single region.
+             */
+            factor: number;
         };
         /** @description Scores, 0 to 1. */
         Thresholds: {
@@ -8827,6 +8859,7 @@ export type CancelReplayResponse = components['schemas']['CancelReplayResponse']
 export type CancelTeachingRequest = components['schemas']['CancelTeachingRequest'];
 export type CancelTeachingResponse = components['schemas']['CancelTeachingResponse'];
 export type CapacityState = components['schemas']['CapacityState'];
+export type Cell = components['schemas']['Cell'];
 export type Certificate = components['schemas']['Certificate'];
 export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
@@ -9168,6 +9201,7 @@ export type TestKind = components['schemas']['TestKind'];
 export type TestSet = components['schemas']['TestSet'];
 export type TestSetAddition = components['schemas']['TestSetAddition'];
 export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
+export type ThresholdRise = components['schemas']['ThresholdRise'];
 export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
 export type Tool = components['schemas']['Tool'];

@@ -19,6 +19,7 @@ func (s scan) at(t float64) point { return s.origin + scaled(s.direction, t) }
 type caliper struct {
 	frame       inspection.Pixels
 	turn, shift point // from the template to the frame
+	cell        point // from the first cell of a repeated region to this one
 	minContrast float64
 	lens        *inspection.Calibration // nil: points stay as they are found
 

@@ -49,7 +49,7 @@ func (f feature) area(region inspection.Region) inspection.Area {
 	if f.box == (inspection.Box{}) {
 		return inspection.Area{Polygon: region.Polygon}
 	}
-	return inspection.BoxArea(f.box)
+	return inspection.Area{Polygon: inspection.Polygon(inspection.BoxArea(f.box).Polygon).Map(region.FromFirstCell)}
 }
 
 // polarity returns the value of caliper.polarity for the feature.

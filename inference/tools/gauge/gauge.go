@@ -59,6 +59,7 @@ func (c *checker) newCaliper(crop inspection.Crop) caliper {
 		frame:       frame,
 		turn:        cmplx.Rect(1, degree*pose.Angle),
 		shift:       complex(pose.X, pose.Y),
+		cell:        complex(crop.Region().Offset.X, crop.Region().Offset.Y),
 		minContrast: c.minContrast,
 	}
 }

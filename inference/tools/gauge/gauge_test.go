@@ -168,3 +168,22 @@ func TestSettingsWithoutEffectAreRefused(t *testing.T) {
 		tooltest.WantRefused(t, tool, want)
 	}
 }
+
+func TestBoxesAndCentresMoveWithTheCellOfARepeatedRegion(t *testing.T) {
+	const cells = "box: [10, 20, 90, 180], repeat: {columns: 2, pitch_px: [99.4, 0]}"
+	const circles = "from: {shape: circle, object: dark, box: [10, 20, 90, 100]}, " +
+		"to: {shape: circle, object: dark, box: [10, 100, 90, 180]}"
+	withLastDiscAt := func(lower float64) tooltest.Frame {
+		return shoot(func(x, y float64) float64 {
+			left := math.Hypot(x+50, math.Abs(y)-40)
+			return min(left, math.Hypot(x-49.4, y+40), math.Hypot(x-49.4, y-lower)) - 20
+		}, 0, 1)
+	}
+	withLastDiscAt(40).Judge(t, cells, inPx(distance, 80, circles)).Want(t, inspection.Pass, "")
+	withLastDiscAt(43).Judge(t, cells, inPx(distance, 80, circles)).Want(t, inspection.Fail, "region r-r1c2")
+
+	const upper = "box: [10, 20, 90, 100], repeat: {columns: 2, pitch_px: [99.4, 0]}"
+	got := withLastDiscAt(40).Judge(t, upper, inPx(centreX, 50, "object: dark"))
+	got.Regions = got.Regions[1:]
+	got.WantNear(t, centreX, 50, 0.1)
+}

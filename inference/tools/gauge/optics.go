@@ -177,12 +177,13 @@ func (c *caliper) checkCalibrated(points []point) error {
 
 // position returns the centre of a circle on the part. The pose is not rectified, so the lens must be taken as it is
 // where the template has the circle. Otherwise the position would change with the part's place in the frame.
+// In a repeated region the centre is moved into the first cell, so that one nominal value serves all cells.
 func (c *caliper) position(e edge) point {
 	if c.lens == nil {
-		return e.centre
+		return e.centre - c.cell
 	}
 	rest := e.centre - c.inPlane(e.seen.centre)
-	return rectified(c.lens, e.seen.centre) + rest
+	return rectified(c.lens, e.seen.centre-c.cell) + rest
 }
 
 // outline returns where an edge is in the frame.

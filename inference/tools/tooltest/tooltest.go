@@ -90,15 +90,19 @@ func (f Frame) Judge(t testing.TB, outline, tool string) Ruling {
 	}
 	r.OnlyStated = f.IsFile
 	r.PxPerMM = map[string]float64{"*": f.PxPerMM}
-	output, err := r.Tools["t"].Checker.Run(f.crop(r.Regions[0]))
-	if err != nil {
-		t.Fatal(err)
+	outputs := map[string]inspection.Observation{}
+	for _, g := range r.Regions { // the region may repeat
+		output, err := r.Tools["t"].Checker.Run(f.crop(g))
+		if err != nil {
+			t.Fatal(err)
+		}
+		outputs[g.Name] = inspection.Observation{Completed: true, Output: output}
 	}
 	return Ruling{r.Judge(inspection.Observation{
 		Completed: true,
 		Marking:   inspection.Marking{Time: f.Time},
 		Facts:     &inspection.ImageFacts{Width: f.Pixels.Width, Height: f.Pixels.Height, Mean: 100, Contrast: 100},
-		Regions:   map[string]inspection.Observation{"r": {Completed: true, Output: output}},
+		Regions:   outputs,
 	})}
 }
 

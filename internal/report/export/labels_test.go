@@ -115,16 +115,17 @@ func TestExportsNameToolRegionPoseAndCode(t *testing.T) {
 	j.Facts = &inspection.ImageFacts{Pose: &inspection.Pose{X: 100, Y: 50, Angle: 180}}
 	j.Codes = []inspection.CodeReading{{Text: "PC1"}}
 	j.Regions = []inspection.RegionResult{
-		{Name: "screw-1", Tool: "screws", Model: inspection.ModelRef{Name: "seat"}},
+		{Name: "screw-r2c3", Tool: "screws", Model: inspection.ModelRef{Name: "seat"}},
 		{Name: "face", Tool: "surface", Crop: inspection.Box{X1: 50, X2: 100, Y2: 50}},
 	}
-	j.Defects[0].Region = "screw-1"
+	j.Defects[0].Region = "screw-r2c3"
 	for _, c := range []struct {
 		table, format string
 		want          []string
 	}{
 		{"results", "ndjson", []string{`"pose_angle":180`, `"codes_read":"PC1"`}},
 		{"defects", "ndjson", []string{`"model":"seat"`, `"tool":"screws"`, `"region":"face"`}},
+		{"defects", "ndjson", []string{`"region_row":2`, `"region_column":3`}},
 		{"labels", "coco", []string{`"screws/short"`, `"surface/dent"`, `"region":"face"`, `"angle":180`}},
 	} {
 		var out bytes.Buffer // an archive is not compressed

@@ -200,6 +200,18 @@ type valueRow struct {
 
 	Calibration *int `column:"calibration"`
 	Refused     bool `column:"refused"`
+	cell
+}
+
+// cell is the place in a repeated region. Its columns are empty for other regions.
+type cell struct {
+	Row    *int `column:"region_row"`
+	Column *int `column:"region_column"`
+}
+
+func cellOf(region string) cell {
+	c := inspection.CellOf(region)
+	return cell{nonZero(c.Row), nonZero(c.Column)}
 }
 
 // eachValue writes what tools have measured or read in a frame.
@@ -221,6 +233,7 @@ func eachValue(r inspection.Result, write func(valueRow) error) error {
 				Fault:       v.Fault(),
 				Calibration: nonZero(r.Frame.Calibration),
 				Refused:     !accepted,
+				cell:        cellOf(g.Name),
 			}
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
@@ -260,6 +273,7 @@ type defectRow struct {
 	ValueUnit   string   `column:"value_unit"`
 	ValueMin    *float64 `column:"value_min"`
 	ValueMax    *float64 `column:"value_max"`
+	cell
 }
 
 // eachDefect writes a result's defects of one class, or of all if it is empty.
@@ -296,6 +310,7 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			row.Model = g.Model.Name
 			row.Version = g.Model.Version
 		}
+		row.cell = cellOf(row.Region)
 		if v := d.Value; v != nil {
 			row.ValueName = v.Name
 			row.ValueNumber = v.Number

@@ -241,6 +241,9 @@ func FromTaughtProduct(p TaughtProduct) *assayv1.CreateProductResponse {
 			BackgroundVaries: r.BackgroundVaries,
 			Outline:          proto.MapSlice(r.Outline, proto.FromPoint),
 		}
+		if r.Rise.Regions > 0 {
+			m.Report.ThresholdRise = &assayv1.ThresholdRise{Regions: int32(r.Rise.Regions), Factor: r.Rise.Factor}
+		}
 	}
 	return m
 }

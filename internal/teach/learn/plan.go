@@ -164,10 +164,15 @@ func (p *plan) selectEligible(frames []frame, learned map[string]bool) {
 
 // applyLimits caps the images from decisions; files are never evicted. One round replaces at most half of them. Old and
 // new images are evicted together by age, so that an evicted image cannot return and displace a newer one.
+//
+// Good regions that were not called go first. Otherwise the 95 other cells of a tray would displace its false call.
 func (p *plan) applyLimits(frames []frame, considered []inspection.ResultID) {
 	rank := map[string]int{} // higher is newer; 0 for a frame that has left the database
 	for i, f := range frames {
 		rank[f.Key()] = i + 1
+		if f.Region != "" && f.label == good && !f.called {
+			rank[f.Key()] -= 2*len(frames) + 1
+		}
 	}
 	seen := map[inspection.ResultID]bool{}
 	for _, id := range considered {

@@ -60,9 +60,12 @@ func (s *Service) teachTool(
 		return out, err
 	}
 	addSamples(&task, frames)
-	if n := len(task.New); n == 0 || n > models.MaxTrainingImages {
-		return out, fmt.Errorf("%w: the images give %d crops: give 3 to %d, of a view that the tool's regions are in",
-			inspection.ErrInvalid, n, models.MaxTrainingImages)
+	if len(task.New) == 0 {
+		return out, fmt.Errorf("%w: the images give 0 crops: give images of a view that the tool's regions are in",
+			inspection.ErrInvalid)
+	}
+	if err := teach.CheckCrops(len(frames), len(task.New)); err != nil {
+		return out, err
 	}
 	trained, err := s.trainFirst(ctx, task, images)
 	if err != nil {

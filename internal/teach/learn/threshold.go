@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
 const (
@@ -28,7 +29,7 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 		return teach.ProposedScore
 	}
 	s := c.score(d)
-	limit := teach.Threshold(s.good, c.independent(d), s.share) + aboveTies
+	limit := teach.Lift(s.limit, s.good, c.independent(d)) + aboveTies
 	if !s.fromLine && !c.regraded && !d.Validation.Classifier { // the scale is the same, and the line knows no better
 		limit = max(limit, c.lifted)
 	}
@@ -48,6 +49,7 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 type partScores struct {
 	good     []float64 // that cap the threshold; never empty
 	share    float64   // of good, that may be called
+	limit    float64   // the cap that follows from good and share
 	fromLine bool      // else good has the first version's images
 
 	line     []float64 // of each part of the line, also where it is undecided
@@ -64,13 +66,14 @@ type partScores struct {
 // passed, it counts at most with the cap that the first version's images give, or like the typical false call that
 // the active version has learned. So a threshold that decisions have raised does not fall back.
 func (c *comparison) score(d worker.Draft) partScores {
-	first, heldOut := c.plan.goodScores(outOfFold(d.Validation))
+	first, parts, heldOut := c.plan.goodScores(outOfFold(d.Validation))
 	s := partScores{
 		good:     first,
 		share:    cmp.Or(c.line.stated, teach.DefaultReviewShare) / float64(max(c.line.runs, 1)),
 		coverage: 1,
 	}
-	ceiling := max(teach.Threshold(first, nil, s.share), c.plan.medianOfAdded(outOfFold(d.Validation)))
+	s.limit = c.firstCap(first, parts, s.share)
+	ceiling := max(s.limit, c.plan.medianOfAdded(outOfFold(d.Validation)))
 	var capping []float64
 	var below partScore
 	scored, frames := 0, 0
@@ -105,8 +108,21 @@ func (c *comparison) score(d worker.Draft) partScores {
 	if s.fromLine = len(capping) >= teach.MinLineParts; s.fromLine {
 		s.good = capping
 		s.share = c.line.share() * s.coverage // the missing views are further chances of a call (Bonferroni)
+		s.limit = teach.Threshold(s.good, nil, s.share)
 	}
 	return s
+}
+
+// firstCap returns the cap by the rule that taught the first version, so that learning does not undo that rule.
+func (c *comparison) firstCap(scores []float64, parts []string, share float64) float64 {
+	if c.line.runs <= 1 {
+		return teach.Threshold(scores, nil, share)
+	}
+	var distances []float64 // in units of the draft's threshold
+	for _, score := range scores {
+		distances = append(distances, score/(1-score))
+	}
+	return taught.ScoreOf(teach.RegionCap(distances, parts, share), 1)
 }
 
 // partScore has the highest scores among the frames of a part.
@@ -145,9 +161,9 @@ func scorePart(part linePart, scores map[string]float64, heldOut map[place]float
 	return p
 }
 
-// goodScores returns the held-out scores of the first version's good images, and those of all good images by result id
-// and by part key.
-func (p *plan) goodScores(folds map[string]float64) (first []float64, heldOut map[place]float64) {
+// goodScores returns the held-out scores of the first version's good images with their parts, and the scores of all
+// good images by result id and by part key.
+func (p *plan) goodScores(folds map[string]float64) (first []float64, parts []string, heldOut map[place]float64) {
 	heldOut = map[place]float64{}
 	for name, im := range p.images() {
 		score, scored := folds[name]
@@ -159,12 +175,14 @@ func (p *plan) goodScores(folds map[string]float64) (first []float64, heldOut ma
 		}
 		if !im.Added {
 			first = append(first, score)
+			parts = append(parts, p.partOfImage(im))
 		}
 	}
 	if len(first) == 0 { // all were retracted
 		first = []float64{teach.ProposedScore}
+		parts = []string{""}
 	}
-	return first, heldOut
+	return first, parts, heldOut
 }
 
 // medianOfAdded returns the median held-out score of the good images that earlier versions have added, or 0 if they are

@@ -145,3 +145,18 @@ func TestManyRegionsDoNotMakeOldDecisionsNew(t *testing.T) {
 		t.Errorf("got %+v new crops, want none", p.fresh)
 	}
 }
+
+func TestFalseCallsAreLearnedBeforeTheOtherCellsOfTheirTrays(t *testing.T) {
+	const trays, cells = 10, 96
+	var frames []frame
+	for i := range trays * cells {
+		f := frame{label: good, usable: true, called: i%cells == 0}
+		f.ID = inspection.ResultID(strconv.Itoa(i / cells))
+		f.Region = inspection.Cell{Row: 1, Column: 1 + i%cells}.Name("pocket")
+		frames = append(frames, f)
+	}
+	added := newPlan(models.Training{}, frames).add
+	if called := slices.DeleteFunc(added, func(f frame) bool { return !f.called }); len(called) != trays {
+		t.Errorf("%d false calls are learned, want all %d", len(called), trays)
+	}
+}

@@ -1921,7 +1921,9 @@ type TeachingReport struct {
 	BackgroundVaries bool `protobuf:"varint,15,opt,name=background_varies,json=backgroundVaries,proto3" json:"background_varies,omitempty"`
 	// For a new product whose background varies: a convex outline around all parts, in px of the images. To inspect
 	// only its inside, send the corners in the form's field outline.
-	Outline       []*Point `protobuf:"bytes,16,rep,name=outline,proto3" json:"outline,omitempty"`
+	Outline []*Point `protobuf:"bytes,16,rep,name=outline,proto3" json:"outline,omitempty"`
+	// Present if many regions have pushed the threshold far up, so that faint defects may pass.
+	ThresholdRise *ThresholdRise `protobuf:"bytes,20,opt,name=threshold_rise,json=thresholdRise,proto3,oneof" json:"threshold_rise,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2068,6 +2070,68 @@ func (x *TeachingReport) GetOutline() []*Point {
 	return nil
 }
 
+func (x *TeachingReport) GetThresholdRise() *ThresholdRise {
+	if x != nil {
+		return x.ThresholdRise
+	}
+	return nil
+}
+
+// How far the many regions or views of a part have pushed a model's threshold up.
+type ThresholdRise struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The regions and views of a part, each of which can cause a false call.
+	Regions int32 `protobuf:"varint,1,opt,name=regions,proto3" json:"regions,omitempty"`
+	// A defect must stand out this many times as much from the median good image as with a single region.
+	Factor        float64 `protobuf:"fixed64,2,opt,name=factor,proto3" json:"factor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ThresholdRise) Reset() {
+	*x = ThresholdRise{}
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ThresholdRise) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ThresholdRise) ProtoMessage() {}
+
+func (x *ThresholdRise) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ThresholdRise.ProtoReflect.Descriptor instead.
+func (*ThresholdRise) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ThresholdRise) GetRegions() int32 {
+	if x != nil {
+		return x.Regions
+	}
+	return 0
+}
+
+func (x *ThresholdRise) GetFactor() float64 {
+	if x != nil {
+		return x.Factor
+	}
+	return 0
+}
+
 // A grade and an input size that teaching has considered.
 type TeachingCandidate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2088,7 +2152,7 @@ type TeachingCandidate struct {
 
 func (x *TeachingCandidate) Reset() {
 	*x = TeachingCandidate{}
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2164,7 @@ func (x *TeachingCandidate) String() string {
 func (*TeachingCandidate) ProtoMessage() {}
 
 func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[22]
+	mi := &file_assay_v1_products_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2177,7 @@ func (x *TeachingCandidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TeachingCandidate.ProtoReflect.Descriptor instead.
 func (*TeachingCandidate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TeachingCandidate) GetGrade() string {
@@ -2175,7 +2239,7 @@ type GetTeachingProgressRequest struct {
 
 func (x *GetTeachingProgressRequest) Reset() {
 	*x = GetTeachingProgressRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2187,7 +2251,7 @@ func (x *GetTeachingProgressRequest) String() string {
 func (*GetTeachingProgressRequest) ProtoMessage() {}
 
 func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[23]
+	mi := &file_assay_v1_products_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2200,7 +2264,7 @@ func (x *GetTeachingProgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressRequest.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetTeachingProgressRequest) GetName() string {
@@ -2223,7 +2287,7 @@ type GetTeachingProgressResponse struct {
 
 func (x *GetTeachingProgressResponse) Reset() {
 	*x = GetTeachingProgressResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2235,7 +2299,7 @@ func (x *GetTeachingProgressResponse) String() string {
 func (*GetTeachingProgressResponse) ProtoMessage() {}
 
 func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[24]
+	mi := &file_assay_v1_products_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2248,7 +2312,7 @@ func (x *GetTeachingProgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTeachingProgressResponse.ProtoReflect.Descriptor instead.
 func (*GetTeachingProgressResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetTeachingProgressResponse) GetCandidates() []*TeachingCandidate {
@@ -2284,7 +2348,7 @@ type CancelTeachingRequest struct {
 
 func (x *CancelTeachingRequest) Reset() {
 	*x = CancelTeachingRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2296,7 +2360,7 @@ func (x *CancelTeachingRequest) String() string {
 func (*CancelTeachingRequest) ProtoMessage() {}
 
 func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[25]
+	mi := &file_assay_v1_products_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2309,7 +2373,7 @@ func (x *CancelTeachingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingRequest.ProtoReflect.Descriptor instead.
 func (*CancelTeachingRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CancelTeachingRequest) GetName() string {
@@ -2334,7 +2398,7 @@ type CancelTeachingResponse struct {
 
 func (x *CancelTeachingResponse) Reset() {
 	*x = CancelTeachingResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2346,7 +2410,7 @@ func (x *CancelTeachingResponse) String() string {
 func (*CancelTeachingResponse) ProtoMessage() {}
 
 func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[26]
+	mi := &file_assay_v1_products_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2359,7 +2423,7 @@ func (x *CancelTeachingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTeachingResponse.ProtoReflect.Descriptor instead.
 func (*CancelTeachingResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
 }
 
 // A training image, compared with the others.
@@ -2394,7 +2458,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2470,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[27]
+	mi := &file_assay_v1_products_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2483,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -2530,7 +2594,7 @@ type FindTaughtImageRequest struct {
 
 func (x *FindTaughtImageRequest) Reset() {
 	*x = FindTaughtImageRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2542,7 +2606,7 @@ func (x *FindTaughtImageRequest) String() string {
 func (*FindTaughtImageRequest) ProtoMessage() {}
 
 func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[28]
+	mi := &file_assay_v1_products_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2555,7 +2619,7 @@ func (x *FindTaughtImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTaughtImageRequest.ProtoReflect.Descriptor instead.
 func (*FindTaughtImageRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FindTaughtImageRequest) GetId() string {
@@ -2581,7 +2645,7 @@ type TaughtImageResponse struct {
 
 func (x *TaughtImageResponse) Reset() {
 	*x = TaughtImageResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2657,7 @@ func (x *TaughtImageResponse) String() string {
 func (*TaughtImageResponse) ProtoMessage() {}
 
 func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[29]
+	mi := &file_assay_v1_products_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2670,7 @@ func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
 func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TaughtImageResponse) GetKey() string {
@@ -2650,7 +2714,7 @@ type RecordGoldenRequest struct {
 
 func (x *RecordGoldenRequest) Reset() {
 	*x = RecordGoldenRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[30]
+	mi := &file_assay_v1_products_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +2726,7 @@ func (x *RecordGoldenRequest) String() string {
 func (*RecordGoldenRequest) ProtoMessage() {}
 
 func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[30]
+	mi := &file_assay_v1_products_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +2739,7 @@ func (x *RecordGoldenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordGoldenRequest.ProtoReflect.Descriptor instead.
 func (*RecordGoldenRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{30}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RecordGoldenRequest) GetName() string {
@@ -2844,7 +2908,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x05image\x18\x01 \x01(\x05R\x05image\x12\x1c\n" +
 	"\tdefective\x18\x02 \x01(\bR\tdefective\x12#\n" +
 	"\x05boxes\x18\x03 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12\x16\n" +
-	"\x06serial\x18\x04 \x01(\tR\x06serial\"\xc7\x04\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\"\x9f\x05\n" +
 	"\x0eTeachingReport\x12\x1b\n" +
 	"\tbad_parts\x18\x01 \x01(\x05R\bbadParts\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x12\x1a\n" +
@@ -2870,7 +2934,12 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\vinput_image\x18\x0e \x01(\fR\n" +
 	"inputImage\x12+\n" +
 	"\x11background_varies\x18\x0f \x01(\bR\x10backgroundVaries\x12)\n" +
-	"\aoutline\x18\x10 \x03(\v2\x0f.assay.v1.PointR\aoutline\"\xd8\x01\n" +
+	"\aoutline\x18\x10 \x03(\v2\x0f.assay.v1.PointR\aoutline\x12C\n" +
+	"\x0ethreshold_rise\x18\x14 \x01(\v2\x17.assay.v1.ThresholdRiseH\x00R\rthresholdRise\x88\x01\x01B\x11\n" +
+	"\x0f_threshold_rise\"A\n" +
+	"\rThresholdRise\x12\x18\n" +
+	"\aregions\x18\x01 \x01(\x05R\aregions\x12\x16\n" +
+	"\x06factor\x18\x02 \x01(\x01R\x06factor\"\xd8\x01\n" +
 	"\x11TeachingCandidate\x12\x14\n" +
 	"\x05grade\x18\x01 \x01(\tR\x05grade\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
@@ -2959,7 +3028,7 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),                // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                   // 1: assay.v1.ImageWarning
@@ -2985,34 +3054,35 @@ var file_assay_v1_products_proto_goTypes = []any{
 	(*CreateProductResponse)(nil),       // 21: assay.v1.CreateProductResponse
 	(*SampleLabel)(nil),                 // 22: assay.v1.SampleLabel
 	(*TeachingReport)(nil),              // 23: assay.v1.TeachingReport
-	(*TeachingCandidate)(nil),           // 24: assay.v1.TeachingCandidate
-	(*GetTeachingProgressRequest)(nil),  // 25: assay.v1.GetTeachingProgressRequest
-	(*GetTeachingProgressResponse)(nil), // 26: assay.v1.GetTeachingProgressResponse
-	(*CancelTeachingRequest)(nil),       // 27: assay.v1.CancelTeachingRequest
-	(*CancelTeachingResponse)(nil),      // 28: assay.v1.CancelTeachingResponse
-	(*ScreenedImage)(nil),               // 29: assay.v1.ScreenedImage
-	(*FindTaughtImageRequest)(nil),      // 30: assay.v1.FindTaughtImageRequest
-	(*TaughtImageResponse)(nil),         // 31: assay.v1.TaughtImageResponse
-	(*RecordGoldenRequest)(nil),         // 32: assay.v1.RecordGoldenRequest
-	(*ModelRef)(nil),                    // 33: assay.v1.ModelRef
-	(*Rate)(nil),                        // 34: assay.v1.Rate
-	(*Thresholds)(nil),                  // 35: assay.v1.Thresholds
-	(*Box)(nil),                         // 36: assay.v1.Box
-	(ImageFormat)(0),                    // 37: assay.v1.ImageFormat
-	(*Activation)(nil),                  // 38: assay.v1.Activation
-	(*durationpb.Duration)(nil),         // 39: google.protobuf.Duration
-	(*Point)(nil),                       // 40: assay.v1.Point
-	(*Pose)(nil),                        // 41: assay.v1.Pose
+	(*ThresholdRise)(nil),               // 24: assay.v1.ThresholdRise
+	(*TeachingCandidate)(nil),           // 25: assay.v1.TeachingCandidate
+	(*GetTeachingProgressRequest)(nil),  // 26: assay.v1.GetTeachingProgressRequest
+	(*GetTeachingProgressResponse)(nil), // 27: assay.v1.GetTeachingProgressResponse
+	(*CancelTeachingRequest)(nil),       // 28: assay.v1.CancelTeachingRequest
+	(*CancelTeachingResponse)(nil),      // 29: assay.v1.CancelTeachingResponse
+	(*ScreenedImage)(nil),               // 30: assay.v1.ScreenedImage
+	(*FindTaughtImageRequest)(nil),      // 31: assay.v1.FindTaughtImageRequest
+	(*TaughtImageResponse)(nil),         // 32: assay.v1.TaughtImageResponse
+	(*RecordGoldenRequest)(nil),         // 33: assay.v1.RecordGoldenRequest
+	(*ModelRef)(nil),                    // 34: assay.v1.ModelRef
+	(*Rate)(nil),                        // 35: assay.v1.Rate
+	(*Thresholds)(nil),                  // 36: assay.v1.Thresholds
+	(*Box)(nil),                         // 37: assay.v1.Box
+	(ImageFormat)(0),                    // 38: assay.v1.ImageFormat
+	(*Activation)(nil),                  // 39: assay.v1.Activation
+	(*durationpb.Duration)(nil),         // 40: google.protobuf.Duration
+	(*Point)(nil),                       // 41: assay.v1.Point
+	(*Pose)(nil),                        // 42: assay.v1.Pose
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	33, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	34, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
 	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
 	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
 	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
 	5,  // 5: assay.v1.Product.held_out:type_name -> assay.v1.HeldOutParts
-	34, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
-	34, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	35, // 6: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	35, // 7: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
 	8,  // 8: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
 	8,  // 9: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
 	6,  // 10: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
@@ -3026,46 +3096,47 @@ var file_assay_v1_products_proto_depIdxs = []int32{
 	11, // 18: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
 	6,  // 19: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
 	12, // 20: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
-	35, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
-	35, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	36, // 21: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	36, // 22: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
 	10, // 23: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
 	14, // 24: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
 	17, // 25: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
-	36, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
-	37, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	37, // 26: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	38, // 27: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
 	10, // 28: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
-	38, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	33, // 30: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	29, // 31: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
+	39, // 29: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	34, // 30: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	30, // 31: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
 	23, // 32: assay.v1.CreateProductResponse.report:type_name -> assay.v1.TeachingReport
-	36, // 33: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
-	24, // 34: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
-	39, // 35: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
-	40, // 36: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
-	39, // 37: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
-	24, // 38: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
-	1,  // 39: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	36, // 40: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
-	41, // 41: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
-	2,  // 42: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	14, // 43: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	16, // 44: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
-	19, // 45: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	25, // 46: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
-	27, // 47: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
-	30, // 48: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
-	3,  // 49: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	15, // 50: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	18, // 51: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
-	20, // 52: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	26, // 53: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
-	28, // 54: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
-	31, // 55: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
-	49, // [49:56] is the sub-list for method output_type
-	42, // [42:49] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	37, // 33: assay.v1.SampleLabel.boxes:type_name -> assay.v1.Box
+	25, // 34: assay.v1.TeachingReport.candidates:type_name -> assay.v1.TeachingCandidate
+	40, // 35: assay.v1.TeachingReport.budget:type_name -> google.protobuf.Duration
+	41, // 36: assay.v1.TeachingReport.outline:type_name -> assay.v1.Point
+	24, // 37: assay.v1.TeachingReport.threshold_rise:type_name -> assay.v1.ThresholdRise
+	40, // 38: assay.v1.TeachingCandidate.part_time:type_name -> google.protobuf.Duration
+	25, // 39: assay.v1.GetTeachingProgressResponse.candidates:type_name -> assay.v1.TeachingCandidate
+	1,  // 40: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	37, // 41: assay.v1.ScreenedImage.guess:type_name -> assay.v1.Box
+	42, // 42: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	2,  // 43: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 44: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 45: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 46: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	26, // 47: assay.v1.ProductService.GetTeachingProgress:input_type -> assay.v1.GetTeachingProgressRequest
+	28, // 48: assay.v1.ProductService.CancelTeaching:input_type -> assay.v1.CancelTeachingRequest
+	31, // 49: assay.v1.ProductService.FindTaughtImage:input_type -> assay.v1.FindTaughtImageRequest
+	3,  // 50: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 51: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 52: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 53: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	27, // 54: assay.v1.ProductService.GetTeachingProgress:output_type -> assay.v1.GetTeachingProgressResponse
+	29, // 55: assay.v1.ProductService.CancelTeaching:output_type -> assay.v1.CancelTeachingResponse
+	32, // 56: assay.v1.ProductService.FindTaughtImage:output_type -> assay.v1.TaughtImageResponse
+	50, // [50:57] is the sub-list for method output_type
+	43, // [43:50] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -3082,13 +3153,14 @@ func file_assay_v1_products_proto_init() {
 		(*LearnFromFilesRequest_File)(nil),
 		(*LearnFromFilesRequest_Chunk)(nil),
 	}
+	file_assay_v1_products_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -491,7 +491,9 @@ type Defect struct {
 	Polygon []*Point `protobuf:"bytes,16,rep,name=polygon,proto3" json:"polygon,omitempty"`
 	// The value that is outside its limits, if the class is below_limit or above_limit. The box is then the place where
 	// the tool found that value, such as a burr, or the region's box if the value has no particular place.
-	Value         *ToolValue `protobuf:"bytes,17,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	Value *ToolValue `protobuf:"bytes,17,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// Present if the region is a cell of a repeated region.
+	Cell          *Cell `protobuf:"bytes,18,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -645,6 +647,68 @@ func (x *Defect) GetValue() *ToolValue {
 	return nil
 }
 
+func (x *Defect) GetCell() *Cell {
+	if x != nil {
+		return x.Cell
+	}
+	return nil
+}
+
+// A place in a region that repeats in rows and columns. The region's name says the same, as in pocket-r2c3.
+type Cell struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From 1, at the top of the template.
+	Row int32 `protobuf:"varint,1,opt,name=row,proto3" json:"row,omitempty"`
+	// From 1, at the left of the template.
+	Column        int32 `protobuf:"varint,2,opt,name=column,proto3" json:"column,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cell) Reset() {
+	*x = Cell{}
+	mi := &file_assay_v1_types_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cell) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cell) ProtoMessage() {}
+
+func (x *Cell) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cell.ProtoReflect.Descriptor instead.
+func (*Cell) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Cell) GetRow() int32 {
+	if x != nil {
+		return x.Row
+	}
+	return 0
+}
+
+func (x *Cell) GetColumn() int32 {
+	if x != nil {
+		return x.Column
+	}
+	return 0
+}
+
 // A range of whole numbers, both ends included.
 type CountRange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -657,7 +721,7 @@ type CountRange struct {
 
 func (x *CountRange) Reset() {
 	*x = CountRange{}
-	mi := &file_assay_v1_types_proto_msgTypes[3]
+	mi := &file_assay_v1_types_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -669,7 +733,7 @@ func (x *CountRange) String() string {
 func (*CountRange) ProtoMessage() {}
 
 func (x *CountRange) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[3]
+	mi := &file_assay_v1_types_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -682,7 +746,7 @@ func (x *CountRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRange.ProtoReflect.Descriptor instead.
 func (*CountRange) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CountRange) GetMin() int32 {
@@ -712,7 +776,7 @@ type WrongCount struct {
 
 func (x *WrongCount) Reset() {
 	*x = WrongCount{}
-	mi := &file_assay_v1_types_proto_msgTypes[4]
+	mi := &file_assay_v1_types_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +788,7 @@ func (x *WrongCount) String() string {
 func (*WrongCount) ProtoMessage() {}
 
 func (x *WrongCount) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[4]
+	mi := &file_assay_v1_types_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +801,7 @@ func (x *WrongCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrongCount.ProtoReflect.Descriptor instead.
 func (*WrongCount) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WrongCount) GetClass() string {
@@ -781,14 +845,16 @@ type RegionResult struct {
 	// What the tool has measured from.
 	Edges []*Edge `protobuf:"bytes,9,rep,name=edges,proto3" json:"edges,omitempty"`
 	// A code for what makes the values less reliable, such as overexposed. It decides nothing. Empty: nothing does.
-	Warning       string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,10,opt,name=warning,proto3" json:"warning,omitempty"`
+	// Present if the region is a cell of a repeated region.
+	Cell          *Cell `protobuf:"bytes,11,opt,name=cell,proto3,oneof" json:"cell,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RegionResult) Reset() {
 	*x = RegionResult{}
-	mi := &file_assay_v1_types_proto_msgTypes[5]
+	mi := &file_assay_v1_types_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +866,7 @@ func (x *RegionResult) String() string {
 func (*RegionResult) ProtoMessage() {}
 
 func (x *RegionResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[5]
+	mi := &file_assay_v1_types_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +879,7 @@ func (x *RegionResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionResult.ProtoReflect.Descriptor instead.
 func (*RegionResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RegionResult) GetName() string {
@@ -886,6 +952,13 @@ func (x *RegionResult) GetWarning() string {
 	return ""
 }
 
+func (x *RegionResult) GetCell() *Cell {
+	if x != nil {
+		return x.Cell
+	}
+	return nil
+}
+
 // A straight edge or a circle, in pixels of the frame.
 type Edge struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -900,7 +973,7 @@ type Edge struct {
 
 func (x *Edge) Reset() {
 	*x = Edge{}
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +985,7 @@ func (x *Edge) String() string {
 func (*Edge) ProtoMessage() {}
 
 func (x *Edge) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +998,7 @@ func (x *Edge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edge.ProtoReflect.Descriptor instead.
 func (*Edge) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Edge) GetFrom() *Point {
@@ -959,7 +1032,7 @@ type Point struct {
 
 func (x *Point) Reset() {
 	*x = Point{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1044,7 @@ func (x *Point) String() string {
 func (*Point) ProtoMessage() {}
 
 func (x *Point) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1057,7 @@ func (x *Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Point.ProtoReflect.Descriptor instead.
 func (*Point) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Point) GetX() float64 {
@@ -1023,7 +1096,7 @@ type ToolValue struct {
 
 func (x *ToolValue) Reset() {
 	*x = ToolValue{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1108,7 @@ func (x *ToolValue) String() string {
 func (*ToolValue) ProtoMessage() {}
 
 func (x *ToolValue) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1121,7 @@ func (x *ToolValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToolValue.ProtoReflect.Descriptor instead.
 func (*ToolValue) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ToolValue) GetName() string {
@@ -1117,7 +1190,7 @@ type CodeReading struct {
 
 func (x *CodeReading) Reset() {
 	*x = CodeReading{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1202,7 @@ func (x *CodeReading) String() string {
 func (*CodeReading) ProtoMessage() {}
 
 func (x *CodeReading) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1215,7 @@ func (x *CodeReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
 func (*CodeReading) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CodeReading) GetTool() string {
@@ -1223,7 +1296,7 @@ type Pose struct {
 
 func (x *Pose) Reset() {
 	*x = Pose{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1308,7 @@ func (x *Pose) String() string {
 func (*Pose) ProtoMessage() {}
 
 func (x *Pose) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1321,7 @@ func (x *Pose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pose.ProtoReflect.Descriptor instead.
 func (*Pose) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Pose) GetX() float64 {
@@ -1292,7 +1365,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1377,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1390,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -1358,7 +1431,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1443,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[12]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1456,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -1439,7 +1512,7 @@ type ImageStats struct {
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1524,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[13]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1537,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -1554,7 +1627,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1566,7 +1639,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[14]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1579,7 +1652,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -1652,7 +1725,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1737,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[15]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1750,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1716,7 +1789,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +1801,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[16]
+	mi := &file_assay_v1_types_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +1814,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1800,7 +1873,7 @@ type Judgement struct {
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1812,7 +1885,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[17]
+	mi := &file_assay_v1_types_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1825,7 +1898,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -1966,7 +2039,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1978,7 +2051,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[18]
+	mi := &file_assay_v1_types_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1991,7 +2064,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -2034,7 +2107,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2119,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[19]
+	mi := &file_assay_v1_types_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2132,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -2120,7 +2193,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2132,7 +2205,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[20]
+	mi := &file_assay_v1_types_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2145,7 +2218,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Rate) GetValue() float64 {
@@ -2196,7 +2269,7 @@ type Problem struct {
 
 func (x *Problem) Reset() {
 	*x = Problem{}
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2208,7 +2281,7 @@ func (x *Problem) String() string {
 func (*Problem) ProtoMessage() {}
 
 func (x *Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[21]
+	mi := &file_assay_v1_types_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2221,7 +2294,7 @@ func (x *Problem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Problem.ProtoReflect.Descriptor instead.
 func (*Problem) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Problem) GetCode() string {
@@ -2253,7 +2326,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x02x1\x18\x01 \x01(\x01R\x02x1\x12\x0e\n" +
 	"\x02y1\x18\x02 \x01(\x01R\x02y1\x12\x0e\n" +
 	"\x02x2\x18\x03 \x01(\x01R\x02x2\x12\x0e\n" +
-	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xa7\x04\n" +
+	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xd9\x04\n" +
 	"\x06Defect\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
@@ -2272,8 +2345,13 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\ftemplate_box\x18\x0e \x01(\v2\r.assay.v1.BoxR\vtemplateBox\x12*\n" +
 	"\x05count\x18\x0f \x01(\v2\x14.assay.v1.WrongCountR\x05count\x12)\n" +
 	"\apolygon\x18\x10 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12.\n" +
-	"\x05value\x18\x11 \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"0\n" +
+	"\x05value\x18\x11 \x01(\v2\x13.assay.v1.ToolValueH\x00R\x05value\x88\x01\x01\x12'\n" +
+	"\x04cell\x18\x12 \x01(\v2\x0e.assay.v1.CellH\x01R\x04cell\x88\x01\x01B\b\n" +
+	"\x06_valueB\a\n" +
+	"\x05_cell\"0\n" +
+	"\x04Cell\x12\x10\n" +
+	"\x03row\x18\x01 \x01(\x05R\x03row\x12\x16\n" +
+	"\x06column\x18\x02 \x01(\x05R\x06column\"0\n" +
 	"\n" +
 	"CountRange\x12\x10\n" +
 	"\x03min\x18\x01 \x01(\x05R\x03min\x12\x10\n" +
@@ -2282,7 +2360,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"WrongCount\x12\x14\n" +
 	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
-	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xd4\x02\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\x86\x03\n" +
 	"\fRegionResult\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
@@ -2294,7 +2372,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x06values\x18\b \x03(\v2\x13.assay.v1.ToolValueR\x06values\x12$\n" +
 	"\x05edges\x18\t \x03(\v2\x0e.assay.v1.EdgeR\x05edges\x12\x18\n" +
 	"\awarning\x18\n" +
-	" \x01(\tR\awarning\"d\n" +
+	" \x01(\tR\awarning\x12'\n" +
+	"\x04cell\x18\v \x01(\v2\x0e.assay.v1.CellH\x00R\x04cell\x88\x01\x01B\a\n" +
+	"\x05_cell\"d\n" +
 	"\x04Edge\x12#\n" +
 	"\x04from\x18\x01 \x01(\v2\x0f.assay.v1.PointR\x04from\x12\x1f\n" +
 	"\x02to\x18\x02 \x01(\v2\x0f.assay.v1.PointR\x02to\x12\x16\n" +
@@ -2453,7 +2533,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2463,77 +2543,80 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*FrameKey)(nil),              // 5: assay.v1.FrameKey
 	(*Box)(nil),                   // 6: assay.v1.Box
 	(*Defect)(nil),                // 7: assay.v1.Defect
-	(*CountRange)(nil),            // 8: assay.v1.CountRange
-	(*WrongCount)(nil),            // 9: assay.v1.WrongCount
-	(*RegionResult)(nil),          // 10: assay.v1.RegionResult
-	(*Edge)(nil),                  // 11: assay.v1.Edge
-	(*Point)(nil),                 // 12: assay.v1.Point
-	(*ToolValue)(nil),             // 13: assay.v1.ToolValue
-	(*CodeReading)(nil),           // 14: assay.v1.CodeReading
-	(*Pose)(nil),                  // 15: assay.v1.Pose
-	(*Mask)(nil),                  // 16: assay.v1.Mask
-	(*Heatmap)(nil),               // 17: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 18: assay.v1.ImageStats
-	(*Timings)(nil),               // 19: assay.v1.Timings
-	(*ModelRef)(nil),              // 20: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 21: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 22: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 23: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 24: assay.v1.StationHolder
-	(*Rate)(nil),                  // 25: assay.v1.Rate
-	(*Problem)(nil),               // 26: assay.v1.Problem
-	nil,                           // 27: assay.v1.CodeReading.ProductEntry
-	(*durationpb.Duration)(nil),   // 28: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 29: google.protobuf.Timestamp
+	(*Cell)(nil),                  // 8: assay.v1.Cell
+	(*CountRange)(nil),            // 9: assay.v1.CountRange
+	(*WrongCount)(nil),            // 10: assay.v1.WrongCount
+	(*RegionResult)(nil),          // 11: assay.v1.RegionResult
+	(*Edge)(nil),                  // 12: assay.v1.Edge
+	(*Point)(nil),                 // 13: assay.v1.Point
+	(*ToolValue)(nil),             // 14: assay.v1.ToolValue
+	(*CodeReading)(nil),           // 15: assay.v1.CodeReading
+	(*Pose)(nil),                  // 16: assay.v1.Pose
+	(*Mask)(nil),                  // 17: assay.v1.Mask
+	(*Heatmap)(nil),               // 18: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 19: assay.v1.ImageStats
+	(*Timings)(nil),               // 20: assay.v1.Timings
+	(*ModelRef)(nil),              // 21: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 22: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 23: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 24: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 25: assay.v1.StationHolder
+	(*Rate)(nil),                  // 26: assay.v1.Rate
+	(*Problem)(nil),               // 27: assay.v1.Problem
+	nil,                           // 28: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 29: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 30: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	16, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	17, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
-	9,  // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
-	12, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
-	13, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
-	8,  // 8: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
-	20, // 9: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
-	6,  // 10: assay.v1.RegionResult.box:type_name -> assay.v1.Box
-	6,  // 11: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
-	0,  // 12: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	13, // 13: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
-	11, // 14: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
-	12, // 15: assay.v1.Edge.from:type_name -> assay.v1.Point
-	12, // 16: assay.v1.Edge.to:type_name -> assay.v1.Point
-	27, // 17: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
-	6,  // 18: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	15, // 19: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	28, // 20: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	28, // 21: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	28, // 22: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	28, // 23: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	28, // 24: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	28, // 25: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	28, // 26: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	28, // 27: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 28: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 29: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 30: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 31: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	18, // 32: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	20, // 33: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	21, // 34: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	19, // 35: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	29, // 36: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	17, // 37: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	10, // 38: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	14, // 39: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 40: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 41: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	42, // [42:42] is the sub-list for method output_type
-	42, // [42:42] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	10, // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
+	13, // 6: assay.v1.Defect.polygon:type_name -> assay.v1.Point
+	14, // 7: assay.v1.Defect.value:type_name -> assay.v1.ToolValue
+	8,  // 8: assay.v1.Defect.cell:type_name -> assay.v1.Cell
+	9,  // 9: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
+	21, // 10: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	6,  // 11: assay.v1.RegionResult.box:type_name -> assay.v1.Box
+	6,  // 12: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
+	0,  // 13: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
+	14, // 14: assay.v1.RegionResult.values:type_name -> assay.v1.ToolValue
+	12, // 15: assay.v1.RegionResult.edges:type_name -> assay.v1.Edge
+	8,  // 16: assay.v1.RegionResult.cell:type_name -> assay.v1.Cell
+	13, // 17: assay.v1.Edge.from:type_name -> assay.v1.Point
+	13, // 18: assay.v1.Edge.to:type_name -> assay.v1.Point
+	28, // 19: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 20: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	16, // 21: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	29, // 22: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	29, // 23: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	29, // 24: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	29, // 25: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	29, // 26: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	29, // 27: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	29, // 28: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	29, // 29: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 30: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 31: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 32: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 33: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	19, // 34: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	21, // 35: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	22, // 36: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	20, // 37: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	30, // 38: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	18, // 39: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	11, // 40: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	15, // 41: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 42: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 43: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2542,14 +2625,15 @@ func file_assay_v1_types_proto_init() {
 		return
 	}
 	file_assay_v1_types_proto_msgTypes[2].OneofWrappers = []any{}
-	file_assay_v1_types_proto_msgTypes[8].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[6].OneofWrappers = []any{}
+	file_assay_v1_types_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

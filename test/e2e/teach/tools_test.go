@@ -16,8 +16,7 @@ import (
 const housingRecipe = `name: cover
 reference: {folder: templates, align: rigid, mask: [{box: [80, 130, 400, 350]}]}
 regions:
-  - {name: screw-1, tool: screws, box: [86, 136, 126, 176]}
-  - {name: screw-2, tool: screws, box: [354, 136, 394, 176]}
+  - {name: screw, tool: screws, box: [86, 136, 126, 176], repeat: {columns: 2, pitch_px: [268, 0]}}
   - {name: mark, tool: serial, box: [264, 271, 334, 341]}
 tools:
   screws: {model: cover, classes: {seated: {expect: 1, present_at: 0.05}, "*": {review_at: 0.6}}}
@@ -43,7 +42,7 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 		write(fmt.Sprintf("parts/good/%d.jpg", i), halfSize(assembly.New(i, assembly.Good)))
 	}
 	write("parts/good/belt.jpg", halfSize(assembly.New(6, assembly.Absent)))
-	write("parts/missing/screw-2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
+	write("parts/missing/screw-r1c2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
 	cmd := testutil.Command(t, "assayd", "teach", "--recipe", "recipes/cover.yaml", "parts")
 	cmd.Dir = dir
 	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located", "0 of 12", "0 of 1\n")
@@ -64,8 +63,8 @@ func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
 	}
 	j := decide(20, assembly.MissingScrew,
 		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1})
-	if d := j.Defects[0]; j.Verdict != inspection.Fail || d.Count == nil || d.Region != "screw-2" {
-		t.Errorf("a missing screw: got %s with %+v, want FAIL for a wrong count in screw-2", j.Verdict, d)
+	if d := j.Defects[0]; j.Verdict != inspection.Fail || d.Count == nil || d.Region != "screw-r1c2" {
+		t.Errorf("a missing screw: got %s with %+v, want FAIL for a wrong count in screw-r1c2", j.Verdict, d)
 	}
 	// Neither of these says that a screw is bad.
 	decide(21, assembly.Scratch, &assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD})

@@ -110,7 +110,7 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 	got := strings.Join(verdicts, " ")
 	if got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" || j.GetCodes()[0].Text == "" {
-		t.Errorf("got %s and %v, want only screw-2 to fail, and the code", got, j.GetCodes())
+		t.Errorf("got %s and %v, want only screw-r1c2 to fail, and the code", got, j.GetCodes())
 	}
 	if j := try(unsaved, template, formFile{"image", "a.txt", []byte("no image")}); j.GetReason() != "IMAGE" {
 		t.Errorf("got %v, want UNDETERMINED for an unreadable image", j)
@@ -160,7 +160,7 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 }
 
-// teachScrewsWithBadParts adds two turned parts without screw-2 to the files: a template, the belt and six good parts.
+// teachScrewsWithBadParts adds two turned parts without screw-r1c2 to the files: a template, the belt and six good parts.
 func (l line) teachScrewsWithBadParts(files []formFile) {
 	bad := assembly.New(20, assembly.MissingScrew)
 	files = append(slices.Clone(files),
@@ -192,13 +192,13 @@ func (l line) teachScrewsWithBadParts(files []formFile) {
 
 	req.DryRun = false
 	req.Job = "with boxes"
-	const reach = 300 // px: the box covers screw-1 too
+	const reach = 300 // px: the box covers screw-r1c1 too
 	req.Labels[0].Boxes = []*assayv1.Box{
 		{X1: hole.X - reach, Y1: hole.Y - reach, X2: hole.X + reach, Y2: hole.Y + reach},
 	}
 	check(l.postForm("/v1/recipes/teach", req, resp, files...))
 	for _, crop := range resp.GetCrops()[14:] {
-		if crop.GetLearned() != (crop.GetName() == "marked/screw-2") || crop.GetMisjudged() {
+		if crop.GetLearned() != (crop.GetName() == "marked/screw-r1c2") || crop.GetMisjudged() {
 			l.t.Errorf("got %v, want only the marked region of the bad parts learned, and found", crop)
 		}
 	}

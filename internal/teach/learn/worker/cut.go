@@ -15,38 +15,78 @@ import (
 // cut returns what the model sees of an example's image, and the example's boxes in px of that. Every new training
 // image passes through it. An error leaves the example out.
 func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspection.Image, []inspection.Box, error) {
-	im, err := images(ctx, string(e.ID))
 	boxes := models.Boxes(e.Origin.Defects)
 	r := t.Recipes[e.Recipe]
-	if err != nil || r == nil || e.Region == "" && !seesWholeTemplate(r) {
+	if r == nil || e.Region == "" && !seesWholeTemplate(r) {
+		im, err := images(ctx, string(e.ID))
 		return im, boxes, err
 	}
-	var areas []image.Rectangle // none: the whole template
-	var origin image.Point
-	if e.Region != "" {
-		at := slices.IndexFunc(r.Regions, func(g inspection.Region) bool { return g.Name == e.Region })
-		if at < 0 {
-			return im, nil, fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, e.Region)
+	if _, isCut := t.lastCrops[e.Frame]; !isCut {
+		if err := t.cutFrame(ctx, r, e.Frame, images); err != nil {
+			return inspection.Image{}, nil, err
 		}
-		areas = append(areas, r.Regions[at].Rect())
-		origin = areas[0].Min
+	}
+	p := t.placements[e.Key()]
+	return t.lastCrops[e.Frame], boxesInCrop(boxes, p.pose, p.area), nil
+}
+
+// cutFrame replaces t.lastCrops, and adds to t.placements. With a cell of a repeated region it also cuts the tool's
+// other cells, which are asked for next, so that the frame is fetched, decoded and located only once.
+func (t *TrainTask) cutFrame(ctx context.Context, r *inspection.Recipe, f Frame, images Source) error {
+	im, err := images(ctx, string(f.ID))
+	if err != nil {
+		return err
+	}
+	own := t.regionOf(f)
+	if own.Name != f.Region {
+		return fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, f.Region)
+	}
+	isCell := func(g inspection.Region) bool { return inspection.CellOf(g.Name) != inspection.Cell{} }
+	var names []string
+	var areas []image.Rectangle // none: the whole template
+	for _, g := range r.Regions {
+		if g.Name == own.Name || g.Tool == own.Tool && g.View == own.View && isCell(own) && isCell(g) {
+			names = append(names, g.Name)
+			areas = append(areas, g.Rect())
+		}
 	}
 	cutter, err := t.cutter(r)
 	if err != nil {
-		return im, nil, err
+		return err
 	}
-	key := inspection.Frame{View: e.View, Reference: e.Reference}.ReferenceKey()
+	key := inspection.Frame{View: f.View, Reference: f.Reference}.ReferenceKey()
 	crops, pose, err := cutter.Crops(im, key, areas...)
 	if err != nil {
-		return im, nil, err
+		return err
 	}
-	size, err := imaging.ReadHeader(crops[0], imaging.Limits{})
-	area := image.Rect(0, 0, size.Width, size.Height).Add(origin)
 	if t.placements == nil {
 		t.placements = map[string]placement{}
 	}
-	t.placements[e.Key()] = placement{pose, area}
-	return crops[0], boxesInCrop(boxes, pose, area), err
+	t.lastCrops = map[Frame]inspection.Image{}
+	for i, crop := range crops {
+		size, err := imaging.ReadHeader(crop, imaging.Limits{})
+		if err != nil {
+			return err
+		}
+		area := image.Rect(0, 0, size.Width, size.Height)
+		if len(areas) > 0 {
+			f.Region = names[i]
+			area = area.Add(areas[i].Min)
+		}
+		t.placements[f.Key()] = placement{pose, area}
+		t.lastCrops[f] = crop
+	}
+	return nil
+}
+
+// regionOf returns the region that a frame names, or the zero value.
+func (t *TrainTask) regionOf(f Frame) inspection.Region {
+	if r := t.Recipes[f.Recipe]; r != nil {
+		if at := slices.IndexFunc(r.Regions, func(g inspection.Region) bool { return g.Name == f.Region }); at >= 0 {
+			return r.Regions[at]
+		}
+	}
+	return inspection.Region{}
 }
 
 // seesWholeTemplate reports whether a recipe without tools shows its model the upright part. With tiling, only files

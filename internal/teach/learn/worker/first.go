@@ -25,6 +25,7 @@ type Report struct {
 	Boxes      int
 	Classifier bool // only a classifier uses the boxes
 	Choice     teach.Choice
+	Rise       teach.ThresholdRise
 
 	PixelSize        float64 // see teach.Model
 	PixelSizeMM      float64 // 0: the scale is unknown
@@ -176,6 +177,7 @@ func (t *TrainTask) report(m *teach.Model, set trainingSet) (images []ScreenedIm
 	r.Boxes = m.Boxes()
 	r.Classifier = m.Validation.Classifier
 	r.Choice = m.Choice
+	r.Rise = m.Rise
 	return images, r
 }
 

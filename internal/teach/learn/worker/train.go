@@ -40,8 +40,9 @@ type TrainTask struct {
 	// For is the recipe that the model is made for. Recipes must have it. nil: the worker proposes an alignment.
 	For *inspection.Recipe
 
-	cutters    map[string]*locate.Cutter // by recipe
-	placements map[string]placement      // of the crops so far, by Frame.Key
+	cutters    map[string]*locate.Cutter  // by recipe
+	placements map[string]placement       // of the crops so far, by Frame.Key
+	lastCrops  map[Frame]inspection.Image // of the frame that was cut last
 }
 
 // Frame is a recorded frame or an uploaded file, or one region of it. Its id is the key of its image.
@@ -177,7 +178,8 @@ func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.
 				h, err = imaging.ReadHeader(im, cfg.Limits)
 				set.sizes[e.Key()] = inspection.Size{Width: h.Width, Height: h.Height}
 			}
-			if !yield(teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()]}, err) {
+			cell := teach.CellOf(t.regionOf(e.Frame))
+			if !yield(teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()], Cell: cell}, err) {
 				return
 			}
 		}
