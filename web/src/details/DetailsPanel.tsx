@@ -1,7 +1,7 @@
 import { Link } from 'lucide-react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatDateTime, formatDuration, type Texts } from '../i18n/index.ts'
+import { formatDateTime, formatDuration, regionLabel, type Texts } from '../i18n/index.ts'
 import {
   activeDispositions,
   foundByContainment,
@@ -119,7 +119,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
           [valuesTitle(defect.values, t), value ? '' : formatValues(defect.values, t)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
-          [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],
+          [t.region, [regionLabel(t, defect.region), defect.unit].filter(Boolean).join(', ')],
           [t.tool, defect.tool],
         ]}
       />

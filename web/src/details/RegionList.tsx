@@ -1,4 +1,5 @@
 import { useApp } from '../app/context.ts'
+import { regionLabel } from '../i18n/index.ts'
 import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { formatValues } from './values.ts'
@@ -14,7 +15,7 @@ export function RegionList({ item }: { item: ReviewItem }) {
       <ul className="region-list">
         {regions.map(({ name, tool, verdict, values }) => (
           <li key={name} title={`${t.tool}: ${tool}`}>
-            <span>{name}</span>
+            <span>{regionLabel(t, name)}</span>
             <bdi className="muted">{formatValues(values, t)}</bdi>
             <VerdictBadge verdict={parseVerdict(verdict)} />
           </li>

@@ -69,6 +69,7 @@ export const en = (part: string) => ({
   severityOutOfFive: (n: number) => `${n} of 5`,
   region: 'Region',
   tool: 'Tool',
+  cell: (region: string, row: number, column: number) => `${region}, row ${row}, column ${column}`,
   checkedRegions: 'Regions checked',
   textRead: 'Text read',
   measured: 'Measured',

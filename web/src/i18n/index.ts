@@ -1,4 +1,5 @@
 // Chooses the texts of a language, and formats values in it.
+import { parseCell } from '../state/cell.ts'
 import { parseKind } from '../state/kind.ts'
 import type { Problem } from '../wire.gen.ts'
 import { en, type Texts } from './en.ts'
@@ -34,7 +35,13 @@ export function builtInLabel(kind: string, t: Texts): string {
   const { class: name, region = '', value } = parseKind(kind)
   if (!value) return lookUp({ ...t.builtInClasses, ...t.commonClasses }, name)
   const describe = name === 'above_limit' ? t.failedValue.above : t.failedValue.below
-  return describe(valueName(value, t), region)
+  return describe(valueName(value, t), regionLabel(t, region))
+}
+
+/** A region's name, with the row and the column in words if it is a cell of a repeated region. */
+export function regionLabel(t: Texts, name: string): string {
+  const cell = parseCell(name)
+  return cell ? t.cell(cell.region, cell.row, cell.column) : name
 }
 
 /** The name of a tool's value in words, such as "Colour difference" for delta_e. */

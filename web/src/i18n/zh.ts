@@ -61,6 +61,7 @@ export const zh = (part: string): Texts => ({
   severityOutOfFive: (n) => `${n} / 5`,
   region: '区域',
   tool: '工具',
+  cell: (region, row, column) => `${region} 第 ${row} 行第 ${column} 列`,
   checkedRegions: '已检测区域',
   textRead: '读取内容',
   measured: '测量值',

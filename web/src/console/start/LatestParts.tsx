@@ -4,7 +4,7 @@ import { apiURL } from '../../api/routes.ts'
 import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { failingFirst, isMainValue, isOutside } from '../../details/values.ts'
-import { builtInLabel, formatTime } from '../../i18n/index.ts'
+import { builtInLabel, formatTime, regionLabel } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
 import { kindOf } from '../../state/kind.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
@@ -119,7 +119,9 @@ function Causes({ judgement: { defects, regions, detail, verdict } }: { judgemen
   const others = regions.filter((it) => !failing.includes(it) && it.values.some(isMainValue))
   const found = defects
     .filter(({ called, region }) => called && !failing.some(({ name }) => name === region))
-    .map((it) => [it.region, builtInLabel(kindOf(it), t)].filter(Boolean).join(': '))
+    .map((it) =>
+      [regionLabel(t, it.region), builtInLabel(kindOf(it), t)].filter(Boolean).join(': '),
+    )
   const isUnexplained = verdict !== 'VERDICT_PASS' && found.length + failing.length === 0
   return (
     <>
@@ -129,7 +131,7 @@ function Causes({ judgement: { defects, regions, detail, verdict } }: { judgemen
       {isUnexplained && <p lang="en">{detail}</p>}
       {[...failing, ...others].map(({ name, values }) => (
         <div key={name}>
-          {regions.length > 1 && <b>{name}</b>}
+          {regions.length > 1 && <b>{regionLabel(t, name)}</b>}
           {failingFirst(values.filter(isMainValue)).map((value) => (
             <ValueBar key={value.name} value={value} />
           ))}

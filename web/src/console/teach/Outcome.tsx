@@ -74,7 +74,7 @@ function Progress({ teaching }: { teaching: Teaching }) {
 
 function Findings({ report, teaching }: { report: TeachingReport; teaching: Teaching }) {
   const text = useTexts(texts)
-  const { badParts, found, candidates, fallback } = report
+  const { badParts, found, candidates, fallback, thresholdRise: rise } = report
   const { good, bad, selected, screened } = teaching
   const missesMany = (badParts - found) / badParts > maxMissed
   const needed = badPartsNeeded(badParts - found)
@@ -109,6 +109,9 @@ function Findings({ report, teaching }: { report: TeachingReport; teaching: Teac
             {tour(text.showLeftOut, leftOut)}
             {tour(text.showUnmarked, unmarked)}
           </div>
+          {rise && (
+            <Note tone="warning">{text.thresholdRise(rise.regions, rise.factor.toFixed(1))}</Note>
+          )}
           {missesMany && (
             <>
               <b>{text.missesMany}</b>

@@ -3,18 +3,20 @@ import { Trash2, WandSparkles } from 'lucide-react'
 import { useEffect, useRef } from 'react'
 import { useApp } from '../../../app/context.ts'
 import { failingFirst, formatReading, isMainValue } from '../../../details/values.ts'
+import { regionLabel } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { Note, Status } from '../../ui/layout.tsx'
 import { useTexts } from '../../ui/useTexts.ts'
 import { IconButton } from '../try/IconButton.tsx'
 import { Findings, Reason, refusalOf } from '../try/TryResult.tsx'
-import { useEditing, worstOf } from './context.ts'
+import { resultsOf, useEditing, worstOf } from './context.ts'
 import { More, NameSetting } from './controls.tsx'
 import type { ShownShape } from './Drawing.tsx'
 import { texts } from './i18n/index.ts'
 import { LimitBar } from './LimitBar.tsx'
 import { keysAt, modelOf, renameTool, textAt, toolPath, type Recipe } from './recipe.ts'
+import { Repeat } from './Repeat.tsx'
 import { ShapeSettings } from './ShapeSettings.tsx'
 import { kindOf, type ToolFormProps } from './toolKinds.ts'
 import type { Bench } from './useBench.ts'
@@ -82,7 +84,7 @@ function Check({ bench }: { bench: Bench }) {
     tool,
     path,
     region: selected,
-    result,
+    result: resultsOf(tried, selected?.label ?? '').at(0), // a master lies in the first cell
     repurpose: (to) => checks.follow(selected!, to, undefined, true),
     follow: (to) => checks.follow(selected!, to),
   }
@@ -91,6 +93,7 @@ function Check({ bench }: { bench: Bench }) {
     <div className="selected-check">
       {result && (
         <Findings response={response!} result={result}>
+          {!!selected?.repeat && <b>{regionLabel(t, result.name)}</b>}
           {values!.filter(isMainValue).map((value) => (
             <LimitBar
               key={value.name}
@@ -128,6 +131,7 @@ function Check({ bench }: { bench: Bench }) {
         )}
         {selected && (
           <More>
+            <Repeat bench={bench} shape={selected} />
             {kind?.Advanced && <kind.Advanced {...form} />}
             <ShapeSettings bench={bench} shape={selected} />
             {tool && settings && (

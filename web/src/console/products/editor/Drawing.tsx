@@ -1,10 +1,13 @@
 // An image with what was found on it, and the recipe's shapes, which are changed by mouse, touch and keyboard.
 import { useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
+import { cellName } from '../../../state/cell.ts'
+import { parseVerdict } from '../../../state/item.ts'
 import { paneToImage, type Point, type Size } from '../../../viewer/geometry.ts'
 import { identity, toFrame, type Pose } from '../../../viewer/pose.ts'
 import type { TryImageResponse } from '../../../wire.gen.ts'
 import { Sketch, useLayers } from '../try/Sketch.tsx'
 import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
+import { cellsOf } from './grid.ts'
 import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
 
 /** A pointer that moves less has tapped. CSS pixels. */
@@ -143,6 +146,11 @@ export function Drawing({
 
   // Dragging a shape that fills the image pans.
   const canMove = (shape: Shape) => area(shape) < size.width * size.height
+  const pointsOf = ({ corners }: Outline) =>
+    toPoints(
+      viewport,
+      corners.map((corner) => toFrame(pose, corner)),
+    )
   // The smallest is on top, so that a shape within another can be reached.
   const stacked = shapes.filter((s) => s.corners.length > 2).toSorted((a, b) => area(b) - area(a))
   return (
@@ -163,10 +171,8 @@ export function Drawing({
       {stacked.map((shape) => {
         const isSelected = shape.id === selected?.id
         const outline = (isSelected && dragged) || shape
-        const points = toPoints(
-          viewport,
-          outline.corners.map((corner) => toFrame(pose, corner)),
-        )
+        const points = pointsOf(outline)
+        const cells = judgedCells(shape, outline, response)
         const [left, top] = boundsOf(outline)
         const at = toPane(viewport, toFrame(pose, { x: left, y: top }))
         const move = (to: Point, from: Point) =>
@@ -178,8 +184,12 @@ export function Drawing({
             className={`shape ${shape.className} ${isSelected ? 'selected' : ''}`}
             {...(editable && isSelected && canMove(shape) ? draggable(move) : {})}
           >
-            <polygon className="halo" points={points} />
-            <polygon className="body" points={points} />
+            {cells.length === 0 && <Body points={points} />}
+            {cells.map(({ name, verdict, ...cell }) => (
+              <g key={name} data-cell={name} className={verdict && `shape verdict-${verdict}`}>
+                <Body points={pointsOf(cell)} />
+              </g>
+            ))}
             {(isSelected || shape.kind === 'region') && canMove(shape) && (
               <text x={at.x + 2} y={at.y < 20 ? at.y + 15 : at.y - 6}>
                 {shape.label}
@@ -215,6 +225,23 @@ export function Drawing({
         })}
     </Stage>
   )
+}
+
+const Body = ({ points }: { points: string }) => (
+  <>
+    <polygon className="halo" points={points} />
+    <polygon className="body" points={points} />
+  </>
+)
+
+/** The cells of a shape at an outline. Those that pass come first, so that they hide no edge of one that fails. */
+function judgedCells(shape: ShownShape, outline: Outline, response?: TryImageResponse) {
+  const cells = cellsOf(outline, shape.repeat).map((cell) => {
+    const name = cellName({ ...cell, region: shape.label })
+    const result = response?.judgement.regions.find((it) => it.name === name)
+    return { ...cell, name, verdict: result && parseVerdict(result.verdict) }
+  })
+  return cells.toSorted((a, b) => Number(b.verdict === 'PASS') - Number(a.verdict === 'PASS'))
 }
 
 /** A handle for each corner. On each long edge of a polygon, another one makes a new corner. */

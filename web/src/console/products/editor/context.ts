@@ -1,4 +1,5 @@
 import { createContext, useContext } from 'react'
+import { parseCell } from '../../../state/cell.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import type {
   Model,
@@ -44,9 +45,9 @@ export const EditingContext = createContext<Editing | null>(null)
 
 export const useEditing = () => useContext(EditingContext)!
 
-/** The results that belong to a region of the recipe's text. */
+/** The results that belong to a region of the recipe's text. A repeated region has one for each cell. */
 export const resultsOf = (results: RegionResult[], region: string) =>
-  results.filter(({ name }) => name === region)
+  results.filter(({ name }) => name === region || parseCell(name)?.region === region)
 
 const worstFirst = ['FAIL', 'UNDETERMINED', 'REVIEW', 'PASS']
 

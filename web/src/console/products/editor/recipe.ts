@@ -63,6 +63,8 @@ export interface Shape extends Outline {
   kind: ShapeKind
   index: number
   path: Path
+  /** The value of a region's key of this name. See grid.ts. */
+  repeat?: unknown
 }
 
 export const isNumbers = (value: unknown, length: number): value is number[] =>
@@ -96,7 +98,8 @@ export const shapesOf = (recipe: Recipe): Shape[] =>
   (Object.keys(shapeLists) as ShapeKind[]).flatMap((kind) =>
     listAt(recipe, shapeLists[kind]).map((_, index) => {
       const path = [...shapeLists[kind], index]
-      return { id: fieldOf(path), kind, index, path, ...outlineAt(recipe, path) }
+      const repeat = valueAt(recipe, [...path, 'repeat'])
+      return { id: fieldOf(path), kind, index, path, repeat, ...outlineAt(recipe, path) }
     }),
   )
 
@@ -260,7 +263,8 @@ export function cropsOf({ yaml, templates }: Pick<Unsaved, 'yaml' | 'templates'>
       const name = textAt(recipe, [...path, 'tool'])
       return name && modelOf(recipe, name) === model
     })
-    return [model, JSON.stringify([located, own.map((shape) => String(boundsOf(shape))).sort()])]
+    const places = own.map((shape) => JSON.stringify([boundsOf(shape), shape.repeat]))
+    return [model, JSON.stringify([located, places.sort()])]
   })
   return Object.fromEntries(entries) as Record<string, string | undefined>
 }

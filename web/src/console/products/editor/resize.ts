@@ -2,7 +2,7 @@
 import type { Size } from '../../../viewer/geometry.ts'
 import { texts } from './i18n/index.ts'
 import { boundsOf, listAt, parseRecipe, setOutline, shapesOf } from './recipe.ts'
-import { templateOf, textAt, type Outline } from './recipe.ts'
+import { isNumbers, templateOf, textAt, type Outline } from './recipe.ts'
 import { boxesOf } from './toolKinds.ts'
 import { setValue, valueAt } from './yamlEdit.ts'
 
@@ -22,6 +22,13 @@ export function resize(yaml: string, key: string, keys: string[], from: Size, to
     const isShared = keys.length > 1 && templateOf(recipe, shape, keys) !== key
     if (isShared || shape.corners.length === 0) continue
     text = setOutline(text, shape.path, stretched(shape))
+    const pitchPath = [...shape.path, 'repeat', 'pitch_px']
+    const pitch = valueAt(recipe, pitchPath)
+    if (isNumbers(pitch, 2)) {
+      const exact = [(pitch[0] * to.width) / from.width, (pitch[1] * to.height) / from.height]
+      const rounded = exact.map((px) => Number(px.toFixed(2)))
+      text = setValue(text, pitchPath, rounded)
+    }
     for (const box of boxesOf(recipe, textAt(recipe, [...shape.path, 'tool']), texts.en)) {
       text = setValue(text, box.path, boundsOf(stretched(box)))
     }

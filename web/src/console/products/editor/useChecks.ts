@@ -4,6 +4,7 @@ import { useAnswer } from '../try/useAnswer.ts'
 import type { CheckKind } from './CheckCards.tsx'
 import { useEditing } from './context.ts'
 import type { Edit } from './edits.ts'
+import { cellsOf } from './grid.ts'
 import { applyProposal, askProposal } from './proposal.ts'
 import { addShape, addTool, boundsOf, boxOutline, cropsOf, listAt, modelOf } from './recipe.ts'
 import { parseRecipe, shapesOf, textAt, toTools } from './recipe.ts'
@@ -71,7 +72,8 @@ export function useChecks(onAdded: (id: string) => void) {
   const retake = async (signal: AbortSignal) => {
     const region = shapesOf(recipe).find(({ id }) => id === retaking!.id)!
     const tool = toolOf(recipe, region.path)
-    const patch = await askProposal(template, tool, region, signal)
+    const [firstCell = region] = cellsOf(region, region.repeat)
+    const patch = await askProposal(template, tool, firstCell, signal)
     changeText((yaml) => {
       const isEdited = stateOf(parseRecipe(yaml) ?? {}, region) !== stateOf(recipe, region)
       return isEdited ? yaml : withProposal(yaml, region, patch)

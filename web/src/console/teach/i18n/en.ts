@@ -91,6 +91,10 @@ export const en = {
   showFalseCalls: (n: number) => `Show wrongly flagged (${n})`,
   showLeftOut: (n: number) => `Show images not counted (${n})`,
   showUnmarked: (n: number) => `Add missing boxes (${n})`,
+  thresholdRise: (regions: number, factor: string) =>
+    `Each of a part’s ${regions} regions or views can be wrongly flagged, which pushes the threshold up. ` +
+    `A defect must stand out ${factor} times as much as with a single region, so faint defects may pass. ` +
+    'Add images of bad parts, review more good parts, or use fewer regions.',
   missesMany: 'It misses more than a fifth. This helps, in this order:',
   tried: 'Grades and sizes tried',
   input: 'Input, px',

@@ -81,6 +81,10 @@ export const zh: typeof en = {
   showFalseCalls: (n) => `查看误报（${n}）`,
   showLeftOut: (n) => `查看未计入的图像（${n}）`,
   showUnmarked: (n) => `补画缺陷框（${n}）`,
+  thresholdRise: (regions, factor) =>
+    `工件的 ${regions} 个区域或视图都可能误报，因此阈值被抬高。` +
+    `缺陷的显著程度须达到单个区域时的 ${factor} 倍，轻微缺陷可能漏检。` +
+    '请添加不良品图像、提高良品复判比例，或减少区域。',
   missesMany: '漏检超过五分之一。请按以下顺序改进：',
   tried: '已尝试的等级和尺寸',
   input: '输入（像素）',

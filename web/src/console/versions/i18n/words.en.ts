@@ -29,6 +29,8 @@ export const words = {
   keys: byValue({
     number: 'number for the PLC',
     model: 'model',
+    pitch_px: 'distance of columns and rows',
+    overlap_px: 'overlap',
     px_per_mm: 'scale',
     calibration: 'calibration',
     imported: 'imported',

@@ -27,6 +27,11 @@ export const words: typeof en = {
   },
   keys: {
     number: 'PLC 编号',
+    repeat: '重复',
+    rows: '行数',
+    columns: '列数',
+    pitch_px: '列距和行距',
+    overlap_px: '重叠',
     model: '模型',
     px_per_mm: '比例',
     calibration: '标定',
