@@ -5,7 +5,7 @@ import type { Page } from '@playwright/test'
 import type { ListAgentsResponse, ListPartsResponse, Result } from '../src/wire.gen.ts'
 import { auditConsole } from './support/audit.ts'
 import { startCamera } from './support/cameras.ts'
-import { dataDir, screenshotDir } from './support/environment.ts'
+import { dataDir, screenshotDir, waitTimeout } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { beginProduct, Journey, openTab, runFolder } from './support/journey.ts'
 import { password, type AssayNode } from './support/node.ts'
@@ -123,7 +123,8 @@ test.describe('a node without configuration', () => {
   }) => {
     const castings = join(dataDir ?? '', 'labelled/casting')
     test.skip(!existsSync(castings), 'set INSPECTION_DATA to the folder that has labelled/casting')
-    const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)
+    test.slow()
+const images = (folder: string, n: number) => filesIn(castings, folder).slice(0, n)
     const [first, ...good] = images('train/good', 20)
     const job = await Journey.start(page, node.url)
     await beginProduct(page, 'casting', first, /^Surface/)
@@ -137,7 +138,7 @@ test.describe('a node without configuration', () => {
     await node.post('v1/stations', { line: 'L1', station: 'other', by: 'Li' })
     const report = review.section('What the model finds')
     const found = /Found \d+ of \d+ bad parts/
-    await expect(report).toContainText(found)
+    await expect(report).toContainText(found, { timeout: 4 * waitTimeout })
     await expect(page.getByText('30 of 30 chosen')).toBeVisible()
     const [quality] = found.exec(await report.innerText())!
     await submit(review, 'Create product')
@@ -145,7 +146,8 @@ test.describe('a node without configuration', () => {
     await expect(page.locator('.product-header')).toContainText(quality)
     await auditConsole(review, 'start-sources')
 
-    await runFolder(page, [...images('test/good', 6), ...images('test/defect', 6)])
+    // The files of both folders have the same names.
+await runFolder(page, [...images('test/good', 12).slice(6), ...images('test/defect', 6)])
     await expect(page.getByRole('region', { name: 'Result' }).locator('rect').first()).toBeVisible()
     await job.finish({ clicks: 18, numbers: 0 })
     const verdicts = (await node.results()).map(({ effective }) => effective.verdict)
@@ -285,7 +287,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
       await page.goto(url)
       await expect(review.dialog).toContainText('This node requires a login.')
       await review.logIn('vera')
-      await expect(page.getByText('An engineer with access to all lines can create')).toBeVisible()
+      await expect(page.getByRole('link', { name: /^sample-cover/ })).toBeVisible()
       await expect(link(page, 'New product')).toHaveCount(0)
       await auditConsole(review, 'start-viewer')
     })

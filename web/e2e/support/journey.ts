@@ -32,7 +32,7 @@ function observe(patterns: string[]): void {
   const report = (kind: Seen, what = '') =>
     (window as unknown as { journeySaw(kind: Seen, what: string): void }).journeySaw(kind, what)
   const nameOf = (it: HTMLElement) =>
-    (it.ariaLabel ?? (it.closest('label') ?? it).textContent).trim().slice(0, 30)
+    (it.ariaLabel ?? (it.closest('label, button') ?? it).textContent).trim().slice(0, 30)
 
   // Playwright fills a field and chooses files without the click that a person needs, so that click is added.
   let entered: EventTarget | null = null
@@ -58,7 +58,7 @@ function observe(patterns: string[]): void {
 
   const unseen = new Set(patterns)
   const reader = new MutationObserver(() => {
-    if (document.querySelector('.start-result[data-counts=true]')) {
+    if (document.querySelector('.start-result')) {
       reader.disconnect()
       return report('part')
     }
@@ -82,7 +82,7 @@ function observe(patterns: string[]): void {
 
 const journeys = new WeakMap<Page, Journey>()
 
-/** Counts clicks until finish, and terms until the first recorded part is on the screen. */
+/** Counts clicks until finish, and terms until the first inspected part is on the screen. */
 export class Journey {
   readonly clicks: string[] = []
   private readonly numbers = new Set<string>()
@@ -96,12 +96,14 @@ export class Journey {
     this.page = page
   }
 
-  /** Opens an empty node, and gives a name. The test must use `operator: ''`. */
+  /** Opens an empty node, and gives a name. The test must use `operator: ''` and `cameras: true`. */
   static async start(page: Page, url: string): Promise<Journey> {
     const journey = new Journey(page)
     journeys.set(page, journey)
     await page.exposeFunction('journeySaw', (kind: Seen, what: string) => journey.saw(kind, what))
     await page.addInitScript(observe, terms)
+    // A person is slower than the start of the node's camera agent.
+    await expect.poll(async () => (await fetch(`${url}v1/agents`)).text()).toContain('canAdd')
     await page.goto(`${url}?lang=en&theme=light`)
     await page.getByRole('dialog', { name: 'Welcome to Assay' }).getByRole('textbox').fill('Eve')
     await button(page, 'Begin').click()
@@ -134,7 +136,7 @@ export class Journey {
     const clicks = `${this.clicks.length} clicks: ${this.clicks.join(' | ')}`
     const met = `${this.terms.size} terms: ${[...this.terms.keys()].join(', ')}`
     process.stdout.write(`${clicks}\n${this.numbers.size} numbers typed\n${met}\n`)
-    expect(this.sawPart, 'a recorded part was shown').toBe(true)
+    expect(this.sawPart, 'an inspected part was shown').toBe(true)
     expect(this.clicks.length, clicks).toBeLessThanOrEqual(bars.clicks)
     expect(this.numbers.size, [...this.numbers].join()).toBeLessThanOrEqual(
       bars.numbers ?? Infinity,

@@ -64,10 +64,14 @@ export function App({ store }: { store: ReviewStore }) {
   const activeTab = showsConsole ? route.view : (view?.name ?? 'queue')
 
   // A plant that has never had a product opens on New product, unless a link names another view.
+  const isHome = useMemo(() => !location.hash, [route]) // the URL changes before the route does
   const opensGuide = Boolean(snapshot.readiness?.fresh) && canChangeRecipes(identity)
   useEffect(() => {
     if (opensGuide && !location.hash) navigate('start', {}, true)
   }, [opensGuide])
+  // Until that is decided, an empty review must not flash up.
+  const isUnknown = (!snapshot.readiness || identity === undefined) && !snapshot.unreachableSince
+  const mayOpenGuide = isHome && !snapshot.current && (opensGuide || isUnknown)
 
   // The list stays open behind the other views.
   const scope = showsList ? scopeOf(route) : snapshot.scope
@@ -129,7 +133,7 @@ export function App({ store }: { store: ReviewStore }) {
           inConsole={showsConsole}
           withSetup={route.view !== 'products'}
         />
-        {showsReview && <ReviewView />}
+        {showsReview && !mayOpenGuide && <ReviewView />}
         {consoleOpened && identity && (
           <Activity mode={showsConsole ? 'visible' : 'hidden'}>
             <Suspense>

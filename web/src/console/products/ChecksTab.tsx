@@ -59,7 +59,8 @@ export function ChecksTab({ recipe, user, params, beginning, reload, ...props }:
     models: draft?.models.map((model) => `${model.name}@${model.version}`) ?? [],
     base: proposed?.base ?? active!.revision,
   }
-  const stored = useMemo(() => loaded, [JSON.stringify(loaded)])
+  const content = JSON.stringify(loaded)
+  const stored = useMemo(() => loaded, [content])
   const saved = stored ?? beginning?.blank ?? (isEdited ? nothing : undefined)
 
   const saving: Saving = {

@@ -5,6 +5,7 @@ import { useApp } from '../../app/context.ts'
 import type { Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
+import { useLatest } from '../../ui/hooks.ts'
 import { NewProduct } from '../start/NewProduct.tsx'
 import { ErrorText, Note, Page, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -87,10 +88,11 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
   // The form keeps what it has while the engineer looks at another product.
   const [formParams, setFormParams] = useState<Params>()
   if (showsNew && formParams !== params) setFormParams(params)
-  const [finishedForms, setFinishedForms] = useState(0)
+  const [finishedParams, setFinishedParams] = useState<Params>()
+  const latestParams = useLatest(formParams)
   const leaveForm = (link: string) => {
     go(link)
-    setFinishedForms(finishedForms + 1)
+    setFinishedParams(latestParams.current)
   }
 
   const notes = (
@@ -140,10 +142,9 @@ export default function ProductsPage({ route, identity, operator }: ViewProps) {
   )
   return (
     <>
-      {formParams && canChange && (
+      {formParams && formParams !== finishedParams && canChange && (
         <Activity mode={showsNew ? 'visible' : 'hidden'}>
           <NewProduct
-            key={finishedForms}
             params={formParams}
             user={user}
             notes={notes}

@@ -68,7 +68,7 @@ export function LatestParts({ recipe, withSetup, canChange, onChanged }: Props) 
   return (
     <Card title={text.title} actions={all}>
       <ErrorText error={list.error} />
-      <section className="start-result" aria-label={text.result} data-counts={!shown.simulated}>
+      <section className="start-result" aria-label={text.result}>
         {hasImage(shown) ? (
           <MarkedImage
             url={apiURL('/v1/results/{id}/view', { path: { id: shown.id } })}

@@ -185,12 +185,14 @@ function ManifestStep({ imported, by, onUploaded, onClose }: ManifestProps) {
           <p lang="en">{first.warnings.join(' ')}</p>
         </Note>
       )}
-      <Suspense><YamlEditor
-        label={manifestFile}
-        value={manifest}
-        problems={problems}
-        onChange={setManifest}
-      /></Suspense>
+      <Suspense>
+        <YamlEditor
+          label={manifestFile}
+          value={manifest}
+          problems={problems}
+          onChange={setManifest}
+        />
+      </Suspense>
       {missing.length > 0 && <Note tone="bad">{text.missing(missing.join(', '))}</Note>}
       {problems.length + missing.length === 0 && <Note tone="good">{text.complete}</Note>}
       <Field label={all.reason}>
